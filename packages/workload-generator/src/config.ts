@@ -37,6 +37,7 @@ export interface WorkloadConfig {
   readonly seed: number;
   readonly processes: number;
   readonly timeoutMs: number;
+  readonly stopGraceMs: number;
   readonly pinWrites: boolean;
   readonly verify: boolean;
   readonly keep: boolean;
@@ -85,6 +86,11 @@ export const settings = {
     describe: "Address of the SuperNode, HOST:PORT; several are tried in turn",
   },
   timeout: { type: "string", default: "30s", describe: "Time limit for each operation, including retries" },
+  "stop-grace": {
+    type: "string",
+    default: "2s",
+    describe: "How long operations in flight may go on after a signal; those that are cut off count as failed",
+  },
   "pin-writes": {
     type: "boolean",
     default: true,
@@ -131,6 +137,7 @@ export interface SettingValues {
   readonly processes: number;
   readonly endpoint: readonly string[];
   readonly timeout: string;
+  readonly "stop-grace": string;
   readonly "pin-writes": boolean;
   readonly verify: boolean;
   readonly keep: boolean;
@@ -189,6 +196,7 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
     seed: values.seed === undefined ? randomSeed : requireSeed(values.seed),
     processes,
     timeoutMs: requireDuration("--timeout", values.timeout),
+    stopGraceMs: requireDuration("--stop-grace", values["stop-grace"]),
     pinWrites: values["pin-writes"],
     verify,
     keep: values.keep,

@@ -11,6 +11,7 @@ const defaults: SettingValues = {
   processes: 1,
   endpoint: ["127.0.0.1:7000"],
   timeout: "30s",
+  "stop-grace": "2s",
   "pin-writes": true,
   verify: false,
   keep: false,
@@ -42,6 +43,7 @@ describe("configuration", () => {
       readRatio: 0.5,
       seed: 42,
       timeoutMs: 30_000,
+      stopGraceMs: 2_000,
       size: { minBytes: 1024, maxBytes: 1024 },
     });
   });

@@ -10,7 +10,9 @@ import { Program } from "./program.js";
 export class VerifiedWorkload extends Program {
   constructor(endpoint: string, flags: readonly string[], environment: Readonly<Record<string, string>> = {}) {
     const endless = ["--mode", "balanced", "--duration", "10m", "--verify", "--progress", "json", "-o", "json"];
-    super(binary("workload"), ["--endpoint", endpoint, ...endless, ...flags], environment);
+    // Longer than an operation's own limit, so that the stop cuts off nothing, and one that hangs fails.
+    const grace = ["--stop-grace", "1m"];
+    super(binary("workload"), ["--endpoint", endpoint, ...endless, ...grace, ...flags], environment);
   }
 
   /** Resolves when this many more operations have ended. */
@@ -30,9 +32,7 @@ export class VerifiedWorkload extends Program {
       stderr: expect.stringContaining("stopped by a signal"),
     });
     const { errors, verification } = JSON.parse(this.stdout);
-    // The stop cuts off what a slow machine has not finished within two seconds. An example is the first of its kind.
-    const isCutOff = ({ example }) => /the (connection to DataNode \d+ at \S+|client) was closed/.test(example);
-    expect(Object.entries(errors).filter(([, error]) => !isCutOff(error))).toEqual([]);
+    expect(errors).toEqual({});
     expect(verification).toMatchObject({ linearizable: true });
   }
 

@@ -20,6 +20,9 @@ import { machineClock } from "./machine-clock.js";
 import { showProgress } from "./progress-display.js";
 import { requireWritable, writePage } from "./write-page.js";
 
+/** The time to check the history and write the report after a signal. */
+const reportTimeoutMs = 15_000;
+
 /** Starts a run that prints its results when it ends, or when it is closed. */
 export function startWorkload(config: WorkloadConfig, version: string): Running {
   const runId = Buffer.from(systemRandom().bytes(4)).toString("hex");
@@ -63,6 +66,7 @@ export function startWorkload(config: WorkloadConfig, version: string): Running 
   ended.catch(() => undefined);
   return {
     ended,
+    closeTimeoutMs: config.stopGraceMs + reportTimeoutMs,
     close: async () => {
       if (hasEnded) return;
       stopped = true;

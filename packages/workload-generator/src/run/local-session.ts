@@ -18,9 +18,6 @@ import type { Target } from "./target.js";
 /** Concurrent writes while preparing files: enough to fill every batch. */
 const prepareConcurrency = 256;
 
-/** How long operations in flight get after a stop. It is short because a person is waiting for the results. */
-const stopGraceMs = 2_000;
-
 export interface LocalSessionOptions {
   readonly share: Share;
   readonly connect: () => Promise<Target & AsyncDisposable>;
@@ -150,7 +147,7 @@ export class LocalSession implements Session {
     this.#stopped = true;
     this.#drive?.stop();
     // Closing the connection cancels the operations that are still pending.
-    this.#options.clock.after(stopGraceMs, () => void this.close());
+    this.#options.clock.after(this.#options.share.config.stopGraceMs, () => void this.close());
   }
 
   get progress(): SessionProgress {

@@ -19,6 +19,7 @@ const config = workloadConfig(
     processes: 1,
     endpoint: ["127.0.0.1:7000"],
     timeout: "30s",
+    "stop-grace": "2s",
     verify: true,
     keep: false,
     output: "table",

@@ -18,6 +18,7 @@ const flags: SettingValues = {
   processes: 1,
   endpoint: ["127.0.0.1:7000"],
   timeout: "1s",
+  "stop-grace": "2s",
   verify: false,
   keep: false,
   output: "table",
