@@ -53,7 +53,7 @@ describe("races", () => {
       // The winner may have received `unknown_outcome`. Otherwise, it must be the only client whose put succeeded.
       expect([name, claimed]).toEqual([name, ofFile[winner] === "unknown" ? [] : [winner]]);
     }
-    // How many outcomes are unknown depends on the machine's speed.
+    // How many outcomes are unknown depends on the machine's speed. In virtual time, `outcomes.test.ts` allows none.
     expect([...outcomes.values()].some((ofFile) => !ofFile.includes("unknown"))).toBe(true);
   });
 

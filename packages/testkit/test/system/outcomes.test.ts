@@ -69,6 +69,17 @@ test("64 writers of one busy file know their outcomes although all disks stall",
   expect(new Set(outcomes)).toEqual(new Set(["ok"]));
 });
 
+test("of 32 clients that race to create a file, one knows that it has won, and all others that they have lost", () =>
+  onUsedCluster(async (cluster) => {
+    const clients = await Promise.all(times(32, () => cluster.connect()));
+    for (let file = 0; file < 16; file += 1) {
+      const outcomes = await Promise.all(
+        clients.map(({ client }) => outcomeOf(client.put(`used/race-${file}`, "x", { ifAbsent: true }))),
+      );
+      expect(outcomes.filter((outcome) => !outcome.startsWith("precondition_failed"))).toEqual(["ok"]);
+    }
+  }));
+
 test.each([
   ["enabled", "suspended"],
   ["suspended", "enabled"],
