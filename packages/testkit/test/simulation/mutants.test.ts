@@ -6,10 +6,18 @@ import { type Mutant, scriptedPlans, mutants } from "./mutants/mutants.js";
 
 // Known failing seeds for mutants that take long to catch. If one no longer fails, the test searches for another.
 const knownSeeds: Readonly<Record<string, number>> = {
+  "damaged record: only a vote above the ceiling replaces it": 204,
+  "kept promise: may be used to propose, but not to refuse a condition": 247,
+  "ERASE: only if the record is still at the collected ballot": 251,
+  "end of a move: a takeover for another move does not count": 311,
+  "read: content belongs to the version that was voted on": 336,
+  "chosen value: a floor does not count as a vote for a tombstone": 490,
+  "REPLACE: the coordinator's replica votes after another one": 550,
+  "CREATE: no other attempt can have been erased": 580,
+  "REPLACE: only where two promises are a quorum": 936,
   "chosen value: is recognized by a hint of its own ballot, not of a higher one": 561,
   "floor: follows the promised ballot, not the accepted one": 1_000,
   "retry: its mark may have been erased with a collected tombstone": 982,
-  "chosen value: a floor does not count as a vote for a tombstone": 1_103,
   "mutation: a version's counter is above its predecessor's": 1_187,
   "PREPARE: any two promise quorums intersect": 1_289,
   "joining: a node first drops what it held of the partition": 2_435,

@@ -11,6 +11,8 @@ interface SystemMutant {
   readonly plan: (seed: number) => SystemPlan;
   /** The mutant must be caught within this many seeds, starting from 1. */
   readonly seedsMax: number;
+  /** One of these seeds that is known to catch it. The search begins there, and wraps around. */
+  readonly knownSeed?: number;
 }
 
 const mutants: readonly SystemMutant[] = [
@@ -110,6 +112,7 @@ const mutants: readonly SystemMutant[] = [
     ],
     plan: versions,
     seedsMax: 20,
+    knownSeed: 3,
   },
   {
     rule: "versions, rule 6: a sweep names the chunks of all versions",
@@ -122,6 +125,7 @@ const mutants: readonly SystemMutant[] = [
     ],
     plan: versions,
     seedsMax: 20,
+    knownSeed: 9,
   },
 ];
 
@@ -135,10 +139,11 @@ describe("some run fails without this rule", () => {
     process.stdout.write(`seed  removed rule\n${caughtBy.join("\n")}\n`);
   });
 
-  test.each(mutants)("$rule", async ({ rule, patches, plan, seedsMax }) => {
+  test.each(mutants)("$rule", async ({ rule, patches, plan, seedsMax, knownSeed = 1 }) => {
     const { runSystem: run } = await load(patches);
     let caught: { seed: number; violation: string } | undefined;
-    for (let seed = 1; seed <= seedsMax && !caught; seed += 1) {
+    for (let tried = 0; tried < seedsMax && !caught; tried += 1) {
+      const seed = 1 + ((knownSeed - 1 + tried) % seedsMax);
       const { violation } = await run(plan(seed));
       if (violation !== undefined) caught = { seed, violation };
     }
