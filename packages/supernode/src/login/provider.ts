@@ -134,7 +134,7 @@ async function translated<Result>(work: () => Promise<Result>): Promise<Result> 
     if (cause instanceof QuorumError) throw cause;
     if (
       cause instanceof oidc.AuthorizationResponseError ||
-      (cause instanceof oidc.ResponseBodyError && cause.status < 500)
+      (cause instanceof oidc.ResponseBodyError && cause.status < 500 && cause.status !== 429)
     ) {
       throw refusal(cause.error_description ?? cause.error, cause);
     }
