@@ -7,7 +7,7 @@ import {
   invalidArgument,
   QuorumError,
 } from "@quorumfs/core";
-import { alignedBuffers, crc32c } from "@quorumfs/platform";
+import { alignedBuffers, crc32c, pageBytes } from "@quorumfs/platform";
 import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChunkDamage } from "../chunk-damage.js";
 import {
@@ -204,10 +204,10 @@ export class ChunkReader {
       const { place, size } = cursor.row;
       const bytes = Math.min(size - start, Math.ceil((end - start) / blockBytes) * blockBytes, pieceBytes);
       let footer = this.#footers.get(place);
-      const withFooter = !footer && start + bytes === size && !bypassCache;
+      const withFooter = !footer && start + bytes === size;
       const enoughBytes = withFooter ? bytes + footerBytes({ size, keyBytes: keyBytes.length }) : bytes;
-      // Read one extra byte, because a file that has grown is damaged too.
-      const target = alignedBuffers.take(withFooter ? enoughBytes + 1 : bytes);
+      // Read beyond the footer, because a file that has grown is damaged too. Direct I/O needs whole pages.
+      const target = alignedBuffers.take(withFooter ? Math.ceil((enoughBytes + 1) / pageBytes) * pageBytes : bytes);
       const release = once(() => alignedBuffers.giveBack(target));
       try {
         if (!withFooter) footer ??= await this.#readFooter(cursor, bypassCache);
