@@ -9,7 +9,7 @@
  * same digests. Its first byte is the sub-range. The table follows from the other rows, and can be rebuilt from them.
  */
 import { Buffer } from "node:buffer";
-import { createHash } from "node:crypto";
+import { hash as hashOf } from "node:crypto";
 import { type Scheme, subRangeCount, type Table } from "@quorumfs/core";
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "./chunk-key.js";
 import { pageOf, prefixRange } from "./row-range.js";
@@ -46,8 +46,8 @@ export function digestEntryOf(
   if (!piece) return undefined;
   const group = Buffer.allocUnsafe(groupBytes);
   group.writeUInt32BE(groupOf(piece.shard, partitionOf(piece.upload, piece.index)));
-  const hash = createHash("sha256").update(chunkKeyBytes({ ...piece, shard: undefined }));
-  return Buffer.concat([group, hash.digest().subarray(0, digestBytes), pieceKey]);
+  const hash = hashOf("sha256", chunkKeyBytes({ ...piece, shard: undefined }), "buffer");
+  return Buffer.concat([group, hash.subarray(0, digestBytes), pieceKey]);
 }
 
 export function pieceOfEntry(entry: Buffer): Buffer {
