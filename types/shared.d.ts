@@ -669,6 +669,8 @@ interface Reach {
   readonly actions: readonly Action[];
   /** The paths that it is about begin with one of these. */
   readonly prefixes: readonly string[];
+  /** The same for the prefixes of listings. */
+  readonly listPrefixes: readonly string[];
   /** A condition or a pattern leaves out some of that. */
   readonly isRestricted: boolean;
 }
@@ -2763,6 +2765,8 @@ interface Login {
   readonly certificate?: OwnCertificate | undefined;
   /** Set if `key` is a session of a role. */
   readonly session?: LoginSession | undefined;
+  /** The default of `forwardedFor` in `connect`, for a process that is started on behalf of somebody elsewhere. */
+  readonly forwardedFor?: string | undefined;
 }
 interface LoginSession {
   readonly role: string;
@@ -2773,7 +2777,15 @@ interface LoginSession {
   /** A file in which Kubernetes or a CI system keeps a fresh token, which gives the next session. */
   readonly tokenFile?: string | undefined;
 }
-declare function formatLogin({ endpoints, clusterId, authority, key, certificate, session }: Login): string;
+declare function formatLogin({
+  endpoints,
+  clusterId,
+  authority,
+  key,
+  certificate,
+  session,
+  forwardedFor,
+}: Login): string;
 /**
  * @param source where the text is from, for messages
  * @throws QuorumError `invalid_argument`, without secrets
