@@ -96,7 +96,12 @@ describe("workload generator output", () => {
 test("a run whose process cannot be started does not block the next one", () => {
   const slot = { isTaken: false };
   // No process can have a null byte in an argument.
-  const runner = new WorkloadRunner({ endpoints: ["\0"], login: false, slot, clock: { wallMs: () => 0 } });
+  const runner = new WorkloadRunner({
+    endpoints: ["\0"],
+    connection: { login: false },
+    slot,
+    clock: { wallMs: () => 0 },
+  });
   expect(() => runner.start(workloadRequest({ mode: "balanced" }))).toThrow("null bytes");
   expect(slot.isTaken).toBe(false);
 });

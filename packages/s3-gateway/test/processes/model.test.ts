@@ -50,6 +50,7 @@ const supported: Record<string, object> = {
   GetBucketAcl: {},
   GetBucketLocation: {},
   GetBucketNotificationConfiguration: {},
+  GetBucketPolicyStatus: {},
   GetBucketRequestPayment: {},
   GetBucketVersioning: {},
   GetObject: {},
@@ -93,7 +94,7 @@ const supported: Record<string, object> = {
 
 /** The test's bucket has none of these configurations: a read returns 404 and a delete returns 204. */
 const absentConfiguration =
-  /^(Get|Delete)(Bucket(Cors|Encryption|Lifecycle(Configuration)?|OwnershipControls|Policy(Status)?|Replication|Tagging|Website)|PublicAccessBlock|ObjectLockConfiguration)$/;
+  /^(Get|Delete)(Bucket(Cors|Encryption|Lifecycle(Configuration)?|OwnershipControls|Policy|Replication|Tagging|Website)|PublicAccessBlock|ObjectLockConfiguration)$/;
 
 /** These operations need Object Lock or encrypting DataNodes, and are tested on clusters that have them. */
 const unavailable: Record<string, object> = {

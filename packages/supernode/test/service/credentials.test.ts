@@ -42,7 +42,8 @@ test("a partly written authority is ignored, but a complete one whose key is mis
 test("a rule that an earlier release stored as `all` with a prefix is shown with its four rights", async () => {
   const disk = new MemoryDisk();
   const key = AccessKey.fromPartial({ name: "ci", rules: ["all:builds/ci/", "all:logs"] });
-  await new KeyStore({ disk, log: silentLog }).commit({ name: "ci", key: { key, secrets: new Map() }, revision: 1 });
+  const keys = new Map([["ci", { key, secrets: new Map() }]]);
+  await disk.commit(new KeyStore({ disk, log: silentLog }).writesFor({ keys }, 1));
   expect(keysOn(disk).list()[0]?.rules).toEqual(["read,write,delete,list:builds/ci/", "purge:builds/ci/", "all:logs"]);
 });
 

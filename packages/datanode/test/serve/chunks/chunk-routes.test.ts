@@ -688,7 +688,8 @@ test("at most sixteen concurrent reads get large pieces", async () => {
   const reads = await Promise.all(
     Array.from({ length: readers }, () => read(channel, { index: 1, largePieces: true })),
   );
-  expect(firstPiecesKib.sort((a, b) => a - b)).toEqual([256, 256, ...Array.from({ length: 16 }, () => 1024)]);
+  // A whole chunk is read together with the page of its footer.
+  expect(firstPiecesKib.sort((a, b) => a - b)).toEqual([256, 256, ...Array.from({ length: 16 }, () => 1024 + 4)]);
   for (const messages of reads) {
     expect(Buffer.concat(messages.map(({ data }) => data)).equals(bytes)).toBe(true);
   }
