@@ -74,7 +74,12 @@ async function plaintextParts(cluster: ProcessCluster): Promise<readonly string[
   for (const entry of await readdir(nodeDirectory(cluster), { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
     const path = join(entry.parentPath, entry.name);
-    if (!(await readFile(path)).includes(secret)) continue;
+    const content = await readFile(path).catch((error) =>
+      error.code === "ENOENT" ? undefined : Promise.reject(error as Error),
+    );
+    // The running node has renamed the file. Start again, since its new name may not be in this listing.
+    if (!content) return plaintextParts(cluster);
+    if (!content.includes(secret)) continue;
     parts.add(path.slice(nodeDirectory(cluster).length + 1).split("/")[0] ?? "");
   }
   return [...parts].sort();

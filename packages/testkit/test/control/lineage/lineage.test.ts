@@ -64,7 +64,7 @@ const mutants = [
   ],
   [
     "a change of keys counts as a change of the view",
-    [{ file: "supernode/src/leader.ts", find: "state.apply({}, writes)", replace: "disk.commit(writes)" }],
+    [{ file: "supernode/src/leader.ts", find: "state.apply(change, writes)", replace: "disk.commit(writes)" }],
     "a key",
     "old keys",
   ],
