@@ -28,7 +28,7 @@ import { encryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import { directFileSystem } from "./direct-file-system.js";
 import { lockDirectory } from "./directory-lock.js";
-import { blockingFileSystem, nodeFileSystem } from "./node-file-system.js";
+import { nodeFileSystem, withBlockingOpens } from "./node-file-system.js";
 import { type FileSystem as ReleasedFileSystem, storeFileSystem } from "./released-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
 
@@ -60,7 +60,7 @@ export interface ContentFilesOptions {
   readonly quarantineBytesMax?: number;
   /** Whether writes, and reads that ask for it, bypass the page cache where that is possible; default true. */
   readonly directIo?: boolean;
-  /** Whether the main thread may wait for a fast disk when it opens or renames a file; default false. */
+  /** Whether the main thread may wait for a fast disk when it opens a file for reading; default false. */
   readonly mayBlock?: boolean;
   /** For tests: replaces the real file system. */
   readonly fileSystem?: ReleasedFileSystem | FileSystem;
@@ -95,9 +95,8 @@ export function openContentFiles(options: ContentFilesOptions): ContentFiles & R
 }
 
 function realFileSystem({ directIo = true, mayBlock = false }: ContentFilesOptions): FileSystem {
-  const blocking = mayBlock && process.platform === "linux" ? new BlockingCalls() : undefined;
-  if (directIo) return directFileSystem(blocking);
-  return blocking ? blockingFileSystem(blocking) : nodeFileSystem;
+  const fileSystem = directIo ? directFileSystem() : nodeFileSystem;
+  return mayBlock ? withBlockingOpens(fileSystem, new BlockingCalls()) : fileSystem;
 }
 
 function newestShelf(directory: string): { readonly number: number; readonly names: readonly string[] } {

@@ -1,34 +1,32 @@
 import { constants } from "node:fs";
-import type { BlockingCalls } from "../blocking-calls.js";
 import { DirectReader } from "../content/direct-reading.js";
 import { DirectWriter } from "../content/direct-writing.js";
 import type { FileSystem, OpenFile } from "../content/file-system.js";
 import { systemCodeOf } from "../content/system-error.js";
-import { blockingFileSystem, createFlags, nodeFileSystem, openFile } from "./node-file-system.js";
+import { createFlags, nodeFileSystem, openFile } from "./node-file-system.js";
 
 /**
  * The operating system's files, with direct I/O on Linux for all writes and for the reads that ask for it. That saves
  * the CPU time for filling the page cache, and leaves the cache to data that is read again and again.
  */
-export function directFileSystem(blocking?: BlockingCalls): FileSystem {
+export function directFileSystem(): FileSystem {
   if (process.platform !== "linux") return nodeFileSystem;
-  const cached = blocking ? blockingFileSystem(blocking) : nodeFileSystem;
   return {
-    ...cached,
-    create: (path) => create(path, blocking),
-    open: (path, options) => (options?.bypassCache ? openUncached(path) : cached.open(path)),
+    ...nodeFileSystem,
+    create,
+    open: (path, options) => (options?.bypassCache ? openUncached(path) : nodeFileSystem.open(path)),
   };
 }
 
-function create(path: string, blocking: BlockingCalls | undefined): Promise<OpenFile> {
+function create(path: string): Promise<OpenFile> {
   const openDirect = () => openFile(path, constants.O_WRONLY | constants.O_DIRECT);
-  return openFile(path, createFlags, { wrap: (file) => new DirectWriter({ file, openDirect }), blocking });
+  return openFile(path, createFlags, (file) => new DirectWriter({ file, openDirect }));
 }
 
 function openUncached(path: string): Promise<OpenFile> {
   const openCached = () => nodeFileSystem.open(path);
   const wrap = (file: OpenFile) => new DirectReader({ file, openCached });
-  return openFile(path, constants.O_RDONLY | constants.O_DIRECT, { wrap }).catch((error: unknown) => {
+  return openFile(path, constants.O_RDONLY | constants.O_DIRECT, wrap).catch((error: unknown) => {
     if (systemCodeOf(error) === "EINVAL") return openCached();
     throw error;
   });

@@ -1,16 +1,4 @@
-import {
-  close,
-  closeSync,
-  constants,
-  fdatasync,
-  fsync,
-  open,
-  openSync,
-  read,
-  rename,
-  renameSync,
-  writev,
-} from "node:fs";
+import { close, closeSync, constants, fdatasync, fsync, open, openSync, read, rename, writev } from "node:fs";
 import { mkdir, readdir, rmdir, stat, unlink } from "node:fs/promises";
 import { volumeSpace } from "@quorumfs/platform";
 import type { BlockingCalls } from "../blocking-calls.js";
@@ -24,7 +12,6 @@ import {
 } from "../content/file-system.js";
 
 export const createFlags = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL;
-const fileMode = 0o644;
 
 /** The real file system. Uses raw descriptors, because `FileHandle` costs several times as much per small operation. */
 export const nodeFileSystem: FileSystem = {
@@ -44,38 +31,25 @@ export const nodeFileSystem: FileSystem = {
   space: volumeSpace,
 };
 
-/** The same, but the main thread opens and renames files while the disk is fast. Reads, writes and syncs never block. */
-export function blockingFileSystem(blocking: BlockingCalls): FileSystem {
-  return {
-    ...nodeFileSystem,
-    create: (path) => openFile(path, createFlags, { blocking }),
-    open: (path) => openFile(path, constants.O_RDONLY, { blocking }),
-    rename: (path, newPath) =>
-      runNow(blocking, () => renameSync(path, newPath)) ?? nodeFileSystem.rename(path, newPath),
+export function openFile(path: string, flags: number, wrap = (file: OpenFile) => file): Promise<OpenFile> {
+  return opened(path, flags, (descriptor) => wrap(new NodeFile(descriptor, (flags & constants.O_WRONLY) !== 0)));
+}
+
+/** Opens files for cached reads on the main thread while the disk is fast, as the pages of the tables are read. */
+export function withBlockingOpens(fileSystem: FileSystem, blocking: BlockingCalls): FileSystem {
+  const openNow = async (path: string): Promise<OpenFile> => {
+    const fromMs = performance.now();
+    try {
+      return new NodeFile(openSync(path, constants.O_RDONLY), false);
+    } finally {
+      blocking.record({ fromMs, untilMs: performance.now() });
+    }
   };
-}
-
-interface OpenOptions {
-  readonly wrap?: (file: OpenFile) => OpenFile;
-  readonly blocking?: BlockingCalls | undefined;
-}
-
-export function openFile(
-  path: string,
-  flags: number,
-  { wrap = (file) => file, blocking }: OpenOptions = {},
-): Promise<OpenFile> {
-  const fileOf = (descriptor: number) => wrap(new NodeFile(descriptor, (flags & constants.O_WRONLY) !== 0));
-  return runNow(blocking, () => fileOf(openSync(path, flags, fileMode))) ?? opened(path, flags, fileOf);
-}
-
-/** @returns undefined if the call has to go to the thread pool */
-function runNow<T>(blocking: BlockingCalls | undefined, call: () => T): Promise<T> | undefined {
-  const fromMs = performance.now();
-  if (!blocking?.isAllowed(fromMs)) return undefined;
-  const result = new Promise<T>((resolve) => resolve(call()));
-  blocking.record({ fromMs, untilMs: performance.now() });
-  return result;
+  return {
+    ...fileSystem,
+    open: (path, options) =>
+      options?.bypassCache || !blocking.isAllowed(performance.now()) ? fileSystem.open(path, options) : openNow(path),
+  };
 }
 
 const nothingToSync: OpenDirectory = { sync: async () => undefined, close: async () => undefined };
@@ -148,7 +122,7 @@ export function writeAll(descriptor: number, pieces: readonly Uint8Array[], posi
 
 function opened<T>(path: string, flags: number, wrap: (descriptor: number) => T): Promise<T> {
   return new Promise((resolve, reject) => {
-    open(path, flags, fileMode, (error, descriptor) => {
+    open(path, flags, 0o644, (error, descriptor) => {
       if (error) reject(error);
       else resolve(wrap(descriptor));
     });
