@@ -27,7 +27,7 @@ export type KeepsHeader = (name: string, value: string) => Promise<boolean>;
  * Attributes that describe how the source stores an object. They are not copied: the target has its own storage and
  * access rules.
  */
-const localAttribute = /^s3:(content|acl|class|encryption)$/;
+const localAttribute = /^s3:(content|acl|class|encryption|import)$/;
 const standardHeader = /^(cache-control|content-(disposition|encoding|language|type)|expires)$/;
 const headerName = /^[\w!#$%&'*+.^`|~-]+$/;
 const metadataBytesMax = 2048;

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
-import { type ErrorCode, invalidArgument, QuorumError } from "@quorumfs/core";
+import { assert, type ErrorCode, invalidArgument, QuorumError } from "@quorumfs/core";
 import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import aws4 from "aws4";
 import { percentEncoded } from "../percent-encoded.js";
@@ -12,7 +12,10 @@ import type { S3Credentials, S3Store } from "../s3-settings.js";
 const documentBytesMax = 8 * 1024 * 1024;
 
 export interface S3ConnectionOptions extends S3Store {
+  /** Empty for requests to the store itself. */
   readonly bucket: string;
+  /** Refuses to send anything but GET and HEAD. */
+  readonly isReadOnly?: boolean;
   readonly credentials: S3Credentials;
   /** The longest time without progress. */
   readonly timeoutMs: number;
@@ -33,6 +36,33 @@ export interface S3Request {
 export interface S3Response {
   readonly header: (name: string) => string;
   readonly document: XmlElement | undefined;
+}
+
+/** A response whose body has not been read. The caller must read it to its end, or call `discard`. */
+export interface S3Stream {
+  readonly status: number;
+  /** By lower-case name, with one character for each byte. */
+  readonly headers: Readonly<Record<string, string | undefined>>;
+  readonly body: AsyncIterable<Uint8Array>;
+  readonly discard: () => void;
+}
+
+/** The `cause` of an error with which the store has answered. */
+export class S3Refusal {
+  readonly status: number;
+  /** S3's name for the error, such as `NoSuchKey`. Empty if the answer has none. */
+  readonly code: string;
+  readonly headers: http.IncomingHttpHeaders;
+
+  constructor({ statusCode = 0, headers }: IncomingMessage, code: string) {
+    this.status = statusCode;
+    this.code = code;
+    this.headers = headers;
+  }
+
+  static of(thrown: unknown): S3Refusal | undefined {
+    return thrown instanceof QuorumError && thrown.cause instanceof S3Refusal ? thrown.cause : undefined;
+  }
 }
 
 /** All methods fail with a QuorumError, which is retryable if the store is down or busy. */
@@ -62,16 +92,28 @@ export class S3Connection {
     throw invalidArgument(`${this.#options.endpoint.origin} does not support ranges`);
   }
 
+  /** Sends a request, and leaves the body of a successful response to the caller. */
+  async open(request: S3Request): Promise<S3Stream> {
+    const response = await this.#send(request);
+    const { statusCode: status = 0 } = response;
+    if (status >= 300) throw this.#responseError(response, await this.#documentOf(response));
+    // Only `set-cookie` can be a list.
+    const headers = response.headers as S3Stream["headers"];
+    const discard = () => void (request.method === "HEAD" ? response.resume() : response.destroy());
+    return { status, headers, body: this.#bodyOf(response), discard };
+  }
+
   close(): void {
     this.#agent.destroy();
   }
 
   #send({ method, key = "", query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
-    const { endpoint, region, bucket, credentials, timeoutMs, signal } = this.#options;
+    const { endpoint, region, bucket, credentials, timeoutMs, signal, isReadOnly } = this.#options;
+    assert(!isReadOnly || method === "GET" || method === "HEAD", "a read-only connection sends only GET and HEAD");
     const search = Object.entries(query)
       .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
       .join("&");
-    const path = `/${bucket}/${key.split("/").map(percentEncoded).join("/")}${search && `?${search}`}`;
+    const path = `${bucket && `/${bucket}`}/${key.split("/").map(percentEncoded).join("/")}${search && `?${search}`}`;
     const headersWithMd5 = {
       ...headers,
       ...(body && { "content-md5": createHash("md5").update(body).digest("base64") }),
@@ -130,12 +172,14 @@ export class S3Connection {
     }
   }
 
-  #responseError({ statusCode = 0, statusMessage }: IncomingMessage, document: XmlElement | undefined): QuorumError {
+  #responseError(response: IncomingMessage, document: XmlElement | undefined): QuorumError {
+    const { statusCode = 0, statusMessage } = response;
     const name = textOf(document, "Code");
     const reason = name === "" ? `${statusCode} ${statusMessage}` : `${name}: ${textOf(document, "Message")}`;
     return new QuorumError({
       code: codeOf(statusCode, name),
       message: `${this.#options.endpoint.origin} answered ${reason}`,
+      cause: new S3Refusal(response, name),
     });
   }
 
