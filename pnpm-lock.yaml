@@ -473,6 +473,9 @@ importers:
       '@quorumfs/core':
         specifier: workspace:*
         version: link:../core
+      hash-wasm:
+        specifier: 4.13.0
+        version: 4.13.0
     optionalDependencies:
       '@node-rs/crc32-sse42':
         specifier: npm:@node-rs/crc32-linux-x64-gnu@1.10.7
@@ -532,9 +535,6 @@ importers:
       '@quorumfs/service':
         specifier: workspace:*
         version: link:../service
-      hash-wasm:
-        specifier: 4.13.0
-        version: 4.13.0
     devDependencies:
       '@aws-sdk/client-s3':
         specifier: 3.1194.0

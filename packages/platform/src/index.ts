@@ -35,4 +35,17 @@ export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
 export { encodeShards } from "./erasure/encode.js";
 export { computeShards } from "./erasure/reed-solomon.js";
+export { type ChecksumAlgorithm, checksumAlgorithms, parseChecksumAlgorithm } from "./s3/checksum-algorithm.js";
+export {
+  attributeOfFacts,
+  type Checksum,
+  type ContentFacts,
+  factsOf,
+  partRunsOf,
+  partSumsOf,
+  reservedPrefix,
+} from "./s3/content-facts.js";
+export { metaPrefix, parseObjectHeaders, standardHeaderSet, unfitForHeader } from "./s3/object-headers.js";
+export { type RunningChecksum, runningChecksum } from "./s3/running-checksum.js";
+export { loadChecksum } from "./s3/wasm-checksums.js";
 export { consuming, hashStream } from "./streams.js";

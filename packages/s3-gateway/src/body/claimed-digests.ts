@@ -1,6 +1,6 @@
+import { type ChecksumAlgorithm, checksumAlgorithms, parseChecksumAlgorithm } from "@quorumfs/platform";
 import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
-import { type ChecksumAlgorithm, checksumAlgorithms, parseChecksumAlgorithm } from "./checksum-algorithm.js";
 
 /** The digests that a client declares for its body, apart from the signature. */
 export interface ClaimedDigests {

@@ -1,8 +1,7 @@
 /** Computes an object's checksum from those of its parts, without rereading them. */
+import { type ChecksumAlgorithm, runningChecksum } from "@quorumfs/platform";
 import { S3Error } from "../s3-error.js";
-import type { ChecksumAlgorithm } from "./checksum-algorithm.js";
 import { combineCrcs } from "./combine-crcs.js";
-import { runningChecksum } from "./running-checksum.js";
 
 export interface PartChecksum {
   /** In bytes. */

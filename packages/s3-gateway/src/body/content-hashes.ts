@@ -1,8 +1,6 @@
 /** The digests that S3 needs: an MD5 and a checksum. Each is computed once, and only if required. */
 import { createHash, type Hash } from "node:crypto";
-import type { ChecksumAlgorithm } from "./checksum-algorithm.js";
-import { type RunningChecksum, runningChecksum } from "./running-checksum.js";
-import { loadChecksum } from "./wasm-checksums.js";
+import { type ChecksumAlgorithm, loadChecksum, runningChecksum, type RunningChecksum } from "@quorumfs/platform";
 
 export interface HashOptions {
   readonly checksum?: ChecksumAlgorithm | undefined;

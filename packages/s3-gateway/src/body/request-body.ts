@@ -1,11 +1,11 @@
 import type { IncomingMessage } from "node:http";
 import type { ByteSource } from "@quorumfs/client";
 import type { Clock } from "@quorumfs/core";
+import type { ChecksumAlgorithm } from "@quorumfs/platform";
 import type { Authentication } from "../auth/authenticate.js";
 import type { PayloadSignature } from "../auth/payload-signature.js";
 import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
-import type { ChecksumAlgorithm } from "./checksum-algorithm.js";
 import { CheckedBody, documentTooLarge } from "./checked-body.js";
 import { ChunkedDecoder } from "./chunked-decoder.js";
 import { claimedDigestsOf } from "./claimed-digests.js";

@@ -2,18 +2,24 @@
 import { createHash } from "node:crypto";
 import type { FileInfo } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { checksumAlgorithms } from "../body/checksum-algorithm.js";
+import {
+  attributeOfFacts,
+  type Checksum,
+  checksumAlgorithms,
+  type ContentFacts,
+  factsOf,
+  loadChecksum,
+  partRunsOf,
+  partSumsOf,
+} from "@quorumfs/platform";
 import { checksumHeaderOf } from "../body/claimed-digests.js";
 import { combineChecksums } from "../body/combine-checksums.js";
-import { loadChecksum } from "../body/wasm-checksums.js";
 import type { Answer } from "../http/answer.js";
 import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
-import { attributeOfFacts, type Checksum, type ContentFacts, factsOf } from "../objects/content-facts.js";
 import { checksumXml } from "../objects/copy-object.js";
 import { optionHeaders } from "../objects/object-options.js";
-import { partRunsOf, partSumsOf } from "../objects/object-parts.js";
 import { newVersionHeaders } from "../objects/object-version.js";
 import { currentFile, findEarlierWrite, runConditional } from "../objects/write-condition.js";
 import type { Call } from "../operations/call.js";

@@ -1,7 +1,6 @@
+import { type Checksum, type ChecksumAlgorithm, checksumAlgorithms } from "@quorumfs/platform";
 import type { Answer } from "../http/answer.js";
 import { text, xmlDocument } from "../http/xml.js";
-import { type ChecksumAlgorithm, checksumAlgorithms } from "../body/checksum-algorithm.js";
-import type { Checksum } from "../objects/content-facts.js";
 import { lockOfRequest } from "../objects/object-lock.js";
 import { optionHeaders } from "../objects/object-options.js";
 import { uploadIdFor } from "../objects/storage-class.js";

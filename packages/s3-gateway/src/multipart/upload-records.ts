@@ -4,9 +4,8 @@
  */
 import { QuorumError, s3UploadRecords, type S3UploadTarget } from "@quorumfs/core";
 import type { FileInfo, ListEntry, QuorumFs, UploadedPart } from "@quorumfs/client";
-import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
+import type { Checksum, ChecksumAlgorithm } from "@quorumfs/platform";
 import { isoDateOf } from "../http/adapters/http-date.js";
-import type { Checksum } from "../objects/content-facts.js";
 import type { Lock } from "../objects/object-lock.js";
 import { classAttributeOf, storageClassOf } from "../objects/storage-class.js";
 import { S3Error } from "../s3-error.js";

@@ -5,12 +5,12 @@
 import { crc32 } from "node:zlib";
 import { inlineBytesMax } from "@quorumfs/core";
 import type { ByteSource, FileInfo, PutResult } from "@quorumfs/client";
+import { attributeOfFacts, factsOf } from "@quorumfs/platform";
 import type { RequestBody } from "../body/request-body.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checksumHeaders } from "./object-headers.js";
-import { attributeOfFacts, factsOf } from "./content-facts.js";
 import { lockOfRequest } from "./object-lock.js";
 import { encryptionAttribute } from "./object-options.js";
 import { newVersionHeaders } from "./object-version.js";

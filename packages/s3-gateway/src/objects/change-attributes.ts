@@ -4,9 +4,9 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { ConditionOptions, FileInfo } from "@quorumfs/client";
+import { attributeOfFacts, type ContentFacts, factsOf } from "@quorumfs/platform";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { attributeOfFacts, type ContentFacts, factsOf } from "./content-facts.js";
 import { type ObjectVersion, onVersion, statVersion } from "./object-version.js";
 import { currentFile, isConditionFailure } from "./write-condition.js";
 

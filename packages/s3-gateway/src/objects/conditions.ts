@@ -1,10 +1,10 @@
 /** `If-Match` and the other conditional headers for reads: RFC 9110, section 13.2.2. */
 import type { FileInfo } from "@quorumfs/client";
+import { factsOf } from "@quorumfs/platform";
 import { secondsOfDate } from "../http/adapters/http-date.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
-import { factsOf } from "./content-facts.js";
 import { headersOfAttributes } from "./metadata.js";
 
 /**

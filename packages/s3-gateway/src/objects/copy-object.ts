@@ -4,8 +4,14 @@
  */
 import { noop } from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/client";
+import {
+  attributeOfFacts,
+  type Checksum,
+  type ChecksumAlgorithm,
+  type ContentFacts,
+  factsOf,
+} from "@quorumfs/platform";
 import { onVersionId } from "../auth/authorize.js";
-import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 import { type ContentHashes, contentHashes } from "../body/content-hashes.js";
 import type { Answer } from "../http/answer.js";
 import { isoSecondsOf } from "../http/adapters/http-date.js";
@@ -15,7 +21,6 @@ import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { replaceAttributes, retryOnConflict } from "./change-attributes.js";
 import { checkReadConditions } from "./conditions.js";
-import { attributeOfFacts, type Checksum, type ContentFacts, factsOf } from "./content-facts.js";
 import { copySourceOf, readSource, sourceHeaders } from "./copy-source.js";
 import { attributesOfHeaders } from "./metadata.js";
 import { type Lock, lockOfRequest } from "./object-lock.js";

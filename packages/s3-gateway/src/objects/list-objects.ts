@@ -1,11 +1,11 @@
 /** ListObjects, ListObjectsV2, and ListObjectVersions: one listing, three XML formats. */
 import type { FileInfo, ListEntry, VersionEntry } from "@quorumfs/client";
+import { factsOf } from "@quorumfs/platform";
 import { isoSecondsOf } from "../http/adapters/http-date.js";
 import type { Answer } from "../http/answer.js";
 import { element, escaped, text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { factsOf } from "./content-facts.js";
 import { storageClassOf } from "./storage-class.js";
 import { ownerXml } from "./owner.js";
 

@@ -1,11 +1,11 @@
 /** GetObjectAttributes: returns selected HEAD information as XML. */
 import type { FileInfo } from "@quorumfs/client";
+import { type ContentFacts, factsOf } from "@quorumfs/platform";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checkReadConditions } from "./conditions.js";
-import { type ContentFacts, factsOf } from "./content-facts.js";
 import { checksumXml } from "./copy-object.js";
 import { storageClassOf } from "./storage-class.js";
 import { partsCountOf, locatePart } from "./object-parts.js";

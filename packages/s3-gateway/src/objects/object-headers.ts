@@ -1,8 +1,8 @@
 import type { FileInfo } from "@quorumfs/client";
+import { type Checksum, type ContentFacts, factsOf } from "@quorumfs/platform";
 import { httpDateOf } from "../http/adapters/http-date.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
-import { type Checksum, type ContentFacts, factsOf } from "./content-facts.js";
 import { headersOfAttributes } from "./metadata.js";
 import { lockHeaders } from "./object-lock.js";
 import { optionHeaders } from "./object-options.js";

@@ -1,7 +1,7 @@
 /** The parts of a multipart object. Clients download it part by part, and verify each part's checksum. */
 import type { FileInfo } from "@quorumfs/client";
+import type { Checksum, ContentFacts } from "@quorumfs/platform";
 import { S3Error } from "../s3-error.js";
-import type { Checksum, ContentFacts, PartRun } from "./content-facts.js";
 
 export interface PartLocation {
   readonly offset: number;
@@ -12,26 +12,6 @@ export interface PartLocation {
 }
 
 const numberMax = 10_000;
-/** No real client uses more part sizes than this. Beyond it, the part layout is not stored. */
-const runsMax = 100;
-/** Limited because every listing includes them. Enough for 380 CRC32s, which is 3 GiB in parts of 8 MiB. */
-const sumsLengthMax = 2048;
-
-export function partRunsOf(sizes: readonly number[]): readonly PartRun[] | undefined {
-  const runs: { size: number; count: number }[] = [];
-  for (const size of sizes) {
-    const last = runs.at(-1);
-    if (last?.size === size) last.count += 1;
-    else runs.push({ size, count: 1 });
-  }
-  return runs.length <= runsMax ? runs : undefined;
-}
-
-/** @param sums in base64, all of the same length */
-export function partSumsOf(sums: readonly string[]): string | undefined {
-  const text = Buffer.concat(sums.map((sum) => Buffer.from(sum, "base64"))).toString("base64");
-  return text.length <= sumsLengthMax ? text : undefined;
-}
 
 /** @throws S3Error `InvalidArgument` */
 export function partNumberOf(text: string | undefined): number {

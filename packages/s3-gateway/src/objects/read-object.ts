@@ -1,11 +1,11 @@
 /** GET and HEAD of an object. */
 import { QuorumError } from "@quorumfs/core";
 import type { FileInfo, ReadResult } from "@quorumfs/client";
+import { type ContentFacts, factsOf } from "@quorumfs/platform";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checkReadConditions, satisfiesIfRange } from "./conditions.js";
-import { type ContentFacts, factsOf } from "./content-facts.js";
 import { checksumHeaders, objectHeaders } from "./object-headers.js";
 import { partNumberOf, type PartLocation, locatePart } from "./object-parts.js";
 import { type ObjectVersion, onVersion, requestedVersion, statVersion } from "./object-version.js";

@@ -2,14 +2,13 @@
 import { crc32 } from "node:zlib";
 import type { FileInfo } from "@quorumfs/client";
 import { inlineBytesMax } from "@quorumfs/core";
+import { attributeOfFacts, type ChecksumAlgorithm, type ContentFacts } from "@quorumfs/platform";
 import { factsOfHeaders } from "../auth/authorize.js";
-import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 import { algorithmOf } from "../body/claimed-digests.js";
 import type { BodyDigests, RequestBody } from "../body/request-body.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
-import { attributeOfFacts, type ContentFacts } from "./content-facts.js";
 import { attributesOfHeaders } from "./metadata.js";
 import { lockOfRequest } from "./object-lock.js";
 import { optionAttributes, optionHeaders } from "./object-options.js";

@@ -4,10 +4,10 @@
  */
 import { QuorumError } from "@quorumfs/core";
 import type { ConditionOptions, FileInfo, QuorumFs } from "@quorumfs/client";
+import { factsOf } from "@quorumfs/platform";
 import type { Call, RepeatableMutation } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { matches, preconditionFailed } from "./conditions.js";
-import { factsOf } from "./content-facts.js";
 
 /** What is passed to the cluster: the conditions, and the id that makes a retry safe. */
 export type WriteOptions = ConditionOptions & RepeatableMutation & { readonly ifAbsent?: boolean };

@@ -5,7 +5,7 @@
  * listed.
  */
 import { isPublicAcl } from "@quorumfs/core";
-import { checksumAlgorithms } from "../body/checksum-algorithm.js";
+import { checksumAlgorithms } from "@quorumfs/platform";
 import { checksumHeaderOf } from "../body/claimed-digests.js";
 import { transitionMinimumHeader, transitionMinimums } from "../buckets/lifecycle-operations.js";
 import type { RequestHead } from "../http/request-head.js";

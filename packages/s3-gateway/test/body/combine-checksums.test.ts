@@ -1,8 +1,7 @@
 import { beforeAll, describe, expect, it } from "@jest/globals";
+import { type ChecksumAlgorithm, checksumAlgorithms, loadChecksum } from "@quorumfs/platform";
 import { combineChecksums } from "../../src/body/combine-checksums.js";
 import { contentHashes } from "../../src/body/content-hashes.js";
-import { type ChecksumAlgorithm, checksumAlgorithms } from "../../src/body/checksum-algorithm.js";
-import { loadChecksum } from "../../src/body/wasm-checksums.js";
 
 beforeAll(async () => {
   for (const algorithm of checksumAlgorithms) await loadChecksum(algorithm);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import { attributeOfFacts, factsOf } from "../../src/objects/content-facts.js";
+import { attributeOfFacts, factsOf } from "@quorumfs/platform";
 
 const etag = "0123456789abcdef".repeat(4);
 const other = `${"0".repeat(48)}0123456789abcdee`;

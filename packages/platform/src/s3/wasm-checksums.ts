@@ -1,13 +1,15 @@
 /** The checksums that Node.js lacks, and that only WebAssembly computes fast enough. */
-import { createCRC64, createXXHash128, createXXHash3, createXXHash64, type IHasher } from "hash-wasm";
+import type { IHasher } from "hash-wasm";
 import type { ChecksumAlgorithm } from "./checksum-algorithm.js";
 
+// Loaded on first use, so that other programs do not pay for it.
+const library = () => import("hash-wasm");
 const creators: { readonly [algorithm in ChecksumAlgorithm]?: () => Promise<IHasher> } = {
   // The polynomial is reflected, as the library wants it.
-  CRC64NVME: () => createCRC64("9a6c9329ac4bc9b5"),
-  XXHASH64: () => createXXHash64(),
-  XXHASH3: () => createXXHash3(),
-  XXHASH128: () => createXXHash128(),
+  CRC64NVME: async () => (await library()).createCRC64("9a6c9329ac4bc9b5"),
+  XXHASH64: async () => (await library()).createXXHash64(),
+  XXHASH3: async () => (await library()).createXXHash3(),
+  XXHASH128: async () => (await library()).createXXHash128(),
 };
 
 // All requests share one hasher for each algorithm: it takes 20 ms to create, and its state is small enough to swap.

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { crc32, crc32c } from "@quorumfs/platform";
+import { crc32, crc32c } from "../crc.js";
 import type { ChecksumAlgorithm } from "./checksum-algorithm.js";
 import { WasmChecksum } from "./wasm-checksums.js";
 

@@ -3,9 +3,8 @@
  * together with the cluster's content hash, and ignored if that no longer matches, because an append keeps a file's
  * attributes.
  */
-import type { FileInfo } from "@quorumfs/client";
 import { isS3Token, s3FactsAttribute, s3FactsBoundDigits, s3FactsOf } from "@quorumfs/core";
-import { checksumAlgorithms, type ChecksumAlgorithm } from "../body/checksum-algorithm.js";
+import { checksumAlgorithms, type ChecksumAlgorithm } from "./checksum-algorithm.js";
 
 /** Attributes with this prefix are reserved for the gateway. Clients cannot read or set them as metadata. */
 export const reservedPrefix = "s3:";
@@ -53,7 +52,7 @@ export function attributeOfFacts(etag: string, facts: ContentFacts): Record<stri
   return { [s3FactsAttribute]: JSON.stringify(stored) };
 }
 
-export function factsOf(file: Pick<FileInfo, "etag" | "attributes">): ContentFacts {
+export function factsOf(file: Parameters<typeof s3FactsOf>[0]): ContentFacts {
   const { etag, sum, parts, partSums, upload } = s3FactsOf(file);
   return {
     etag,
@@ -73,4 +72,25 @@ function checksumOf([name, value, type]: readonly unknown[]): Checksum | undefin
 function partRunOf(run: unknown): PartRun[] {
   const [size, count] = Array.isArray(run) ? (run as readonly unknown[]) : [];
   return typeof size === "number" && typeof count === "number" ? [{ size, count }] : [];
+}
+
+/** No real client uses more part sizes than this. Beyond it, the part layout is not stored. */
+const runsMax = 100;
+/** Limited because every listing includes them. Enough for 380 CRC32s, which is 3 GiB in parts of 8 MiB. */
+const sumsLengthMax = 2048;
+
+export function partRunsOf(sizes: readonly number[]): readonly PartRun[] | undefined {
+  const runs: { size: number; count: number }[] = [];
+  for (const size of sizes) {
+    const last = runs.at(-1);
+    if (last?.size === size) last.count += 1;
+    else runs.push({ size, count: 1 });
+  }
+  return runs.length <= runsMax ? runs : undefined;
+}
+
+/** @param sums in base64, all of the same length */
+export function partSumsOf(sums: readonly string[]): string | undefined {
+  const text = Buffer.concat(sums.map((sum) => Buffer.from(sum, "base64"))).toString("base64");
+  return text.length <= sumsLengthMax ? text : undefined;
 }
