@@ -11,6 +11,7 @@ services:
     build:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
+    user: "1000:1000"
     command: [quorumfs-server, --host=quorumfs, --allow-http, --public-url=http://127.0.0.1:9000]
     environment:
       # Set your own before you publish the ports to other machines.

@@ -12,6 +12,8 @@ export interface ConsoleConfig {
   readonly token?: string | undefined;
   /** Host names by which browsers reach the console, for example through a proxy, in addition to the loopback names. */
   readonly names?: readonly string[];
+  /** With a certificate, also serves plain HTTP to other machines. Default false. */
+  readonly allowsHttp?: boolean;
 }
 
 /** The validated settings, with defaults filled in. */

@@ -135,6 +135,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
     handler,
     tls,
     allowsPlaintext: (request) =>
+      options.config.allowsHttp === true ||
       allowsPlaintextDefault(request) ||
       (security?.tlsMode === "optional" && Object.hasOwn(publicRoutes, `GET ${request.path}`)),
     // Uploads have no time limit as long as they make progress.

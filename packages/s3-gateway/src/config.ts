@@ -15,6 +15,8 @@ export interface S3GatewayConfig {
   readonly publicUrl?: string | undefined;
   /** Base domains for virtual-hosted requests, as in `BUCKET.s3.example.com`. */
   readonly domains: readonly string[];
+  /** The region that the gateway reports. Requests may be signed for any. Default: `us-east-1`. */
+  readonly region?: string | undefined;
   /** Origins whose scripts may use the gateway; `*` allows all, and an empty list none. */
   readonly corsOrigins: readonly string[];
   /** Address ranges whose `X-Forwarded-For` and `X-Forwarded-Proto` count in the conditions of policies. */
@@ -58,6 +60,9 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
   }
   if (!Number.isInteger(port) || port < 0 || port > 65_535) {
     throw invalidArgument(`the port must be a whole number from 0 to 65535, got ${port}`);
+  }
+  if (config.region !== undefined && !/^[\w-]{1,64}$/.test(config.region)) {
+    throw invalidArgument(`region ${JSON.stringify(config.region)} is not valid; write it like eu-west-1`);
   }
   const domains = config.domains.map((domain) => {
     const name = domain.toLowerCase();
@@ -135,6 +140,12 @@ export const flags = {
     default: [],
     defaultDescription: "localhost",
     describe: "Host name under which buckets are subdomains, for example s3.example.com",
+  },
+  region: {
+    type: "string",
+    default: "",
+    defaultDescription: "us-east-1",
+    describe: "Region that clients are told; requests may be signed for any",
   },
   "cors-origin": {
     type: "string",
@@ -222,6 +233,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       host: values.host,
       port: values.port,
       ...(values["public-url"] !== "" && { publicUrl: parseGatewayUrl(values["public-url"]) }),
+      ...(values.region !== "" && { region: values.region }),
       domains: values.domain.map(String),
       uploadsAbandonedAfterMs: parseDuration(values["abandon-uploads"]),
       transfersMax: values["max-transfers"],

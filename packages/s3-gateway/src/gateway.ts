@@ -54,7 +54,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const honorsAcls = config.publicAcls === "honor";
   const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
   const parts = { fs, buckets, settings, uploads, clock, random, log };
-  const context = { ...parts, anonymousRefusals: new FailureLog(parts) };
+  const context = { ...parts, region: config.region, anonymousRefusals: new FailureLog(parts) };
   // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());

@@ -1,4 +1,4 @@
-import { hostname, networkInterfaces } from "node:os";
+import { homedir, hostname, networkInterfaces } from "node:os";
 import { addressOf, isLoopback } from "@quorumfs/core";
 import { exposureWarning, installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
@@ -10,7 +10,13 @@ import { handshakePath, handshakeRoute } from "./adapters/handshake.js";
 import { stopGraceMs } from "./adapters/role-process.js";
 import { addressAt, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
 import { flags } from "./flags.js";
+import { systemFiles } from "./minio/adapters/system-files.js";
+import { parseMinioCommand } from "./minio/command.js";
+import { type MinioSettings, translateMinio, urlOf } from "./minio/settings.js";
 import { Server } from "./server.js";
+
+const addresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+let minioSettings: MinioSettings | undefined;
 
 await runBinary({
   name: "quorumfs-server",
@@ -20,13 +26,35 @@ await runBinary({
   examples: [
     ["$0 --peers 10.0.0.11,10.0.0.12,10.0.0.13 --secret-file secret", "The same command on each of three machines"],
     ["$0 --host 10.0.0.11", "A store on one machine, which can grow later"],
+    ["$0 server /data --console-address :9001", "MinIO's command, with its MINIO_* variables"],
   ],
-  configOf: (values) => {
-    const addresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
-    return serverConfigOf(values, { name: hostname(), addresses });
+  translate: ({ args, environment }) => {
+    const command = parseMinioCommand(args);
+    if (!command) return { args, environment };
+    if (command.ourArgs.some((arg) => /^(--help|-h|--version|-V)$/.test(arg)))
+      return { args: command.ourArgs, environment };
+    const anyHost = addresses.includes("::1") ? "::" : "0.0.0.0";
+    const translated = translateMinio(command, {
+      environment,
+      files: systemFiles,
+      homeDirectory: homeDirectory(),
+      anyHost,
+    });
+    minioSettings = translated.minio;
+    return { args: command.ourArgs, environment: translated.environment };
   },
+  configOf: (values) => serverConfigOf(values, { name: hostname(), addresses }, minioSettings),
   start,
 });
+
+/** A container may run as a user who has no entry in /etc/passwd. */
+function homeDirectory(): string {
+  try {
+    return homedir();
+  } catch {
+    return "/";
+  }
+}
 
 /**
  * Does not wait until the machine is ready, so that a signal stops it gracefully while it still waits for its peers.
@@ -38,6 +66,7 @@ async function start(config: ServerConfig): Promise<Running> {
   const log = createLog({ component: "server", directory: logDirectory, level: logLevel, console: logFormat });
   const exposure = exposureWarning(directory.secretFile);
   if (exposure) log.warn("secret.exposed", { reason: exposure });
+  for (const reason of config.minio?.notices ?? []) log.warn("server.minio-setting", { reason });
   const onReady = () => process.stdout.write(overview(config, directory));
   const server = new Server({ config, secret, directory, onReady, clock: systemClock(), random: systemRandom(), log });
   const readyz: HttpHandler = (_request, response) => {
@@ -69,10 +98,19 @@ async function start(config: ServerConfig): Promise<Running> {
   };
 }
 
-function overview({ self, superNodes, s3Port }: ServerConfig, directory: DataDirectory): string {
+function overview({ self, superNodes, s3Port, minio }: ServerConfig, directory: DataDirectory): string {
   const scheme = isLoopback(self.host) ? "http" : "https";
   const [first = self] = superNodes;
   const consolePeer = superNodes.includes(self) ? self : first;
+  if (minio) {
+    const { host, port = self.port + portOffsets.console } = minio.console;
+    return [
+      `s3 ${urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host })}`,
+      ...(port === "off" ? [] : [`console ${urlOf(minio, { host, port, machine: consolePeer.host })}`]),
+      `login quorumfs login ${addressAt(consolePeer)}`,
+      `ready ${addressAt(self)}\n`,
+    ].join("\n");
+  }
   return [
     `s3 ${scheme}://${addressOf(self.host, s3Port)}`,
     `authority ${directory.path("s3", "tls", "authority.pem")}`,

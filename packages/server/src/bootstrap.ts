@@ -2,6 +2,10 @@
 import type { QuorumFs } from "@quorumfs/client";
 import { type Log, QuorumError } from "@quorumfs/core";
 import type { ServerConfig } from "./config.js";
+import { createDefaultBuckets } from "./minio/default-buckets.js";
+import { setOpenIdRoles } from "./minio/openid.js";
+import { setRootUser } from "./minio/root-user.js";
+import type { MinioSettings } from "./minio/settings.js";
 
 const keyName = "default";
 
@@ -11,9 +15,10 @@ const keyName = "default";
  */
 export async function createKeyAndBuckets(
   cluster: QuorumFs,
-  { firstKey, buckets }: ServerConfig,
+  { firstKey, buckets, minio }: ServerConfig,
   log: Log,
 ): Promise<void> {
+  if (minio) await applyMinioSettings(cluster, minio, log);
   const existingBuckets = new Set((await cluster.buckets.list()).map(({ name }) => name));
   for (const name of new Set(buckets)) if (!existingBuckets.has(name)) await cluster.buckets.create(name);
   if (!firstKey) return;
@@ -34,4 +39,11 @@ export async function createKeyAndBuckets(
     if (code !== "precondition_failed") throw thrown;
     skip(message);
   }
+}
+
+async function applyMinioSettings(cluster: QuorumFs, minio: MinioSettings, log: Log): Promise<void> {
+  await setRootUser(cluster, minio.root, log);
+  await setOpenIdRoles(cluster, minio.roles, log);
+  await createDefaultBuckets(cluster, minio.buckets);
+  for (const { name } of minio.webhooks) await cluster.notificationTargets.add(name);
 }

@@ -24,7 +24,7 @@ export function commandLine(role: Role, config: ServerConfig, context: LaunchCon
 }
 
 function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile }: LaunchContext) {
-  const { self, listen, tlsNames } = config;
+  const { self, listen, tlsNames, minio } = config;
   const superNodes = endpointsOf(config).join(",");
   const socketDirectory = join(config.dataDirectory, "sockets");
   switch (role) {
@@ -38,8 +38,8 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
         // Only when founding: the number that the cluster has stored may have changed since.
         replicas: isFounding ? config.replicas : "",
         "initial-nodes": config.peers.length,
-        "console-host": listen,
-        "console-port": self.port + portOffsets.console,
+        "console-host": minio?.console.host ?? listen,
+        "console-port": minio?.console.port ?? self.port + portOffsets.console,
       };
     case "datanode":
       return {
@@ -52,6 +52,7 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
       };
     case "s3":
       return {
+        host: minio?.s3Host ?? listen,
         port: config.s3Port,
         processes: config.s3Processes,
         endpoint: superNodes,

@@ -6,6 +6,7 @@ import { parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, Secret } from "@quorumfs/service/flags";
 import type { Settings } from "@quorumfs/service/settings";
 import { type ownFlags, passedFlags, type Role } from "./flags.js";
+import { type MinioSettings, urlOf } from "./minio/settings.js";
 
 /** A machine of the cluster. */
 export interface Peer {
@@ -51,6 +52,8 @@ export interface ServerConfig extends LogConfig {
   readonly reseeds: boolean;
   /** The arguments that are passed unchanged to each process. */
   readonly passedOn: Readonly<Record<Role, readonly string[]>>;
+  /** Set if the server was started with MinIO's command. */
+  readonly minio: MinioSettings | undefined;
 }
 
 /** This machine's host name and addresses, by which it finds itself in `--peers`. */
@@ -62,7 +65,7 @@ export interface Machine {
 type Values = FlagValues<typeof ownFlags> & Readonly<Record<string, unknown>>;
 
 /** @throws QuorumError `invalid_argument` */
-export function serverConfigOf(values: Values, machine: Machine): ServerConfig {
+export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSettings): ServerConfig {
   const port = checkPort("--port", values.port, portOffsets.s3Metrics);
   const listedPeers = listOf(values.peers).map((text) => parsePeer(text, port));
   const host = values.host?.replace(/^\[(.*)\]$/, "$1").toLowerCase();
@@ -80,19 +83,27 @@ export function serverConfigOf(values: Values, machine: Machine): ServerConfig {
   const duplicate = peers.map((peer) => addressAt(peer)).find((address, index, all) => all.indexOf(address) !== index);
   if (duplicate !== undefined) throw invalidArgument(`--peers lists ${duplicate} twice`);
   if (peers.some((peer) => peer !== self) && secretFile === undefined) {
-    throw invalidArgument("--peers needs --secret-file: run `quorumfs secret > secret`, and copy it to all machines");
+    const need = minio ? "several machines need QUORUMFS_SECRET_FILE" : "--peers needs --secret-file";
+    throw invalidArgument(`${need}: run \`quorumfs secret > secret\`, and copy it to all machines`);
   }
   if (![1, 3, 5].includes(supernodes)) throw invalidArgument(`--supernodes must be 1, 3 or 5, got ${supernodes}`);
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > peers.length) {
     throw invalidArgument(`--replicas must be from 1 to the number of machines, ${peers.length}; got ${replicas}`);
   }
+  if (minio && values["access-key"] === minio.root.accessKey) {
+    throw invalidArgument("--access-key must differ from MINIO_ROOT_USER");
+  }
   const dataDirectory = resolve(values["data-dir"]);
+  const s3Port = checkPort("--s3-port", values["s3-port"], 0);
+  // The gateway's own default has the scheme https, and the host name, which nobody knows of a container.
+  const publicUrl =
+    values["public-url"] || (minio && urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host }));
   return {
     self,
     peers,
     superNodes: peers.slice(0, supernodes),
     listen: listen ?? (self.host === "localhost" ? "127.0.0.1" : isIP(self.host) === 0 ? "0.0.0.0" : self.host),
-    s3Port: checkPort("--s3-port", values["s3-port"], 0),
+    s3Port,
     s3Processes: values["s3-processes"],
     replicas,
     rebalances: values.rebalance,
@@ -106,8 +117,9 @@ export function serverConfigOf(values: Values, machine: Machine): ServerConfig {
     passedOn: {
       supernode: argumentsOf(passedFlags.supernode, values),
       datanode: argumentsOf(passedFlags.datanode, values),
-      s3: argumentsOf(passedFlags.s3, values),
+      s3: argumentsOf(passedFlags.s3, { ...values, "public-url": publicUrl }),
     },
+    minio,
     ...logConfigOf({ ...values, "log-dir": values["log-dir"] ?? join(dataDirectory, "logs") }),
   };
 }

@@ -4,6 +4,7 @@
  * A machine that has been part of the cluster starts its processes whether or not a SuperNode answers, so files are
  * served as soon as enough DataNodes are up. Only a process with an empty directory has to wait, for a join token.
  */
+import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, type Log, noop, pause, QuorumError, type Random } from "@quorumfs/core";
 import type { ClusterSecret } from "@quorumfs/security";
 import { type Supervised, Supervisor } from "@quorumfs/service/process";
@@ -16,6 +17,7 @@ import { createKeyAndBuckets } from "./bootstrap.js";
 import type { Role } from "./flags.js";
 import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
 import { prepareLaunch } from "./launcher.js";
+import { deliverEvents } from "./minio/webhooks.js";
 import { shortTimeout, readinessObstacle } from "./readiness.js";
 import { rebalanceIfNew } from "./rebalance.js";
 
@@ -53,6 +55,7 @@ export class Server {
   #isBootstrapped = false;
   #waitingFor: string | undefined = "its start";
   #loggedAtMs = 0;
+  #deliveries: Promise<unknown> | undefined;
 
   constructor(options: ServerOptions) {
     const { config, secret, directory } = options;
@@ -88,6 +91,7 @@ export class Server {
     if (signal.aborted) return;
     onReady();
     void this.#reportForeignPeers();
+    this.#deliveries = this.#deliverEvents(await this.#access.client());
     void rebalanceIfNew(await this.#access.client(), { ...this.#options, signal });
     while (!signal.aborted) {
       if (this.#waitingFor !== undefined) await this.#becomeReady();
@@ -98,8 +102,19 @@ export class Server {
   /** Stops the gateway, then the DataNodes, then the SuperNode. */
   async close(): Promise<void> {
     this.#closing.abort();
+    await this.#deliveries;
     for (const supervisor of [...this.#supervisors].reverse()) await supervisor.close();
     await this.#access.close();
+  }
+
+  /** Only the first machine posts to the webhooks, or each event would arrive once from every machine. */
+  #deliverEvents(cluster: QuorumFs): Promise<unknown> {
+    const { config, directory, clock, log } = this.#options;
+    const targets = config.self === config.peers[0] ? (config.minio?.webhooks ?? []) : [];
+    const options = { cluster, clock, log, signal: this.#closing.signal };
+    return Promise.all(
+      targets.map((one) => deliverEvents(one, { ...options, cursorFile: directory.path("webhooks", one.name) })),
+    );
   }
 
   #askPeers(): Promise<readonly PeerAnswer[]> {

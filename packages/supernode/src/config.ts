@@ -30,6 +30,8 @@ export interface SuperNodeConfig {
   readonly partitions: number;
   /** How many DataNodes must have joined before files are spread over them; 0 means as many as there are replicas. */
   readonly initialNodes: number;
+  /** Whether a new cluster has the bucket `files`. Default: true. */
+  readonly hasFirstBucket?: boolean;
   /** A DataNode that is silent for this long is suspect. */
   readonly suspectAfterMs: number;
   /** A DataNode that is silent for this long is down. */
@@ -155,6 +157,7 @@ export const flags = {
     defaultDescription: "same as --replicas",
     describe: "Number of DataNodes to wait for before the cluster starts storing files; a machine counts once",
   },
+  "first-bucket": { type: "boolean", default: true, describe: "Give a new cluster the bucket `files`" },
   "dead-after": {
     type: "string",
     default: "15m",
@@ -240,6 +243,7 @@ export function binaryConfigOf(values: SuperNodeFlags): BinaryConfig {
       generation: values.generation,
       replicas: values.replicas,
       initialNodes: values["initial-nodes"],
+      hasFirstBucket: values["first-bucket"],
       deadAfterMs: values["dead-after"] === "0" ? 0 : parseDuration(values["dead-after"]),
       lifecycleDayMs: parseDuration(values["lifecycle-day"]),
       reseedLost: values["reseed-lost"] === "" ? [] : values["reseed-lost"].split(",").map(Number),

@@ -152,6 +152,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     heartbeats,
     changes,
     initialNodes,
+    hasFirstBucket: config.hasFirstBucket ?? true,
     partitions,
     notice,
     instruments,

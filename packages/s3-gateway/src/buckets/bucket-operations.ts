@@ -30,7 +30,7 @@ import {
 } from "./settings-operations.js";
 
 /** The cluster has no regions, but some clients require a region name. */
-export const region = "us-east-1";
+const regionDefault = "us-east-1";
 const bucketsPerPageMax = 10_000;
 const aclsOff = { blockPublicAcls: true, ignorePublicAcls: true };
 /** A conflict usually comes from another client that creates the same bucket, so the second attempt succeeds. */
@@ -42,6 +42,7 @@ export async function listBuckets(call: Call): Promise<Answer> {
   const bucketsMax = Math.max(1, Math.min(bucketsPerPageMax, wholeNumber(call, "max-buckets", bucketsPerPageMax)));
   const { outcome } = call.access.decideNow({ action: "s3:ListAllMyBuckets" });
   if (outcome === "denied") throw accessDenied();
+  const { region = regionDefault } = call.context;
   // All buckets are in the one region, so a filter for any other matches none.
   const allBuckets = (call.parameter("bucket-region") || region) === region ? await call.context.buckets.list() : [];
   const matchingBuckets = allBuckets.filter(
@@ -144,6 +145,7 @@ function tagsOfConfiguration(body: Uint8Array): Record<string, string> | undefin
 
 export async function headBucket(call: Call): Promise<Answer> {
   await call.bucketInfo();
+  const { region = regionDefault } = call.context;
   return { status: 200, headers: { "x-amz-bucket-region": region, "Content-Type": "application/xml" } };
 }
 
@@ -169,8 +171,9 @@ export async function deleteBucket(call: Call): Promise<Answer> {
 
 export async function getBucketLocation(call: Call): Promise<Answer> {
   await call.bucketInfo();
+  const { region = regionDefault } = call.context;
   // S3 returns an empty element for us-east-1.
-  return { status: 200, body: xmlDocument("LocationConstraint") };
+  return { status: 200, body: xmlDocument("LocationConstraint", region === regionDefault ? "" : region) };
 }
 
 export async function getBucketRequestPayment(call: Call): Promise<Answer> {

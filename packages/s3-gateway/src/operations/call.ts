@@ -20,6 +20,7 @@ export interface GatewayContext {
   readonly fs: QuorumFs;
   readonly buckets: BucketNames;
   readonly settings: SettingsCache;
+  readonly region: string | undefined;
   readonly anonymousRefusals: FailureLog;
   readonly uploads: UploadRecords;
   readonly clock: Clock;

@@ -9,6 +9,8 @@ import { localError, lockFile, LockHeld, privateFile, systemRandom } from "@quor
 import { ClusterSecret } from "@quorumfs/security";
 import type { ServerConfig } from "../config.js";
 import type { Role } from "../flags.js";
+import { systemFiles } from "../minio/adapters/system-files.js";
+import { refuseMinioData, storeName } from "../minio/drives.js";
 
 export class DataDirectory {
   readonly secretFile: string;
@@ -101,6 +103,12 @@ export class DataDirectory {
 
   async #open(): Promise<void> {
     const { dataDirectory, disks, secretFile } = this.#config;
+    if (!this.has("cluster-id")) {
+      for (const path of [dataDirectory, ...disks]) refuseMinioData(path, systemFiles);
+      if (this.has(storeName, "cluster-id")) {
+        throw invalidArgument(`${dataDirectory} was used as MinIO's drive; pass --data-dir ${this.path(storeName)}`);
+      }
+    }
     mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
     process.once("exit", lockFile(this.path("lock")));
     // The DataNodes create it anew. Kubernetes may have opened it to a group, which would keep them from using it.

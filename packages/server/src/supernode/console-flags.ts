@@ -27,6 +27,11 @@ export const consoleFlags = {
     defaultDescription: "none",
     describe: "Host name that browsers use to reach the console through a proxy; localhost always works",
   },
+  "console-allow-http": {
+    type: "boolean",
+    default: false,
+    describe: "With TLS, also serve the console to other machines over HTTP, for example behind a proxy",
+  },
   "console-cert": {
     type: "string",
     describe: "File with a certificate that browsers know, for the console; read again when it changes",

@@ -10,6 +10,7 @@ export interface ConsoleSettings {
   readonly port: number;
   readonly token: Secret | undefined;
   readonly names: readonly string[];
+  readonly allowsHttp: boolean;
   /** Undefined: use the SuperNode's own certificate, if the cluster has TLS. */
   readonly certificate: CertificateSettings | undefined;
 }
@@ -27,6 +28,7 @@ export interface ConsoleFlags {
   /** The contents of the token file. */
   readonly tokenFile: string | undefined;
   readonly names: readonly string[];
+  readonly allowsHttp?: boolean;
   /** File paths. */
   readonly certificate: string | undefined;
   readonly key: string | undefined;
@@ -50,7 +52,8 @@ export function consoleSettings(flags: ConsoleFlags): ConsoleSettings | undefine
   // `needsKey` assumes a login by access key, which skips the check for a missing token for now.
   const { host, port, token } = checkConsoleConfig(config, { needsKey: true });
   const certificate = certificateSettings(flags);
-  return { host, port, token: token === undefined ? undefined : new Secret(token), names, certificate };
+  const { allowsHttp = false } = flags;
+  return { host, port, token: token === undefined ? undefined : new Secret(token), names, allowsHttp, certificate };
 }
 
 /** {@link consoleSettings} from the command line. Reads the token file. */
@@ -61,6 +64,7 @@ export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): Cons
     token: values["console-token"],
     tokenFile: values["console-token-file"] === undefined ? undefined : readToken(values["console-token-file"]),
     names: values["console-name"].map(String),
+    allowsHttp: values["console-allow-http"],
     certificate: values["console-cert"],
     key: values["console-key"],
   });
@@ -81,6 +85,6 @@ function certificateSettings({ certificate, key }: ConsoleFlags): CertificateSet
   throw invalidArgument("--console-cert and --console-key must be given together");
 }
 
-export function consoleConfig({ host, port, names, token }: ConsoleSettings): ConsoleConfig {
-  return { host, port, names, token: token?.reveal() };
+export function consoleConfig({ host, port, names, token, allowsHttp }: ConsoleSettings): ConsoleConfig {
+  return { host, port, names, allowsHttp, token: token?.reveal() };
 }

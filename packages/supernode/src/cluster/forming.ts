@@ -4,7 +4,7 @@ import type { ClusterState } from "./cluster-state.js";
 import { completeMachines, unitOf, placementNode } from "./machines.js";
 import type { Member } from "./member.js";
 
-/** The bucket that every cluster has from the start. */
+/** The bucket that a cluster has from the start, unless `--first-bucket` is off. */
 export const defaultBucketName = "files";
 
 /**

@@ -17,6 +17,7 @@ export interface JoinsOptions {
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly initialNodes: number;
+  readonly hasFirstBucket: boolean;
   /** The number of partitions in the first layout. */
   readonly partitions: number;
   readonly notice: Notice;
@@ -118,17 +119,17 @@ export class Joins {
   }
 
   async #formIfDue(): Promise<void> {
-    const { state, initialNodes, partitions, notice, clock, log } = this.#options;
+    const { state, initialNodes, hasFirstBucket, partitions, notice, clock, log } = this.#options;
     const layout = layoutIfDue(state, { initialNodes, partitions });
     if (!layout) return;
     const bucket = defaultBucket({ id: state.nextBucketId, replicas: state.replicas, wallMs: clock.wallMs() });
-    await state.apply({ layout: layoutToWire(layout), buckets: [bucket] });
+    await state.apply({ layout: layoutToWire(layout), buckets: hasFirstBucket ? [bucket] : [] });
     log.info("layout.formed", { layout: layout.number, replicas: layout.replicas, nodes: state.members.length });
     notice(
       "cluster.formed",
       `the cluster has formed: ${state.members.length} DataNodes, ${layout.replicas} replicas of each file`,
       {
-        fields: { nodes: state.members.length, replicas: layout.replicas, bucket: bucket.name },
+        fields: { nodes: state.members.length, replicas: layout.replicas, bucket: hasFirstBucket ? bucket.name : "" },
       },
     );
   }

@@ -18,7 +18,14 @@ export interface Running {
   readonly closeTimeoutMs?: number;
 }
 
+interface Invocation {
+  readonly args: readonly string[];
+  readonly environment: Readonly<Record<string, string | undefined>>;
+}
+
 export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
+  /** Rewrites another program's command line and variables into this one's. May throw a QuorumError. */
+  readonly translate?: (given: Invocation) => Invocation;
   /** Validates the settings once; `--print-config` prints the result. May throw a QuorumError. */
   readonly configOf: (values: InferredOptionTypes<S>) => Config;
   readonly start: (config: Config) => Promise<Running>;
@@ -37,7 +44,9 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
   try {
     exitWithParent();
-    const parsed = await parseSettings(binary, process.argv.slice(2), process.env);
+    const given = { args: process.argv.slice(2), environment: process.env };
+    const { args, environment } = binary.translate?.(given) ?? given;
+    const parsed = await parseSettings(binary, args, environment);
     if (parsed.kind === "text") return print(parsed.text);
     const config = binary.configOf(parsed.values);
     if (parsed.printConfig) return print(JSON.stringify(config, undefined, 2));

@@ -1,0 +1,39 @@
+#!/bin/sh
+# The image starts as root, because MinIO's does, and Compose files that were written for it mount directories that only
+# root may write. Any command that is not MinIO's runs as the user node.
+set -eu
+
+run_as() {
+  user=$1 group=$2
+  shift 2
+  [ "$(id -u)" != 0 ] || exec setpriv --reuid="$user" --regid="$group" --clear-groups "$@"
+  exec "$@"
+}
+
+run_minio() {
+  [ -z "${MINIO_UID:-}" ] || run_as "$MINIO_UID" "${MINIO_GID:-$MINIO_UID}" env -u MINIO_UID -u MINIO_GID minio "$@"
+  exec minio "$@"
+}
+
+case "${1:-} ${2:-}" in
+  "minio "* | "quorumfs-server server" | "quorumfs-server minio")
+    shift
+    run_minio "$@"
+    ;;
+  "server "* | "gateway "* | -*) run_minio "$@" ;;
+  "quorumfs-server ")
+    # Bitnami's image of MinIO takes no command, only variables.
+    if env | grep -Eq '^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|DEFAULT_BUCKETS|VOLUMES)(_FILE)?=.'; then
+      drive=/data
+      [ ! -d /bitnami ] || drive=/bitnami/minio/data
+      export MINIO_VOLUMES="${MINIO_VOLUMES:-${MINIO_DATA_DIR:-$drive}}"
+      export MINIO_CONSOLE_PORT_NUMBER="${MINIO_CONSOLE_PORT_NUMBER:-9001}"
+      unset MINIO_DATA_DIR
+      [ "${MINIO_SCHEME:-}" != https ] || run_minio server --certs-dir /certs
+      run_minio server
+    fi
+    ;;
+esac
+
+[ "$(id -u)" != 0 ] || export HOME=/home/node
+run_as 1000 1000 "$@"

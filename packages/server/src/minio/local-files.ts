@@ -1,0 +1,9 @@
+/** What MinIO's settings need to know of this machine's files. Nothing here writes. */
+export interface LocalFiles {
+  /** @returns undefined if the file does not exist @throws QuorumError `invalid_argument` if it cannot be read */
+  read(path: string): string | undefined;
+  /** The names in a directory; undefined if there is no directory that can be read. */
+  list(path: string): readonly string[] | undefined;
+  /** Identifies the file system that has the path, or would have it if it were created. */
+  volumeOf(path: string): number;
+}

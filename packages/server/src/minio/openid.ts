@@ -1,0 +1,79 @@
+/** `MINIO_IDENTITY_OPENID_*`: each provider becomes a role for logins. */
+import type { QuorumFs } from "@quorumfs/client";
+import { invalidArgument, type Log, QuorumError } from "@quorumfs/core";
+import { Secret } from "@quorumfs/service/settings";
+import type { Variables } from "./variables.js";
+
+export interface OpenIdRole {
+  readonly name: string;
+  readonly issuer: string;
+  readonly audience: string;
+  readonly clientSecret: Secret | undefined;
+  readonly scopes: readonly string[];
+  readonly groupsClaim: string;
+  /** The policies that everybody with an account at the provider gets. */
+  readonly policies: readonly string[];
+}
+
+const prefix = "IDENTITY_OPENID_";
+const discoveryPath = "/.well-known/openid-configuration";
+/** Roles of this name belong to the settings, and are deleted when those are gone. */
+const roleName = /^minio-openid(-|$)/;
+
+/** @throws QuorumError `invalid_argument` */
+export function openIdRolesOf(variables: Variables): readonly OpenIdRole[] {
+  return variables.names.flatMap((variable) => {
+    const [, id] = /^IDENTITY_OPENID_CONFIG_URL(_.+|)$/.exec(variable) ?? [];
+    if (id === undefined || variables.isTurnedOff(variable)) return [];
+    const take = (name: string) => variables.take(prefix + name + id);
+    const list = (name: string) => take(name)?.match(/[^\s,]+/g) ?? [];
+    const [url = "", audience, secret] = [take("CONFIG_URL"), take("CLIENT_ID"), take("CLIENT_SECRET")];
+    take("ENABLE");
+    if (!url.endsWith(discoveryPath)) throw invalidArgument(`MINIO_${variable} must end with ${discoveryPath}`);
+    if (audience === undefined) throw invalidArgument(`MINIO_${variable} needs MINIO_${prefix}CLIENT_ID${id}`);
+    return {
+      name: `minio-openid${id.toLowerCase().replace("_", "-")}`,
+      issuer: url.slice(0, -discoveryPath.length),
+      audience,
+      clientSecret: secret === undefined ? undefined : new Secret(secret),
+      scopes: list("SCOPES"),
+      groupsClaim: (take("CLAIM_PREFIX") ?? "") + (take("CLAIM_NAME") ?? "policy"),
+      policies: list("ROLE_POLICY"),
+    };
+  });
+}
+
+/** What the owner has to do so that people can log in with a role. */
+export function openIdNotices({ name, groupsClaim, policies }: OpenIdRole): readonly string[] {
+  const mapping = `the claim ${groupsClaim} gives rights only after \`quorumfs role set ${name} --map VALUE=GROUP\``;
+  return [
+    `for the role ${name}, allow the redirect URI CONSOLE/login/callback at the provider`,
+    ...(policies.length === 0 ? [mapping] : []),
+  ];
+}
+
+/** Makes the roles match the settings, and keeps what `quorumfs role set --map` has added. */
+export async function setOpenIdRoles(cluster: QuorumFs, roles: readonly OpenIdRole[], log: Log): Promise<void> {
+  const { keys, access } = cluster;
+  const existing = (await keys.list()).filter(({ name, trust }) => trust && roleName.test(name));
+  for (const { name } of existing) if (!roles.some((role) => role.name === name)) await keys.delete(name);
+  for (const { name, policies: wanted, clientSecret, ...provider } of roles) {
+    const warn = (reason: string) => log.warn("server.key-not-set", { key: name, reason });
+    const known = (await access.policies()).map((policy) => policy.name);
+    const policies = wanted.filter((policy) => known.includes(policy));
+    for (const policy of wanted.filter((one) => !known.includes(one))) {
+      warn(`the policy ${policy} does not exist; create it, and start again`);
+    }
+    const before = existing.find((key) => key.name === name)?.trust;
+    const trust = { ...before, ...provider, login: true, clientSecret: clientSecret?.reveal() };
+    try {
+      await (before ? keys.set(name, { trust, policies }) : keys.create(name, { trust, policies }));
+    } catch (thrown) {
+      const { code, message } = QuorumError.from(thrown);
+      if (code !== "invalid_argument") throw thrown;
+      warn(message);
+      // It would go on trusting the provider of earlier settings.
+      if (before) await keys.delete(name);
+    }
+  }
+}

@@ -1,0 +1,69 @@
+/** MinIO's root user is the access key `root`, with every right. */
+import type { QuorumFs } from "@quorumfs/client";
+import { checkKeyPair, invalidArgument, type Log, QuorumError } from "@quorumfs/core";
+import { Secret } from "@quorumfs/service/settings";
+import { isOff, type Variables } from "./variables.js";
+
+export interface RootUser {
+  readonly accessKey: string;
+  readonly secretKey: Secret;
+  readonly isEnabled: boolean;
+  /** Whether it has MinIO's default name and password. */
+  readonly isDefault: boolean;
+}
+
+const keyName = "root";
+const allow = ["all,bypass,observe,operate:*"];
+const byDefault = "minioadmin";
+
+/** @throws QuorumError `invalid_argument` */
+export function rootUserOf(variables: Variables): RootUser {
+  const read = (name: string) => {
+    const value = variables.take(name);
+    return variables.takeFile(`${name}_FILE`) ?? value;
+  };
+  const [oldUser, oldPassword] = [read("ACCESS_KEY"), read("SECRET_KEY")];
+  const [user = oldUser, password = oldPassword] = [read("ROOT_USER"), read("ROOT_PASSWORD")];
+  if ((user === undefined) !== (password === undefined)) {
+    throw invalidArgument("MINIO_ROOT_USER and MINIO_ROOT_PASSWORD must be set together");
+  }
+  const pair = { accessKey: user ?? byDefault, secretKey: password ?? byDefault };
+  try {
+    checkKeyPair(pair);
+  } catch (cause) {
+    const message = `MINIO_ROOT_USER and MINIO_ROOT_PASSWORD: ${QuorumError.from(cause).message}`;
+    throw new QuorumError({ code: "invalid_argument", message, cause });
+  }
+  return {
+    accessKey: pair.accessKey,
+    secretKey: new Secret(pair.secretKey),
+    isEnabled: !isOff(variables.take("API_ROOT_ACCESS")),
+    isDefault: pair.accessKey === byDefault && pair.secretKey === byDefault,
+  };
+}
+
+/** Makes the key match the settings. If the cluster refuses the pair, the key is disabled, so that no old one works. */
+export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log): Promise<void> {
+  const pair = { accessKey: root.accessKey, secretKey: root.secretKey.reveal() };
+  const all = await keys.list();
+  const existing = all.find(({ name }) => name === keyName);
+  const refuse = async (reason: string) => {
+    log.error("server.key-not-set", { key: keyName, reason });
+    if (existing?.enabled) await keys.disable(keyName);
+  };
+  const owner = all.find((key) => key !== existing && key.pairs.some(({ accessKey }) => accessKey === pair.accessKey));
+  if (owner) return refuse(`MINIO_ROOT_USER belongs to the key ${owner.name}; choose another user`);
+  if (!existing) {
+    if (root.isEnabled) await keys.create(keyName, { allow, pair });
+    return;
+  }
+  try {
+    await keys.set(keyName, { allow, pair, expiresAt: "never" });
+  } catch (thrown) {
+    const { code, message } = QuorumError.from(thrown);
+    // The key was revoked. A retry would not help.
+    if (code !== "precondition_failed") throw thrown;
+    return refuse(message);
+  }
+  if (existing.enabled !== root.isEnabled) await keys[root.isEnabled ? "enable" : "disable"](keyName);
+}

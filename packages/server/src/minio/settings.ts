@@ -1,0 +1,157 @@
+/** Turns MinIO's command and its `MINIO_*` variables into the server's settings, and into what has no flag here. */
+import { join } from "node:path";
+import { addressOf, invalidArgument, isLoopback } from "@quorumfs/core";
+import { environmentName } from "@quorumfs/service/settings";
+import type { MinioCommand } from "./command.js";
+import { type DefaultBucket, parseDefaultBuckets } from "./default-buckets.js";
+import { drivesOf } from "./drives.js";
+import type { LocalFiles } from "./local-files.js";
+import { openIdNotices, type OpenIdRole, openIdRolesOf } from "./openid.js";
+import { type RootUser, rootUserOf } from "./root-user.js";
+import { checkUnsupported } from "./unsupported.js";
+import { type Environment, isOff, Variables } from "./variables.js";
+import { type WebhookTarget, webhookTargetsOf } from "./webhooks.js";
+
+export interface MinioSettings {
+  /** The address on which S3 is served. The cluster's own ports follow `--listen`. */
+  readonly s3Host: string;
+  /** Without a port, the console has its usual one. */
+  readonly console: { readonly host: string; readonly port: number | "off" | undefined };
+  readonly scheme: "http" | "https";
+  readonly root: RootUser;
+  readonly buckets: readonly DefaultBucket[];
+  readonly webhooks: readonly WebhookTarget[];
+  readonly roles: readonly OpenIdRole[];
+  /** Warnings for the start. */
+  readonly notices: readonly string[];
+}
+
+export interface MinioContext {
+  readonly environment: Environment;
+  readonly files: LocalFiles;
+  readonly homeDirectory: string;
+  /** What `:9000` listens on: `::` if the machine has IPv6. */
+  readonly anyHost: string;
+}
+
+/**
+ * @returns `environment` has our variables for those of MinIO's settings that have one, so our flags override them
+ * @throws QuorumError `invalid_argument`
+ */
+export function translateMinio(
+  command: MinioCommand,
+  context: MinioContext,
+): { readonly environment: Environment; readonly minio: MinioSettings } {
+  const { flags } = command;
+  const { files, anyHost } = context;
+  const variables = new Variables(context.environment, files);
+  if (flags.config ?? variables.take("CONFIG")) {
+    throw invalidArgument("MinIO's YAML file cannot be read; put its drives and addresses on the command line");
+  }
+  const volumes = variables.take("VOLUMES", "ENDPOINTS", "ARGS")?.match(/\S+/g) ?? [];
+  const drives = drivesOf(command.drives.length > 0 ? command.drives : volumes, files);
+  const givenAddress = (flag: "address" | "console-address", name: string, portName: string) => {
+    const [text, port] = [variables.take(name), variables.take(portName)];
+    const address = flags[flag] || text || (port && `:${port}`);
+    return address ? parseAddress(flag, address, anyHost) : undefined;
+  };
+  const s3 = givenAddress("address", "ADDRESS", "API_PORT_NUMBER");
+  const page = givenAddress("console-address", "CONSOLE_ADDRESS", "CONSOLE_PORT_NUMBER");
+  const [s3Host, s3Port] = [s3?.host ?? anyHost, s3?.port ?? Number(drives.port ?? 9000)];
+  if (page?.port === s3Port) throw invalidArgument("--console-address needs another port than --address");
+  const consoleHost = page?.host ?? s3Host;
+  const certificates = certificatesOf(command, context);
+  if ((variables.take("SCHEME") === "https" || drives.needsTls) && !certificates.pair) {
+    throw invalidArgument(`HTTPS needs public.crt and private.key in ${certificates.directory}`);
+  }
+  const [certificate, key] = certificates.pair ?? [];
+  const origins = variables.take("API_CORS_ALLOW_ORIGIN")?.match(/[^\s,]+/g) ?? [];
+  const consoleName = consoleNameOf(variables);
+  const ours = {
+    "data-dir": drives.dataDirectory,
+    peers: drives.peers.join(","),
+    "first-bucket": "false",
+    "s3-port": String(s3Port),
+    ...(certificate
+      ? { "tls-cert": certificate, "tls-key": key, "console-cert": certificate, "console-key": key }
+      : { "allow-http": "true", "console-allow-http": "true" }),
+    "public-url": variables.take("SERVER_URL"),
+    // Elsewhere, the console answers to every name unless some are listed.
+    "console-name": isLoopback(consoleHost) ? consoleName : undefined,
+    domain: variables.take("DOMAIN")?.replaceAll(" ", ""),
+    "cors-origin": origins.join(","),
+    region: variables.take("SITE_REGION", "REGION_NAME", "REGION"),
+    "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
+    "log-level": flags.quiet === "true" ? "warn" : undefined,
+    "log-format": flags.json === "true" ? "json" : undefined,
+  };
+  const [root, roles, webhooks] = [rootUserOf(variables), openIdRolesOf(variables), webhookTargetsOf(variables)];
+  const buckets = parseDefaultBuckets([...drives.buckets, variables.take("DEFAULT_BUCKETS") ?? ""].join(","));
+  const consolePort = isOff(variables.take("BROWSER")) ? "off" : page?.port;
+  const notices = [
+    ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
+    ...drives.notices,
+    ...certificates.notices,
+    ...origins.flatMap((one) => (one !== "*" && /[*?]/.test(one) ? `the CORS origin ${one} matches no page` : [])),
+    ...roles.flatMap(openIdNotices),
+    ...checkUnsupported(variables, command),
+  ];
+  const added = Object.entries(ours).flatMap(([flag, value]) =>
+    value ? [[environmentName(flag), value] as const] : [],
+  );
+  const scheme = certificate ? "https" : "http";
+  return {
+    environment: { ...context.environment, ...Object.fromEntries(added) },
+    minio: {
+      s3Host,
+      console: { host: consoleHost, port: consolePort },
+      scheme,
+      root,
+      buckets,
+      webhooks,
+      roles,
+      notices,
+    },
+  };
+}
+
+const defaultUserNotice =
+  "the root user and its password are minioadmin, which everybody knows; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD";
+
+/** The URL of a service that listens on `host`, for clients that reach this machine as `machine`. */
+export function urlOf({ scheme }: MinioSettings, at: { host: string; port: number; machine: string }): string {
+  return `${scheme}://${addressOf(at.host === "0.0.0.0" || at.host === "::" ? at.machine : at.host, at.port)}`;
+}
+
+function parseAddress(flag: string, text: string, anyHost: string): { readonly host: string; readonly port: number } {
+  const [, name, ipv6, port = "0"] = /^(?:([\w.-]*)|\[([\da-f:.]+)\]):(\d+)$/i.exec(text) ?? [];
+  if (Number(port) < 1 || Number(port) > 65_535) {
+    throw invalidArgument(`--${flag} takes HOST:PORT or :PORT, got ${JSON.stringify(text)}`);
+  }
+  return { host: name === "localhost" ? "127.0.0.1" : (ipv6 ?? (name || anyHost)), port: Number(port) };
+}
+
+/** Leaves a URL with a path untaken, so that it is named as ignored. */
+function consoleNameOf(variables: Variables): string | undefined {
+  const text = variables.peek("BROWSER_REDIRECT_URL") ?? "";
+  if (!URL.canParse(text) || new URL(text).pathname !== "/") return undefined;
+  variables.take("BROWSER_REDIRECT_URL");
+  return new URL(text).hostname;
+}
+
+function certificatesOf({ flags }: MinioCommand, { files, homeDirectory }: MinioContext) {
+  const directory = flags["certs-dir"] || join(flags["config-dir"] || join(homeDirectory, ".minio"), "certs");
+  const names = files.list(directory) ?? [];
+  const pair = ["public.crt", "private.key"].map((name) => join(directory, name));
+  // Reading fails if a directory that was asked for is closed to this user, which must not end in plain HTTP.
+  const found = names.length > 0 || flags["certs-dir"] ? pair.filter((path) => files.read(path) !== undefined) : [];
+  if (found.length === 1) throw invalidArgument(`${directory} needs both public.crt and private.key`);
+  // Kubernetes keeps the files of a secret in directories such as `..data`.
+  const folders = names.filter((name) => !name.startsWith(".") && (files.list(join(directory, name))?.length ?? 0) > 0);
+  const notices = folders.map((name) => {
+    const advice = name === "CAs" ? "name its file in NODE_EXTRA_CA_CERTS" : "only public.crt beside it is served";
+    return `${join(directory, name)} is ignored: ${advice}`;
+  });
+  if (found.length === 0 && flags["certs-dir"]) notices.push(`${directory} has no public.crt, so S3 uses plain HTTP`);
+  return { directory, pair: found.length > 0 ? pair : undefined, notices };
+}

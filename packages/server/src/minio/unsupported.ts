@@ -1,0 +1,74 @@
+/**
+ * MinIO's settings that have no effect here. One that asks for protection stops the start, because its owner would
+ * believe that the data has it. Messages never show a value, which may be a secret.
+ */
+import { invalidArgument } from "@quorumfs/core";
+import type { MinioCommand } from "./command.js";
+import { isOff, type Variables } from "./variables.js";
+
+type Advice = readonly (readonly [names: RegExp, advice: string])[];
+
+const protections: Advice = [
+  [/^(KMS|SSE)_/, "encryption with a key service; --encrypt-with encrypts all that a machine stores"],
+  [/^IDENTITY_LDAP_/, "logins by LDAP; connect it through an OpenID provider, with `quorumfs role create --login`"],
+  [/^(IDENTITY_(TLS|PLUGIN)_|IAM_JWKS_)/, "logins of a kind that QuorumFS lacks; see `quorumfs role create`"],
+  [/^(POLICY_(PLUGIN|OPA)|IAM_OPA)_/, "access decisions by another service; write them with `quorumfs policy set`"],
+  [/^AUDIT_/, "an audit log in another service; QuorumFS keeps its own, which `quorumfs audit` turns on and reads"],
+  [/^WORM$/, "objects that cannot be changed; use Object Lock, with `quorumfs bucket set --lock`"],
+  [/^STORAGE_CLASS_STANDARD$/, "parity across drives; code across machines with `quorumfs bucket set --store`"],
+  [/^PROMETHEUS_AUTH_TYPE$/, "metrics that need a token; QuorumFS serves /metrics without one, also in the console"],
+  [/^BROWSER_HSTS_/, "Strict-Transport-Security; let a proxy send that header"],
+  [/^NOTIFY_WEBHOOK_CLIENT_/, "a client certificate for a webhook; use MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN"],
+  [/^CERT_PASSWD$/, "an encrypted private key; decrypt the file, and make it readable only by this user"],
+  [/^DISTRIBUTED_MODE_ENABLED$/, "several machines; list them in the command, as in `server http://host{1...4}/data`"],
+];
+
+/** Values that ask for no protection. */
+const unprotected: Readonly<Record<string, string>> = {
+  STORAGE_CLASS_STANDARD: "EC:0",
+  PROMETHEUS_AUTH_TYPE: "public",
+};
+
+const hints: Advice = [
+  [/^NOTIFY_WEBHOOK_QUEUE_/, "events wait in the bucket's change feed"],
+  [/^NOTIFY_WEBHOOK_/, "a target needs both MINIO_NOTIFY_WEBHOOK_ENABLE=on and MINIO_NOTIFY_WEBHOOK_ENDPOINT"],
+  [/^NOTIFY_/, "notifications go only to webhooks"],
+  [/^PROMETHEUS_/, "each process serves /metrics, with other names than MinIO's"],
+  [/^COMPRESS/, "objects are stored as they are"],
+  [/^(STORAGE_CLASS|ERASURE)_/, "see `quorumfs bucket set --store`"],
+  [/^(LOGGER|LOG)_/, "logs go to standard error and to --log-dir"],
+  [/^(HEAL|SCANNER)_/, "see `quorumfs jobs`"],
+  [/^BROWSER_SESSION_DURATION$/, "a login to the console lasts 12 hours"],
+  [/^BROWSER_REDIRECT_URL$/, "the console cannot be served below a path; give it a host name or a port of its own"],
+];
+
+/** What QuorumFS does anyway, what systemd has put on the command line, and what Kubernetes sets for a service `minio`. */
+const harmless = /^(UPDATE(_MINISIGN_PUBKEY)?|OPTS|(\w+_)?SERVICE_(HOST|PORT\w*)|(\w+_)?PORT(_\d+_TCP\w*)?)$/;
+
+/**
+ * Call it once all honored variables have been taken.
+ *
+ * @returns a sentence for each setting that is ignored
+ * @throws QuorumError `invalid_argument`, with all settings that ask for protection
+ */
+export function checkUnsupported(variables: Variables, { flags }: MinioCommand): readonly string[] {
+  const adviceFor = (advice: Advice, name: string) => advice.find(([names]) => names.test(name))?.[1];
+  const refusals: string[] = [];
+  const notices: string[] = [];
+  for (const name of variables.untaken) {
+    if (harmless.test(name) || variables.isTurnedOff(name)) continue;
+    if (name === "KMS_SECRET_KEY_FILE" && variables.takeFile(name) === undefined) continue;
+    const value = variables.peek(name);
+    const protection = isOff(value) || value === unprotected[name] ? undefined : adviceFor(protections, name);
+    const hint = adviceFor(hints, name);
+    if (protection) refusals.push(`MINIO_${name} asks for ${protection}`);
+    else notices.push(`MINIO_${name} is ignored${hint ? `: ${hint}` : ""}`);
+  }
+  if (flags.anonymous === "true") refusals.push("--anonymous asks for logs without names; see --log-level");
+  if (refusals.length > 0) {
+    const lines = refusals.map((refusal) => `\n  ${refusal}`).join("");
+    throw invalidArgument(`QuorumFS does not give this protection; remove these settings to start without it:${lines}`);
+  }
+  const ignoredFlags = (["ftp", "sftp", "compat", "no-compat"] as const).filter((name) => flags[name] !== undefined);
+  return [...ignoredFlags.map((name) => `--${name} is ignored`), ...notices];
+}

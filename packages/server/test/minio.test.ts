@@ -1,0 +1,189 @@
+/** MinIO's command line and variables, as far as they are decided before anything starts. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, expect, test } from "@jest/globals";
+import { parseSettings } from "@quorumfs/service/settings";
+import { commandLine } from "../src/command-lines.js";
+import { serverConfigOf } from "../src/config.js";
+import { flags } from "../src/flags.js";
+import { systemFiles } from "../src/minio/adapters/system-files.js";
+import { expandRanges, parseMinioCommand } from "../src/minio/command.js";
+import { translateMinio } from "../src/minio/settings.js";
+
+const root = mkdtempSync(join(tmpdir(), "quorumfs-minio-"));
+const contents = {
+  user: "ada\n",
+  password: "from a file\n",
+  env: '# comment\nexport MINIO_ROOT_USER="grace"\nMINIO_ROOT_PASSWORD=a=b=c=d=e\n',
+  "certs/public.crt": "",
+  "certs/private.key": "",
+  "certs/CAs/ours.crt": "",
+  "half/public.crt": "",
+  "old2/.minio.sys/format.json": "{}",
+  "folders/full/file": "",
+  "ours/cluster-id": "1",
+};
+for (const [name, text] of Object.entries(contents)) {
+  mkdirSync(dirname(join(root, name)), { recursive: true });
+  writeFileSync(join(root, name), text);
+}
+for (const name of ["empty", "lost+found"]) mkdirSync(join(root, "folders", name));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const user = "ROOT_USER=admin ROOT_PASSWORD=password";
+
+/** In both texts, `~` is the directory of this test. The variables are without `MINIO_`. */
+async function configOf(line: string, variables = user) {
+  const words = (text: string) => text.replaceAll("~", root).match(/\S+/g) ?? [];
+  const given = Object.fromEntries(words(variables).map((pair) => `MINIO_${pair}`.split(/=(.*)/).slice(0, 2)));
+  const command = parseMinioCommand(words(line));
+  // A test cannot mount disks.
+  const files = { ...systemFiles, volumeOf: (path: string) => Number(/disk(\d)$/.exec(path)?.[1] ?? 0) };
+  const context = { environment: given, files, homeDirectory: root, anyHost: "0.0.0.0" };
+  const { environment, minio } = translateMinio(command, context);
+  const binary = { name: "server", description: "", version: "", settings: flags, examples: [] };
+  const { values } = await parseSettings(binary, command.ourArgs, environment);
+  const config = serverConfigOf(values, { name: "minio2", addresses: [] }, minio);
+  const argsOf = (role) => commandLine(role, config, { isFounding: false, secretFile: "s" });
+  return { ...config, minio, s3: argsOf("s3"), supernode: argsOf("supernode") };
+}
+
+test.each([
+  ["server ~/data --address :9100 --console-address :9101", ""],
+  ["minio server --address=:9100 -console-address=:9101 ~/data", "ADDRESS=:1"],
+  ["--quiet --address :9100 server --log-format json ~/data --console-address :9101", ""],
+  ["server", "VOLUMES=~/data ADDRESS=:9100 CONSOLE_ADDRESS=:9101"],
+  ["server ~/data", "API_PORT_NUMBER=9100 CONSOLE_PORT_NUMBER=9101"],
+])("%s with %j opens S3 and the console over HTTP, and no other port", async (line, variables) => {
+  const { s3, supernode, ...config } = await configOf(line, `${user} ${variables}`);
+  expect(config).toMatchObject({
+    dataDirectory: `${root}/data/_quorumfs`,
+    listen: "127.0.0.1",
+    minio: { notices: [] },
+  });
+  expect(s3).toEqual(
+    expect.arrayContaining([
+      "--host=0.0.0.0",
+      "--port=9100",
+      "--allow-http=true",
+      "--public-url=http://127.0.0.1:9100",
+    ]),
+  );
+  expect(supernode).toEqual(
+    expect.arrayContaining(["--console-host=0.0.0.0", "--console-port=9101", "--console-allow-http=true"]),
+  );
+});
+
+test.each(["", "--host server", "--data-dir server --config file"])("%j is not MinIO's command", (line) => {
+  expect(parseMinioCommand(line.match(/\S+/g) ?? [])).toBeUndefined();
+});
+
+test("with certificates, other machines must use HTTPS", async () => {
+  const { s3, supernode, minio } = await configOf("server ~/data -S ~/certs");
+  expect(s3).toContain(`--tls-cert=${root}/certs/public.crt`);
+  expect(supernode).toContain(`--console-key=${root}/certs/private.key`);
+  expect([...s3, ...supernode].join(" ")).not.toContain("allow-http");
+  expect(minio.notices).toEqual([expect.stringContaining("NODE_EXTRA_CA_CERTS")]);
+});
+
+test.each([
+  ["DOMAIN=a.example.com,b.example.com", "--domain=b.example.com"],
+  ["API_CORS_ALLOW_ORIGIN=https://app.example.com", "--cors-origin=https://app.example.com"],
+  ["REGION_NAME=eu-west-1", "--region=eu-west-1"],
+  ["SERVER_URL=https://s3.example.com", "--public-url=https://s3.example.com"],
+  ["API_STALE_UPLOADS_EXPIRY=24h", "--abandon-uploads=24h"],
+  ["BROWSER=off", "--console-port=off"],
+  ["CONSOLE_ADDRESS=localhost:9001 BROWSER_REDIRECT_URL=https://ui.example.com", "--console-name=ui.example.com"],
+])("%s becomes %s", async (variables, flag) => {
+  const { s3, supernode, minio } = await configOf("server ~/data", `${user} ${variables}`);
+  expect([...s3, ...supernode]).toContain(flag);
+  expect(minio.notices).toEqual([]);
+});
+
+test.each([
+  ["", "minioadmin", "minioadmin"],
+  ["ACCESS_KEY=old SECRET_KEY=old-secret", "old", "old-secret"],
+  [`${user} ACCESS_KEY=old SECRET_KEY=old-secret`, "admin", "password"],
+  [`${user} ROOT_USER_FILE=~/user ROOT_PASSWORD_FILE=~/password`, "ada", "from a file"],
+  [`${user} CONFIG_ENV_FILE=~/env`, "grace", "a=b=c=d=e"],
+])("with %j, the root user is %s", async (variables, accessKey, password) => {
+  const { minio } = await configOf("server ~/data", variables);
+  expect([minio.root.accessKey, minio.root.secretKey.reveal()]).toEqual([accessKey, password]);
+  expect(minio.notices).toEqual(variables === "" ? [expect.stringContaining("minioadmin")] : []);
+  expect(JSON.stringify(minio.root)).toContain('"secretKey":"(secret)"');
+});
+
+test.each([
+  ["server", user, "name a directory"],
+  ["gateway nas ~/data", user, "no gateway"],
+  ["server ~/old{1...2}", user, "quorumfs import URL"],
+  ["server ~/disk{1...2}", user, `--disks ${root}/disk1,${root}/disk2`],
+  ["server ~/data{1..4}", user, "like {1...4}"],
+  ["server ~/data{1...99999999}", user, "at most 10000"],
+  ["server http://minio{1...4}/data", user, "QUORUMFS_SECRET_FILE"],
+  ["server http://minio1/a http://minio2/b", user, "--peers minio1,minio2"],
+  ["server http://localhost:900{1...4}/data", user, "differ in their drives or ports"],
+  ["server https://minio{1...4}/data", user, "HTTPS needs public.crt"],
+  ["server ~/data --certs-dir ~/half", user, "needs both"],
+  ["server ~/data --address 9000", user, "HOST:PORT or :PORT"],
+  ["server ~/data --console-address :9000", user, "another port"],
+  ["server ~/data --config minio.yaml", user, "YAML"],
+  ["server ~/data --adress :9000", user, "see --help"],
+  ["server ~/data --access-key admin --secret-key password", user, "must differ"],
+  ["server ~/data", "ROOT_USER=admin", "set together"],
+  ["server ~/data", "ROOT_USER=ab ROOT_PASSWORD=password", "3 to 128"],
+  ["server ~/data", "ROOT_USER=admin ROOT_PASSWORD=7letter", "8 to 128"],
+  ["server ~/data", "ROOT_USER=admin ROOT_PASSWORD_FILE=~/missing", "does not exist"],
+  ["server ~/data", "DEFAULT_BUCKETS=site:open", "none, download, upload or public"],
+  ["server ~/data", "NOTIFY_WEBHOOK_ENABLE_A=on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_A must be"],
+  ["server ~/data", "IDENTITY_OPENID_CONFIG_URL=https://id.example.com", "must end with"],
+])("%s with %s is refused", async (line, variables, message) => {
+  const error = { code: "invalid_argument", message: expect.stringContaining(message) };
+  await expect(configOf(line, variables)).rejects.toMatchObject(error);
+});
+
+test.each([
+  "KMS_SECRET_KEY=key:hidden",
+  "KMS_SECRET_KEY_FILE=~/password",
+  "IDENTITY_LDAP_SERVER_ADDR=hidden:636",
+  "POLICY_PLUGIN_URL=http://hidden",
+  "WORM=on",
+  "STORAGE_CLASS_STANDARD=EC:2",
+  "AUDIT_WEBHOOK_ENDPOINT_B=http://hidden AUDIT_WEBHOOK_ENABLE_A=off",
+  "AUDIT_WEBHOOK_ENDPOINT_B=http://hidden AUDIT_WEBHOOK_ENABLE=off AUDIT_WEBHOOK_ENABLE_B=on",
+])("%s stops the start, and its value is not shown", async (variables) => {
+  const { message } = await configOf("server ~/data", variables).catch((error) => error);
+  expect(message).toContain(`MINIO_${variables.split("=")[0]} asks for`);
+  expect(message).not.toContain("hidden");
+});
+
+test("other settings are named, unless they are turned off or mean nothing", async () => {
+  const named = "COMPRESSION_ENABLE=on NEW=1 NOTIFY_KAFKA_BROKERS=a PROMETHEUS_AUTH_TYPE=public WORM=off";
+  const silent = "UPDATE=off SERVICE_HOST=a PORT_9000_TCP=a AUDIT_WEBHOOK_ENABLE_A=off AUDIT_WEBHOOK_ENDPOINT_A=a";
+  const { minio } = await configOf("server ~/data --ftp address=:21", `${user} ${named} ${silent}`);
+  const names = named.split(" ").map((pair) => `MINIO_${pair.split("=")[0]}`);
+  expect(minio.notices.map((notice) => notice.split(" is ignored")[0])).toEqual(["--ftp", ...names]);
+});
+
+test("ranges multiply, and keep their leading zeros", () => {
+  expect(expandRanges("h{09...10}/d{a...b}")).toEqual(["h09/da", "h09/db", "h10/da", "h10/db"]);
+});
+
+test("the hosts of drives become peers, and of directories on one file system the first is used", async () => {
+  const config = await configOf("server http://minio{1...4}:9100~/data{1...2} --secret-file s");
+  expect(config.peers.map(({ host }) => host)).toEqual(["minio1", "minio2", "minio3", "minio4"]);
+  expect(config).toMatchObject({ self: { host: "minio2" }, listen: "0.0.0.0", s3Port: 9100, replicas: 3 });
+  expect(config.dataDirectory).toBe(`${root}/data1/_quorumfs`);
+  expect(config.minio.notices).toEqual([expect.stringContaining("without parity"), expect.stringContaining("copies")]);
+});
+
+test("empty directories in the drive become buckets, and others are named", async () => {
+  const { minio } = await configOf("server ~/folders");
+  expect(minio.buckets).toEqual([{ name: "empty" }]);
+  expect(minio.notices).toEqual([expect.stringContaining("folders/full are not served")]);
+});
+
+test("a data directory of quorumfs-server can be the drive", async () => {
+  expect(await configOf("server ~/ours")).toMatchObject({ dataDirectory: `${root}/ours` });
+});

@@ -1,0 +1,230 @@
+/** The image's entrypoint with what Compose files for MinIO give it, run as processes without a container. */
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { createServer, type IncomingMessage } from "node:http";
+import type { AddressInfo } from "node:net";
+import { networkInterfaces, tmpdir } from "node:os";
+import { join } from "node:path";
+import { json } from "node:stream/consumers";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { GetBucketLocationCommand, ListBucketsCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import { connect, logIn } from "@quorumfs/client";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+
+const imageBin = `${clone}deploy/docker/bin`;
+const root = { accessKey: "admin", secretKey: "first password" };
+const startMs = 180_000;
+/** A request to this machine's own outer address is treated like one from another container. */
+const outerHost =
+  Object.values(networkInterfaces())
+    .flat()
+    .find((one) => one?.family === "IPv4" && !one.internal)?.address ?? "127.0.0.1";
+const events: { readonly request: IncomingMessage; readonly body: unknown }[] = [];
+const receiver = createServer((request, response) => {
+  void json(request).then((body) => (events.push({ request, body }), response.end()));
+});
+let directory: string;
+let port: number;
+let container: ReturnType<typeof startContainer>;
+
+const s3Url = () => `http://${outerHost}:${port + 181}`;
+
+/** The variables of the image, and its commands on the path. */
+function imageEnvironment(variables: Readonly<Record<string, string>> = {}) {
+  const PATH = `${imageBin}:${directory}/bin:${process.env["PATH"]}`;
+  const defaults = { QUORUMFS_DATA_DIR: "/var/lib/quorumfs", QUORUMFS_LOG_DIR: "/var/lib/quorumfs/logs" };
+  return { PATH, HOME: directory, TMPDIR: directory, ...defaults, QUORUMFS_LISTEN: "0.0.0.0", ...variables };
+}
+
+function inImage(command: string, variables = {}) {
+  return promisify(execFile)("sh", ["-c", command], { env: imageEnvironment(variables), cwd: directory });
+}
+
+function startContainer(command: readonly string[], variables: Readonly<Record<string, string>>) {
+  const env = imageEnvironment({ QUORUMFS_PORT: String(port), ...variables });
+  const child = spawn(`${imageBin}/docker-entrypoint.sh`, command, { env, cwd: directory });
+  const ended = once(child, "close");
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += text));
+  return {
+    output: () => output,
+    /** Waits as `depends_on` does. */
+    healthy: async () => {
+      const check = `curl -f http://localhost:${port + 181}/minio/health/live`;
+      const condition = () => inImage(check).then(Boolean, () => child.exitCode !== null);
+      await waitUntil({ what: "the health check passes", condition, timeoutMs: startMs, clock: systemClock() });
+      if (child.exitCode !== null) throw new Error(output);
+    },
+    stop: async () => (child.kill("SIGTERM"), (await ended)[0] as number),
+  };
+}
+
+async function send(command, { accessKey, secretKey } = root) {
+  const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey };
+  const options = { endpoint: s3Url(), region: "eu-west-1", forcePathStyle: true, maxAttempts: 1 };
+  const client = new S3Client({ ...options, credentials });
+  return client.send(command).finally(() => client.destroy());
+}
+
+async function connectAs(pair = root) {
+  const login = await logIn(`127.0.0.1:${port}`, pair);
+  return connect({ endpoints: login.endpoints, login });
+}
+
+async function anonymous(method: string, path: string): Promise<number> {
+  return (await fetch(`${s3Url()}/${path}`, { method, ...(method === "PUT" && { body: "x" }) })).status;
+}
+
+beforeAll(async () => {
+  buildOnce();
+  directory = await mkdtemp(join(tmpdir(), "quorumfs-image-"));
+  for (const name of ["bin", "data/made"]) await mkdir(join(directory, name), { recursive: true });
+  await symlink(`${clone}packages/server/bin/quorumfs-server.js`, `${directory}/bin/quorumfs-server`);
+  await writeFile(`${directory}/password`, `${root.secretKey}\n`);
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  port = await freePorts({ host: "127.0.0.1", count: 183, random: systemRandom() });
+  const addresses = ["--address", `:${port + 181}`, "--console-address", `:${port + 182}`];
+  container = startContainer(["server", `${directory}/data`, ...addresses], {
+    MINIO_ROOT_USER: root.accessKey,
+    MINIO_ROOT_PASSWORD_FILE: `${directory}/password`,
+    MINIO_DEFAULT_BUCKETS: "closed,site:download,inbox:upload,open:public",
+    MINIO_SITE_REGION: "eu-west-1",
+    MINIO_COMPRESSION_ENABLE: "on",
+    MINIO_NOTIFY_WEBHOOK_ENABLE_PRIMARY: "on",
+    MINIO_NOTIFY_WEBHOOK_ENDPOINT_PRIMARY: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`,
+    MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN_PRIMARY: "token",
+    MINIO_IDENTITY_OPENID_CONFIG_URL: "https://127.0.0.1:1/realm/.well-known/openid-configuration",
+    MINIO_IDENTITY_OPENID_CLIENT_ID: "storage",
+    QUORUMFS_ACCESS_KEY: "app",
+    QUORUMFS_SECRET_KEY: "app-secret",
+  });
+  await container.healthy();
+}, buildTimeoutMs + startMs);
+
+afterAll(async () => {
+  await container.stop();
+  receiver.close();
+  await rm(directory, { recursive: true, force: true });
+});
+
+test("after the health check, the root user has the buckets over plain HTTP", async () => {
+  await send(new PutObjectCommand({ Bucket: "site", Key: "a", Body: "x" }));
+  const { Buckets } = await send(new ListBucketsCommand({}));
+  expect(Buckets.map(({ Name }) => Name)).toEqual(["closed", "inbox", "made", "open", "site"]);
+  expect(await send(new GetBucketLocationCommand({ Bucket: "site" }))).toHaveProperty(
+    "LocationConstraint",
+    "eu-west-1",
+  );
+  expect(container.output()).toContain("MINIO_COMPRESSION_ENABLE is ignored");
+});
+
+test.each([
+  ["closed", 403, 403],
+  ["site", 403, 200],
+  ["inbox", 200, 403],
+  ["open", 200, 200],
+])("without a key, %s answers a write with %d and a read with %d", async (bucket, write, read) => {
+  expect([await anonymous("PUT", `${bucket}/a`), await anonymous("GET", `${bucket}/a`)]).toEqual([write, read]);
+});
+
+test("the health checks with mc pass, and its other commands say where to run them", async () => {
+  const url = `http://localhost:${port + 181}`;
+  expect((await inImage(`mc alias set own ${url} a b && mc ready own`)).stdout).toBe("own is ready\n");
+  expect((await inImage("mc ready local --insecure", { MC_HOST_local: url })).stdout).toBe("local is ready\n");
+  await expect(inImage("mc ready other")).rejects.toThrow("no alias other");
+  await expect(inImage("mc mb local/a")).rejects.toThrow("mc's own image");
+});
+
+test("the root user administers the cluster, and --access-key does not", async () => {
+  await using cluster = await connectAs();
+  const role = (await cluster.keys.list()).find(({ name }) => name === "minio-openid");
+  expect(role?.trust).toMatchObject({ issuer: "https://127.0.0.1:1/realm", audience: "storage", login: true });
+  await using app = await connectAs({ accessKey: "app", secretKey: "app-secret" });
+  await expect(app.keys.list()).rejects.toMatchObject({ code: "permission_denied" });
+});
+
+test("the root user logs in to the console over plain HTTP", async () => {
+  const api = `http://${outerHost}:${port + 182}/api`;
+  const headers = { "x-quorumfs-console": "1", "content-type": "application/json" };
+  const login = await fetch(`${api}/login`, { method: "POST", headers, body: JSON.stringify(root) });
+  const [cookie = ""] = login.headers.get("set-cookie")?.split(";") ?? [];
+  expect(await (await fetch(`${api}/keys`, { headers: { cookie } })).text()).toContain('"root"');
+});
+
+describeProgram("mc")("the real mc", () => {
+  const mc = async (...args: readonly string[]) => {
+    const env = { PATH: process.env["PATH"], HOME: directory, MC_UPDATE: "off" };
+    return (await promisify(execFile)("mc", args, { env })).stdout;
+  };
+
+  test("knows the policies by their names, and gets events sent to a webhook of the settings", async () => {
+    await mc("alias", "set", "q", s3Url(), root.accessKey, root.secretKey);
+    expect(await mc("ready", "q")).toContain("is ready");
+    for (const [bucket, policy] of Object.entries({ site: "download", inbox: "upload", open: "public" })) {
+      expect(await mc("anonymous", "get", `q/${bucket}`)).toContain(`\`${policy}\``);
+    }
+    await mc("event", "add", "q/closed", "arn:minio:sqs::PRIMARY:webhook", "--event", "put");
+    await mc("cp", `${directory}/password`, "q/closed/b");
+    const condition = async () => events.length > 0;
+    await waitUntil({ what: "the event arrives", condition, timeoutMs: 60_000, clock: systemClock() });
+    expect(events[0]?.body).toMatchObject({ Records: [{ s3: { object: { key: "b" } } }] });
+  }, 120_000);
+});
+
+test(
+  "a start without a command takes a new password, refuses the old one, and keeps a closed bucket closed",
+  async () => {
+    {
+      await using cluster = await connectAs();
+      await cluster.buckets.setSettings("site", { policy: null });
+    }
+    expect(await container.stop()).toBe(0);
+    const changed = { ...root, secretKey: "second password" };
+    container = startContainer(["quorumfs-server"], {
+      MINIO_ROOT_USER: changed.accessKey,
+      MINIO_ROOT_PASSWORD: changed.secretKey,
+      MINIO_DEFAULT_BUCKETS: "site:download",
+      MINIO_DATA_DIR: `${directory}/data`,
+      MINIO_API_PORT_NUMBER: String(port + 181),
+      MINIO_CONSOLE_PORT_NUMBER: String(port + 182),
+    });
+    await container.healthy();
+    await expect(send(new ListBucketsCommand({}))).rejects.toHaveProperty("name", "SignatureDoesNotMatch");
+    await send(new PutObjectCommand({ Bucket: "site", Key: "a", Body: "y" }), changed);
+    await expect(connectAs()).rejects.toMatchObject({ code: "permission_denied" });
+    expect(await anonymous("GET", "site/a")).toBe(403);
+    await using cluster = await connectAs(changed);
+    expect((await cluster.keys.list()).map(({ name }) => name)).not.toContain("minio-openid");
+  },
+  2 * startMs,
+);
+
+test.each(["docker-entrypoint.sh minio server old", "quorumfs-server --data-dir old"])(
+  "%s leaves MinIO's data untouched, and points to the import",
+  async (command) => {
+    const old = `${directory}/old`;
+    await mkdir(`${old}/.minio.sys`, { recursive: true });
+    await writeFile(`${old}/.minio.sys/format.json`, "{}");
+    const state = async () => [
+      await readdir(old, { recursive: true }),
+      (await stat(old)).ctimeMs,
+      await readFile(`${old}/.minio.sys/format.json`, "utf8"),
+    ];
+    const before = await state();
+    const refusal = { code: 2, stderr: expect.stringContaining("quorumfs import URL") };
+    await expect(inImage(command, { QUORUMFS_PORT: String(port) })).rejects.toMatchObject(refusal);
+    expect(await state()).toEqual(before);
+  },
+  60_000,
+);
+
+test("a command that is not MinIO's does not run as root", async () => {
+  const own = process.getuid?.();
+  expect(Number((await inImage("docker-entrypoint.sh id -u")).stdout)).toBe(own === 0 ? 1000 : own);
+});
