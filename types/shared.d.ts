@@ -1564,7 +1564,27 @@ interface StoredContent {
 type WantedAttributes =
   | Readonly<Record<string, string>>
   | ((content: StoredContent) => Readonly<Record<string, string>>);
+/**
+ * What a version keeps from the store that it comes from. Only an operator may write one, and only once all DataNodes
+ * run 0.3.0 or later. It gets exactly the `lock` that is given, and no default retention.
+ */
+interface VersionOrigin {
+  /** Lifecycle rules and `asOf` go by this time. */
+  readonly modifiedAt: WallDate;
+  /**
+   * `null`, a number below 2^31, or 16 to 256 letters, digits and `_.+/=-`. All but `null` need a versioned bucket. Keep
+   * the ids of one file unique. Default: a new id.
+   */
+  readonly versionId?: string | undefined;
+  /**
+   * In a file's first version: the highest number that later ones may have as their `versionId`. Others fail with
+   * `precondition_failed`. Default: its own id.
+   */
+  readonly reservedIds?: number | undefined;
+}
 interface PutOptions extends MutationOptions, ProgressOptions {
+  /** For imports and restores. Write the versions of a file oldest first. */
+  readonly origin?: VersionOrigin | undefined;
   /** Requires that the file does not exist. */
   readonly ifAbsent?: boolean;
   /**
@@ -1619,6 +1639,8 @@ interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   readonly attributes?: WantedAttributes;
   /** See {@link PutOptions}. */
   readonly lock?: Partial<FileLock>;
+  /** See {@link PutOptions}. */
+  readonly origin?: VersionOrigin | undefined;
   /**
    * Set if an earlier attempt may have completed the upload. That is detected either way, but with this flag a
    * temporary failure is reported as `unknown_outcome`, since the earlier attempt may have succeeded.
@@ -1696,10 +1718,12 @@ interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovern
    * Purges this version or delete marker for good. Needs the `purge` right. Conditions apply to the current version.
    */
   readonly versionId?: string;
-  /** Only with `versionId`: requires that the file is currently deleted. */
+  /** Only with `versionId`, or with `origin` and `evenIfAbsent`: requires that the file is currently deleted. */
   readonly ifAbsent?: boolean;
   /** In a versioned bucket, adds a delete marker even if the file does not exist, as S3 does. */
   readonly evenIfAbsent?: boolean;
+  /** In a versioned bucket: the time and the id of the delete marker. */
+  readonly origin?: VersionOrigin | undefined;
 }
 interface ListOptions extends OperationOptions {
   /** Only paths that begin with it; may end in the middle of a segment. */
@@ -1717,7 +1741,7 @@ interface ListOptions extends OperationOptions {
 interface ListVersionsOptions extends ListOptions {
   /**
    * Begins with the versions of `after` that are older than this one, which may have been purged since. To continue
-   * after a null version that may have been purged, pass `String(sequence)` instead of `"null"`.
+   * after a null version, or one with an `origin`, that may have been purged, pass `String(sequence)` instead of its id.
    */
   readonly afterVersionId?: string;
 }
@@ -3952,6 +3976,8 @@ interface Buckets {
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;
+  /** Whether all DataNodes can store a version with an `origin`, according to this client's cached view. */
+  acceptOrigins(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
 }
@@ -4387,6 +4413,7 @@ export {
   type VersionEntry,
   type VersionInfo,
   type VersionOptions,
+  type VersionOrigin,
   type VoteInfo,
   type WantedAttributes,
   type Watch,

@@ -169,6 +169,7 @@ export type {
   ProgressOptions,
   PlanLayoutOptions,
   PutOptions,
+  VersionOrigin,
   ReadOptions,
   RemoveNodeOptions,
   RenewUploadOptions,

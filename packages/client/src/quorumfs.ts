@@ -573,6 +573,8 @@ export interface Buckets {
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;
+  /** Whether all DataNodes can store a version with an `origin`, according to this client's cached view. */
+  acceptOrigins(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
 }

@@ -124,5 +124,6 @@ export * from "./versions/block.js";
 export * from "./versions/bucket-versioning.js";
 export * from "./versions/change.js";
 export * from "./versions/entry.js";
+export * from "./versions/origin.js";
 export * from "./versions/twin.js";
 export * from "./versions/version-listing.js";

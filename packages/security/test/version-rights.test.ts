@@ -47,3 +47,12 @@ test("a gateway can set attributes for any key, since it checks the key's rights
 test("a caller without a key cannot use versions, even in a public bucket", () => {
   expect(allowed("anonymous", "all:docs")).toEqual([]);
 });
+
+test.each(["put", "delete"])("only an operator may give a %s a time and an id", ($case) => {
+  const operation = { $case, value: { ...file, mutation: { origin: { modifiedAtMs: 0 } } } };
+  const attempt = (rule) => () =>
+    requireFileAccess({ kind: "key", name: "k", rules: [parseAccessRule(rule)] }, operation, () => true);
+  expect(attempt("all,bypass,observe:*")).toThrow("only an operator may");
+  expect(attempt("operate:*")).toThrow();
+  expect(attempt("write,delete,operate:*")).not.toThrow();
+});

@@ -136,6 +136,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
       const nodes = [...(view()?.nodes.values() ?? [])].filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
       return nodes.length > 0 && nodes.every(({ encrypts }) => encrypts);
     },
+    acceptOrigins: () => view()?.acceptsOrigins ?? false,
     known: () => view()?.buckets ?? [],
     async delete(name, options = {}) {
       checkBucketName(name);

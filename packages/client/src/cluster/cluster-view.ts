@@ -1,17 +1,18 @@
 import {
   type BucketId,
-  type BucketStore,
   bucketId,
+  type BucketStore,
   chunkAssignmentOf,
   chunkPartition,
   type ChunkPiece,
   filePartition,
   firstQuorumsOf,
+  originFileRules,
+  type PartitionTable,
   placesAtOnce,
   positionOf,
-  quorumsFor,
-  type PartitionTable,
   QuorumError,
+  quorumsFor,
   replicasOf,
   schemeOfChunk,
   shardHolders,
@@ -51,6 +52,7 @@ export class ClusterView {
   readonly #shardTables: readonly ShardTable[];
   /** The lowest feature level among the DataNodes. */
   readonly #fileRules: number;
+  readonly acceptsOrigins: boolean;
   /** Sorted by name. */
   readonly buckets: readonly BucketInfo[];
 
@@ -68,6 +70,7 @@ export class ClusterView {
     this.#shardTables = cluster.shardTables?.tables ?? [];
     const members = cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
     this.#fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
+    this.acceptsOrigins = this.#fileRules >= originFileRules;
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);
   }
 

@@ -1,10 +1,17 @@
 /** Validates callers' options and converts them to protocol messages. */
-import { checkAttributes, invalidArgument, type Random } from "@quorumfs/core";
-import { type Condition, type Mutation, type Retention, RetentionMode, type VersionLock } from "@quorumfs/proto";
+import { checkAttributes, checkOrigin, invalidArgument, type Random } from "@quorumfs/core";
+import {
+  type Condition,
+  type Mutation,
+  type Origin,
+  type Retention,
+  RetentionMode,
+  type VersionLock,
+} from "@quorumfs/proto";
 import { retentionToWire } from "@quorumfs/rpc";
 import { isWallDate } from "../adapters/wall-date.js";
 import type { FileRetention } from "../model/file.js";
-import type { ConditionOptions, PutOptions } from "../options.js";
+import type { ConditionOptions, PutOptions, VersionOrigin } from "../options.js";
 import { fromHex } from "../model/hex.js";
 
 const pageSizeDefault = 1000;
@@ -12,7 +19,7 @@ const pageSizeMax = 10_000;
 
 type MutationRequestOptions = Pick<
   PutOptions,
-  keyof ConditionOptions | "ifAbsent" | "requestId" | "mayHaveRun" | "resume"
+  keyof ConditionOptions | "ifAbsent" | "requestId" | "mayHaveRun" | "resume" | "origin"
 >;
 
 /**
@@ -34,7 +41,14 @@ export function mutationOf(name: string, options: MutationRequestOptions, random
     mayBeRepeated: true,
     seenVersion: 0,
     condition: conditionOf(options),
+    origin: options.origin && originOf(options.origin),
   };
+}
+
+function originOf({ modifiedAt, versionId, reservedIds = 0 }: VersionOrigin): Origin {
+  if (!isWallDate(modifiedAt)) throw invalidArgument("an origin needs modifiedAt, a Date");
+  const origin = checkOrigin({ modifiedAtMs: modifiedAt.getTime(), versionId, reservedIds });
+  return { ...origin, versionId: versionId ?? "" };
 }
 
 function conditionOf(options: MutationRequestOptions): Condition | undefined {

@@ -139,6 +139,7 @@ export function requireAction(principal: Principal | undefined, request: ActionR
   if (decision.outcome === "allowed") return;
   const { action, bucket = "", path = "", furtherRight } = request;
   const need = furtherRight ?? actionNeeds[action];
+  if (need === "operate") throw notAllowed(principal, "to do this; only an operator may");
   const what = `to ${verbs[need] ?? need} ${path === "" ? `bucket ${bucket}` : `${bucket}/${path}`}`;
   // The reason is only for callers that know of the bucket, since it shows that the bucket has a policy.
   if (isUnderPolicies(principal, bucket) && maySee(principal, bucket)) {

@@ -78,6 +78,8 @@ export interface MutationRequest {
    * Every attempt creates a version above this counter, so older history is irrelevant; 0 if there is no such bound.
    */
   readonly seenVersion: number;
+  /** The time of the new value, if it keeps the one that it had elsewhere. An update sets that itself. */
+  readonly originMs?: number | undefined;
   /** Marks that are older than the file's ring, as far as this node remembers them; see {@link MarkHistory}. */
   readonly earlierMarks?: KnownMarks | undefined;
   /** The highest counter that this node knows for the file. It avoids a round with a ballot that would be refused. */
@@ -560,7 +562,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   #newValue(current: Value | undefined): Value {
-    const { intent, requestId, nowMs } = this.#request;
+    const { intent, requestId, nowMs, originMs } = this.#request;
     const version = this.#ballot;
     const ring =
       requestId.length > 0 ? withMark(current, { requestId, counter: version.counter }) : (current?.ring ?? []);
@@ -572,7 +574,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     if (intent.kind === "put") {
       const { size, etag, content, attributes } = intent;
       const keepsTime = intent.keepsModifiedAt && current?.kind === "live" && sameBytes(current.etag, etag);
-      const modifiedAtMs = keepsTime ? current.modifiedAtMs : nowMs;
+      const modifiedAtMs = keepsTime ? current.modifiedAtMs : (originMs ?? nowMs);
       return { kind: "live", version, size, etag, modifiedAtMs, content, attributes, ring };
     }
     return { ...this.#tombstone(), ring };
@@ -630,8 +632,9 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
       followsChosen,
       creates,
     } as const;
-    const { intent, nowMs } = this.#request;
-    return intent.kind === "put" && intent.keepsModifiedAt ? { ...request, proposedAtMs: Math.trunc(nowMs) } : request;
+    const { intent, nowMs, originMs } = this.#request;
+    const mayBeBackdated = originMs !== undefined || (intent.kind === "put" && intent.keepsModifiedAt);
+    return mayBeBackdated ? { ...request, proposedAtMs: Math.trunc(nowMs) } : request;
   }
 
   get #isTransfer(): boolean {

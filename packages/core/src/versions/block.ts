@@ -10,6 +10,7 @@ import { checkAttributes } from "../file/attributes.js";
 import { quote } from "../file/quote.js";
 import { utf8Length } from "../file/utf8.js";
 import type { Value } from "../register/value.js";
+import { isForeignVersionId, numberOfVersionId } from "./origin.js";
 
 export interface Retention {
   /** A key with the `bypass` right can override `governance`. Nothing can override `compliance`. */
@@ -43,6 +44,10 @@ export interface VersionBlock {
    * version.
    */
   readonly isNull?: true | undefined;
+  /** The id that the version had elsewhere. Users see it in place of `id`. */
+  readonly alias?: string | undefined;
+  /** Set once the history may have aliases. Every `id` in it is at least this, and every alias that is a number is less. */
+  readonly aliasesBelow?: number | undefined;
   readonly isMarker?: true | undefined;
   readonly lock?: VersionLock | undefined;
   /** In a head: the counter of its last change. In an entry: the head revision that caused the entry to be written. */
@@ -59,6 +64,9 @@ export interface VersionBlock {
   /** Heads only. */
   readonly pending?: PendingChange | undefined;
 }
+
+/** A version id of another store, which has at least 16 characters. */
+export type ForeignVersionId = string & { readonly brand: "ForeignVersionId" };
 
 type Attributed = Pick<Value, "attributes">;
 
@@ -88,15 +96,17 @@ export function revisionOf(value: Pick<Value, "version"> & Partial<Attributed>):
 }
 
 /** A version's id as users see it. */
-export function versionIdText({ id, isNull }: Pick<VersionBlock, "id" | "isNull">): string {
-  return isNull ? "null" : String(id);
+export function versionIdText({ id, isNull, alias }: Pick<VersionBlock, "id" | "isNull" | "alias">): string {
+  return isNull ? "null" : (alias ?? String(id));
 }
 
 /** @throws QuorumError `invalid_argument` */
-export function parseVersionId(text: string): number | "null" {
+export function parseVersionId(text: string): number | "null" | ForeignVersionId {
   if (text === "null") return text;
-  if (/^[1-9][0-9]{0,15}$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
-  throw invalidArgument(`${quote(text)} is not a version id; an id is a number from 1, or null`);
+  if (isForeignVersionId(text)) return text as ForeignVersionId;
+  const number = numberOfVersionId(text);
+  if (number !== undefined) return number;
+  throw invalidArgument(`${quote(text)} is not a version id; an id is a number from 1, null, or one that was imported`);
 }
 
 export function isDeleteMarker(value: Value | undefined): boolean {

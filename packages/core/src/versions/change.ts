@@ -8,6 +8,7 @@ import type { Update } from "../register/update.js";
 import { inlineBytesMax, tombstoneAt, type Value } from "../register/value.js";
 import {
   blockOf,
+  type ForeignVersionId,
   type PendingChange,
   type Retention,
   type VersionBlock,
@@ -16,9 +17,10 @@ import {
   withoutBlock,
 } from "./block.js";
 import { changesOnlyTagsAndAcl } from "./locked-attributes.js";
+import { numberOfVersionId, type VersionOrigin } from "./origin.js";
 
 /** A version as users name it; `current` is whichever is the newest. */
-export type VersionName = number | "null" | "current";
+export type VersionName = number | "null" | "current" | ForeignVersionId;
 
 type Body = Pick<Value, "size" | "etag" | "content" | "attributes">;
 
@@ -60,18 +62,22 @@ export interface History {
   /** If the current version is purged: the newest older one. */
   readonly successor?: Value | undefined;
   readonly isSuspended: boolean;
-  /** The creation time of a new version. */
+  /** The creation time of a new version, unless it has an origin. */
   readonly nowMs: number;
+  /** For a put or a delete. Its vote must use a counter above `reservedIds`. */
+  readonly origin?: VersionOrigin | undefined;
   /** A lower bound on the current time. It decides whether a retention has ended. */
   readonly certainMs: number;
 }
 
 /**
  * `no_version`: the named version does not exist. `marker`: it is a delete marker, which cannot be restored or amended.
- * `locked`: a retention or a legal hold forbids the change.
+ * `locked`: a retention or a legal hold forbids the change. `not_reserved`: the origin's id is a number that could be
+ * taken for one of the file's own ids.
  */
 export type ChangeRefusal =
   | { readonly kind: "no_version" }
+  | { readonly kind: "not_reserved" }
   | { readonly kind: "marker"; readonly marker: VersionBlock }
   | { readonly kind: "locked"; readonly lock: VersionLock };
 
@@ -85,10 +91,17 @@ export interface ChangePlan {
   readonly refusal?: ChangeRefusal;
 }
 
-/** The id of the version that a name stands for; 0 if there can be none. */
-export function versionIdOf(name: VersionName, head: VersionBlock): number {
+/**
+ * The id of the version that a name stands for; 0 if there can be none.
+ *
+ * @returns `older` if the name can only be the alias of an older version, which the head does not know
+ */
+export function versionIdOf(name: VersionName, head: VersionBlock): number | "older" {
   if (name === "current") return head.id;
-  return name === "null" ? (head.nullId ?? 0) : name;
+  if (name === "null") return head.nullId ?? 0;
+  if (typeof name === "number" && name >= (head.aliasesBelow ?? 0)) return name;
+  if (head.aliasesBelow === undefined) return 0;
+  return head.alias === String(name) ? head.id : "older";
 }
 
 /** @throws QuorumError `invalid_argument` if the attributes of an amended older version do not fit the head's block */
@@ -118,11 +131,17 @@ function newVersion(
   history: History,
   details: { readonly body?: Body; readonly lock?: VersionLock | undefined },
 ): ChangePlan {
-  const { head, nowMs } = history;
+  const { head, origin } = history;
   const { body, lock } = details;
   const before = blockOf(head);
+  const modifiedAtMs = origin?.modifiedAtMs ?? history.nowMs;
+  const alias = origin?.versionId === "null" ? undefined : origin?.versionId;
+  if (before.id !== 0 && (numberOfVersionId(alias ?? "") ?? 0) >= (before.aliasesBelow ?? 1)) {
+    return refusalPlan(history, { kind: "not_reserved" });
+  }
+  const wantsNull = origin?.versionId === undefined ? history.isSuspended : origin.versionId === "null";
   // Object Lock keeps versioning enabled for good, so after a lock, `suspended` can only be this node's stale view.
-  const isSuspended = history.isSuspended && !before.wasNullLocked;
+  const isSuspended = wantsNull && !before.wasNullLocked;
   // A null version takes the place of the previous one.
   const removedId = isSuspended ? before.nullId : undefined;
   // A null version other than the head has not been read, so assume that it has chunks.
@@ -132,15 +151,17 @@ function newVersion(
     const block: VersionBlock = {
       id,
       isNull: isSuspended || undefined,
+      alias,
+      aliasesBelow: aliasesBelowOf(before, { id, hasAliases: alias !== undefined || (origin?.reservedIds ?? 0) > 0 }),
       isMarker: body ? undefined : true,
       lock,
       revision: id,
       nullId: isSuspended ? id : before.nullId,
-      wasNullLocked: before.wasNullLocked,
+      wasNullLocked: before.wasNullLocked ?? (origin && isSuspended && lock ? true : undefined),
       chunksRemovedAt: removesChunks ? id : before.chunksRemovedAt,
       pending: removedId === undefined ? undefined : { kind: "remove", id: removedId },
     };
-    if (!body) return { ...tombstoneAt(version, nowMs), attributes: withBlock([], block) };
+    if (!body) return { ...tombstoneAt(version, modifiedAtMs), attributes: withBlock([], block) };
     const { size, etag, content, attributes } = body;
     return {
       kind: "live",
@@ -148,11 +169,17 @@ function newVersion(
       size,
       etag,
       content,
-      modifiedAtMs: nowMs,
+      modifiedAtMs,
       attributes: withBlock(attributes, block),
     };
   });
   return { update, copiesHead: before.id !== 0 && before.id !== removedId };
+}
+
+/** Only the first version of a history can reserve numbers, since the ids of existing versions may be any. */
+function aliasesBelowOf(before: VersionBlock, { id, hasAliases }: { id: number; hasAliases: boolean }) {
+  if (before.id === 0) return hasAliases ? id : undefined;
+  return before.aliasesBelow ?? (hasAliases ? 1 : undefined);
 }
 
 function purge(history: History, target: Value, bypass: boolean): ChangePlan {

@@ -3,8 +3,8 @@
  * and cannot catch up from a listing that includes one. While such a node is in the cluster, all nodes reject these
  * files.
  */
-import { invalidArgument } from "@quorumfs/core";
-import type { ClusterView } from "./cluster-view.js";
+import { invalidArgument, originFileRules, QuorumError } from "@quorumfs/core";
+import type { BucketView, ClusterView } from "./cluster-view.js";
 
 /** Version of the file rules that this release supports, reported on joining; see `JoinRequest`. */
 export const fileRules = 6;
@@ -12,6 +12,23 @@ export const fileRules = 6;
 /** Nodes below level 4 would take a manifest with an earlier modification time for an expired one. */
 export function mayKeepManifestTime(view: ClusterView): boolean {
   return view.fileRules >= 4;
+}
+
+/** @throws QuorumError unless this node can store a version with an origin in the bucket */
+export function checkOriginFits(
+  view: ClusterView,
+  bucket: BucketView,
+  origin: { readonly needsVersions: boolean },
+): void {
+  if (view.fileRules < originFileRules) {
+    const message =
+      "a version cannot keep its time and id yet: some DataNodes run an earlier release; upgrade them first";
+    throw new QuorumError({ code: "precondition_failed", message });
+  }
+  if (!origin.needsVersions || bucket.versioning) return;
+  // Not final, since the bucket may have become versioned a moment ago.
+  const message = `only a versioned bucket keeps version ids and delete markers, and this DataNode knows ${bucket.name} as unversioned`;
+  throw new QuorumError({ code: "unavailable", message });
 }
 
 const oldPathPattern =

@@ -276,3 +276,90 @@ describe("Object Lock", () => {
     await expect(client.lock("docs/a", { legalHold: true })).rejects.toMatchObject(invalid);
   });
 });
+
+describe("a version with an origin", () => {
+  const uuid = (digit) => `${digit.repeat(8)}-0000-4000-8000-000000000000`;
+  const from = (versionId, year = 2020, more = {}) => ({
+    origin: { versionId, modifiedAt: new Date(Date.UTC(year, 0, 1)), ...more },
+  });
+
+  test("is listed, read, amended, restored and purged by its old id, and keeps its time", async () => {
+    await put("docs/imported", "null", from("null", 2019));
+    expect(await put("docs/imported", "one", from(uuid("1")))).toBe(uuid("1"));
+    await client.delete("docs/imported", { evenIfAbsent: true, ...from(uuid("2"), 2021) });
+    await client.delete("docs/imported", { evenIfAbsent: true, ifAbsent: true, ...from(uuid("3"), 2022) });
+    const own = await put("docs/imported", "own");
+    const history = await listed("docs", { prefix: "imported", pageSize: 1 });
+    expect(history.map(({ versionId }) => versionId)).toEqual([own, uuid("3"), uuid("2"), uuid("1"), "null"]);
+    expect(history.slice(1).map(({ modifiedAt }) => modifiedAt.getUTCFullYear())).toEqual([2022, 2021, 2020, 2019]);
+    const rest = await listed("docs", { prefix: "imported", after: "imported", afterVersionId: uuid("2") });
+    expect(rest.map(({ versionId }) => versionId)).toEqual([uuid("1"), "null"]);
+    expect(await text("docs/imported", { asOf: new Date("2020-06-01") })).toBe("one");
+    await expect(text("docs/imported", { versionId: uuid("2") })).rejects.toMatchObject({
+      details: { deleteMarker: uuid("2") },
+    });
+    await expect(purge("docs/imported", uuid("9"))).rejects.toMatchObject({ code: "not_found" });
+
+    await client.setAttributes("docs/imported", { tag: "old" }, { versionId: uuid("1") });
+    const { file: copy } = await client.restore("docs/imported", { versionId: uuid("1") });
+    expect(copy).toMatchObject({ versionId: expect.stringMatching(/^\d+$/), attributes: { tag: "old" } });
+    for (const id of [uuid("2"), copy.versionId, own, uuid("3")]) await purge("docs/imported", id);
+    expect((await client.stat("docs/imported")).file).toMatchObject(from(uuid("1")).origin);
+    expect(await text("docs/imported", { versionId: uuid("1") })).toBe("one");
+  });
+
+  test("is found among many newer ones", async () => {
+    for (let count = 0; count < 12; count += 1) await put("docs/long", `${count}`, from(`${uuid("0")}-${count}`));
+    expect(await text("docs/long", { versionId: `${uuid("0")}-0` })).toBe("0");
+  });
+
+  test("keeps a number as its id only if the first version has reserved it, so that no two ids are equal", async () => {
+    await put("docs/numbered", "1", from("1", 2020, { reservedIds: 3 }));
+    for (const id of ["2", "3"]) await put("docs/numbered", id, from(id));
+    const [, , { sequence }] = await listed("docs", { prefix: "numbered" });
+    await expect(put("docs/numbered", "", from(`${sequence}`))).rejects.toMatchObject({ code: "precondition_failed" });
+    expect(Number(await put("docs/numbered", "own"))).toBeGreaterThan(3);
+    for (const versionId of ["1", "2", "3"]) expect(await text("docs/numbered", { versionId })).toBe(versionId);
+
+    await put("docs/unreserved", "own");
+    await expect(put("docs/unreserved", "", from("1"))).rejects.toMatchObject({ code: "precondition_failed" });
+  });
+
+  test.each(["docs", "files"])(
+    "can be large, although replicas refuse a manifest that is old, in %s",
+    async (bucket) => {
+      const content = sample(300_000);
+      await client.put(`${bucket}/old-and-large`, content, from("null"));
+      const stored = await client.get(`${bucket}/old-and-large`);
+      expect(stored.file.modifiedAt).toEqual(from("null").origin.modifiedAt);
+      expect(same(stored.content, content)).toBe("same");
+    },
+  );
+
+  test("has its own lock in place of the default, and a locked null version is never replaced", async () => {
+    await client.buckets.create("archive", { objectLock: { defaultRetention: { mode: "compliance", days: 1 } } });
+    expect((await client.put("archive/a", "free", from(uuid("1")))).file.lock).toBeUndefined();
+    await put("archive/a", "held", { ...from("null"), lock: { legalHold: true } });
+    await put("archive/a", "other", from("null"));
+    expect(await text("archive/a", { versionId: "null" })).toBe("held");
+  });
+
+  test("is refused, and changes nothing, where it cannot be honored", async () => {
+    const kept = await put("docs/refused", "kept");
+    const invalid = { code: "invalid_argument" };
+    for (const origin of [from("short"), from(`${2 ** 31}`), from("null", 1969)]) {
+      await expect(put("docs/refused", "", origin)).rejects.toMatchObject(invalid);
+    }
+    await expect(purge("docs/refused", kept, from("null"))).rejects.toMatchObject(invalid);
+    await expect(
+      client.delete("docs/refused", { evenIfAbsent: true, ifAbsent: true, ...from(uuid("1")) }),
+    ).rejects.toMatchObject({ code: "precondition_failed" });
+    expect(await idsOf("docs/refused")).toEqual([kept]);
+
+    await put("files/refused", "kept");
+    await expect(put("files/refused", "", { ...from(uuid("1")), timeoutMs: 300 })).rejects.toThrow();
+    await expect(client.delete("files/refused", { ...from("null"), timeoutMs: 300 })).rejects.toThrow();
+    await expect(purge("files/refused", uuid("1"))).rejects.toMatchObject({ code: "not_found" });
+    expect(await text("files/refused")).toBe("kept");
+  });
+});

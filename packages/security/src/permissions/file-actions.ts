@@ -20,9 +20,11 @@ import {
 import {
   type AmendVersion,
   type ChangeVersionRequest,
+  type DeleteRequest,
   type FileInfo,
   type FileRequest,
   type ListRequest,
+  type Mutation,
   type PutRequest,
   RetentionMode,
 } from "@quorumfs/proto";
@@ -64,7 +66,7 @@ function actionsOf({ $case, value }: FileOperation): readonly ActionRequest[] {
     case "put":
       return putActions(value);
     case "delete":
-      return [{ action: "s3:DeleteObject", bucket: value.bucket, path: value.path }];
+      return deleteActions(value);
     case "get":
     case "stat":
       return [{ action: "s3:GetObject", bucket: value.bucket, path: value.path }];
@@ -93,9 +95,9 @@ export function listActions({ bucket, prefix, delimiter, limit }: Omit<ListReque
   return [{ action: "s3:ListBucket", bucket, path: prefix, facts }];
 }
 
-export function putActions({ bucket, path, attributes, lock }: PutRequest): ActionRequest[] {
+export function putActions({ bucket, path, attributes, lock, mutation }: PutRequest): ActionRequest[] {
   const facts = factsOf(attributes, { retention: lock?.retention, legalHold: lock?.legalHold || undefined });
-  const requests: ActionRequest[] = [{ action: "s3:PutObject", bucket, path, facts }];
+  const requests: ActionRequest[] = [{ action: "s3:PutObject", bucket, path, facts }, ...originActions(mutation)];
   const further = [
     [facts.tags, "s3:PutObjectTagging"],
     [facts.acl, "s3:PutObjectAcl"],
@@ -104,6 +106,15 @@ export function putActions({ bucket, path, attributes, lock }: PutRequest): Acti
   ] as const;
   for (const [fact, action] of further) if (fact !== undefined) requests.push({ action, bucket, path, facts });
   return requests;
+}
+
+export function deleteActions({ bucket, path, mutation }: DeleteRequest): ActionRequest[] {
+  return [{ action: "s3:DeleteObject", bucket, path }, ...originActions(mutation)];
+}
+
+/** Times decide what lifecycle rules remove and what a file held in the past, so only an operator may set them. */
+function originActions(mutation: Mutation | undefined): ActionRequest[] {
+  return mutation?.origin ? [{ action: "quorumfs:Operate" }] : [];
 }
 
 function changeActions({

@@ -21,7 +21,7 @@ import type {
   SyncServiceService,
   TrustServiceService,
 } from "@quorumfs/proto";
-import { listActions, putActions } from "./file-actions.js";
+import { deleteActions, listActions, putActions } from "./file-actions.js";
 
 type MethodIn<Service> = Service[keyof Service];
 
@@ -189,9 +189,7 @@ export const routePermissions = {
   "/quorumfs.v1.FeedService/StartFeed": list,
 
   "/quorumfs.v1.FileService/ChangeVersion": "each request",
-  "/quorumfs.v1.FileService/Delete": {
-    actions: ({ bucket, path }) => [{ action: "s3:DeleteObject", bucket, path }],
-  },
+  "/quorumfs.v1.FileService/Delete": { actions: deleteActions },
   "/quorumfs.v1.FileService/Explain": read,
   "/quorumfs.v1.FileService/Get": read,
   "/quorumfs.v1.FileService/List": { actions: listActions },

@@ -129,11 +129,17 @@ export class Node {
     return this.#change({ kind: "put", ...bodyOf(name) });
   }
 
+  /** @returns the id that users see */
+  async import(name: string, origin): Promise<string> {
+    await this.#change({ kind: "put", ...bodyOf(name) }, origin);
+    return origin.versionId;
+  }
+
   restore(version: number): Promise<number> {
     return this.#change({ kind: "restore", version });
   }
 
-  purge(version: number): Promise<number> {
+  purge(version: number | string): Promise<number> {
     return this.#change({ kind: "purge", version });
   }
 
@@ -165,9 +171,9 @@ export class Node {
     return () => (release(), result);
   }
 
-  async #change(change): Promise<number> {
+  async #change(change, origin?): Promise<number> {
     const { value } = await this.#changes.change(
-      { ...file, change, condition: { kind: "none" }, seenVersion: 0 },
+      { ...file, change, origin, condition: { kind: "none" }, seenVersion: origin?.reservedIds ?? 0 },
       signal,
     );
     return blockOf(value).id;

@@ -23,6 +23,18 @@ const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatc
     ],
   },
   {
+    rule: "an entry keeps the alias of its version",
+    race: "a purge by an old id removes that version, whatever is written meanwhile",
+    patches: [
+      { file: entry, find: "alias, aliasesBelow, isMarker, lock, revision", replace: "isMarker, lock, revision" },
+    ],
+  },
+  {
+    rule: "a number is an alias only if the first version has reserved it",
+    race: "an old id is never one that the file has made itself",
+    patches: [{ file: "core/src/versions/change.ts", find: ">= (before.aliasesBelow ?? 1)", replace: "< 0" }],
+  },
+  {
     rule: "a change first completes the pending one",
     race: "a purged version stays hidden even if its entry could not be removed",
     patches: [{ file: changes, find: "head && !(await this.#completePending(run, head, signal))", replace: "false" }],

@@ -1,5 +1,5 @@
 /** Hand-written races between two coordinators of one file. Each throws an AssertionError if a guarantee breaks. */
-import { deepStrictEqual, ok, rejects } from "node:assert";
+import { deepStrictEqual, fail, ok, rejects } from "node:assert";
 import { Node, Registers } from "./bed.js";
 
 interface Bed {
@@ -54,6 +54,20 @@ const races = {
     await other.label(first, "amended");
     await resume();
     deepStrictEqual(await other.versions(), ["third", "second", "first amended"]);
+  },
+
+  async "a purge by an old id removes that version, whatever is written meanwhile"({ slow, other }: Bed) {
+    for (const versionId of ["1", "2", "3"]) await other.import(`old ${versionId}`, { versionId, reservedIds: 3 });
+    const resume = await slow.pauseBefore("list entry", () => slow.purge(2));
+    await other.put("own");
+    await resume().catch(({ message }) => fail(message));
+    deepStrictEqual(await other.versions(), ["own", "old 3", "old 1"]);
+  },
+
+  async "an old id is never one that the file has made itself"({ slow, other }: Bed) {
+    const resume = await slow.pauseBefore("update head", () => slow.import("old", { versionId: "1", reservedIds: 1 }));
+    await other.put("own");
+    await rejects(resume(), { code: "precondition_failed" });
   },
 
   "a late copy does not bring back a purged version": (bed: Bed) => lateCopyOfPurged(bed, { isCollected: false }),

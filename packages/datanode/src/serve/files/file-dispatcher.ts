@@ -17,7 +17,7 @@ import { checkLockable, subjectOf, type VersionCalls } from "../versions/version
 import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import { checkFileRules, mayKeepManifestTime } from "../../cluster/file-rules.js";
+import { checkFileRules, checkOriginFits, mayKeepManifestTime } from "../../cluster/file-rules.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -112,7 +112,9 @@ export class FileDispatcher {
       const params = parsePut(request, this.#options.random);
       checkFileRules(this.#options.store.view, { path, attributes: params.intent.attributes });
       call.requestId = params.requestId;
-      const { intent, manifest, condition, requestId, mayHaveRun, mayBeRepeated, seenVersion } = params;
+      const { intent, manifest, condition, requestId, mayHaveRun, mayBeRepeated, seenVersion, origin } = params;
+      const needsVersions = origin?.versionId !== undefined && origin.versionId !== "null";
+      if (origin) checkOriginFits(this.#options.store.view, bucket, { needsVersions });
       const keepsModifiedAt = request.keepModifiedAt && (!manifest || mayKeepManifestTime(this.#options.store.view));
       const change = {
         bucket,
@@ -127,6 +129,7 @@ export class FileDispatcher {
         mayHaveRun,
         mayBeRepeated,
         seenVersion,
+        origin,
         lock: request.lock && checkLockable(bucket, lockFromWire(request.lock)),
       };
       return this.#options.changes.change(change, (error, result) => {
@@ -154,6 +157,7 @@ export class FileDispatcher {
     return this.#calls.run(subject, call, done, (bucket, finish) => {
       checkFileRules(this.#options.store.view, request);
       const params = parseDelete(request, this.#options.random, bucket);
+      if (params.origin) checkOriginFits(this.#options.store.view, bucket, { needsVersions: true });
       call.requestId = params.requestId;
       const intent = { kind: "delete" } as const;
       return this.#options.changes.change({ bucket, path, deadlineMs, tracer, intent, ...params }, (error, result) => {

@@ -3,6 +3,7 @@ import {
   checkAttributes,
   checkBucketName,
   checkManifest,
+  checkOrigin,
   checkPath,
   checkPrefix,
   type Condition,
@@ -14,6 +15,7 @@ import {
   manifestBytesMax,
   QuorumError,
   type Random,
+  type VersionOrigin,
 } from "@quorumfs/core";
 import {
   type Condition as ConditionMessage,
@@ -38,6 +40,7 @@ export interface MutationParams {
   readonly mayBeRepeated: boolean;
   /** Every attempt creates a version above this one; 0 if the client knows of none. */
   readonly seenVersion: number;
+  readonly origin: VersionOrigin | undefined;
 }
 
 export interface PutParams extends MutationParams {
@@ -70,8 +73,11 @@ export function parsePut(request: PutRequest, random: Random): PutParams {
   }
   const etag = new Uint8Array(clientSentEtag ? request.etag : etagOf(content));
   const intent = { kind: "put", size, etag, content: { kind: "inline", bytes: content }, attributes } as const;
-  const { condition, requestId, mayHaveRun, mayBeRepeated, seenVersion } = parseMutation(request.mutation, random);
-  return { condition, requestId, mayHaveRun, mayBeRepeated, seenVersion, intent };
+  const { condition, requestId, mayHaveRun, mayBeRepeated, seenVersion, origin } = parseMutation(
+    request.mutation,
+    random,
+  );
+  return { condition, requestId, mayHaveRun, mayBeRepeated, seenVersion, origin, intent };
 }
 
 function parseLargePut(request: PutRequest, random: Random): PutParams {
@@ -110,7 +116,9 @@ function manifestOf(bytes: Uint8Array, size: number): Manifest {
 
 export function parseDelete(request: DeleteRequest, random: Random, bucket?: BucketView): MutationParams {
   const params = parseMutation(request.mutation, random);
-  if (params.condition.kind === "absent") throw invalidArgument("if_absent cannot be used with a delete");
+  if (params.condition.kind === "absent" && !(params.origin && request.evenIfAbsent)) {
+    throw invalidArgument("if_absent cannot be used with a delete");
+  }
   // Deleting a missing file fails, unless the caller wants a delete marker for it.
   if (request.evenIfAbsent === true && bucket?.versioning) return params;
   return params.condition.kind === "none" ? { ...params, condition: { kind: "exists" } } : params;
@@ -125,14 +133,18 @@ export function parseMutation(message: MutationMessage | undefined, random: Rand
   if (mayHaveRun && !hasRequestId)
     throw invalidArgument("a repeated request must carry the request id of its first attempt");
   const parsedCondition = conditionOf(condition);
+  const origin =
+    message?.origin && checkOrigin({ ...message.origin, versionId: message.origin.versionId || undefined });
+  // A client has seen the version in its condition, so no attempt can have created a lower one.
+  const conditionVersion = parsedCondition.kind === "version" ? parsedCondition.counter : 0;
   return {
     condition: parsedCondition,
     // Copy the id: it is kept with the file, and the original would keep its whole message in memory.
     requestId: hasRequestId ? new Uint8Array(requestId) : random.bytes(requestIdBytes),
     mayHaveRun,
     mayBeRepeated,
-    // A client has seen the version in its condition, so no attempt can have created a lower one.
-    seenVersion: parsedCondition.kind === "version" ? Math.max(seenVersion, parsedCondition.counter) : seenVersion,
+    seenVersion: Math.max(seenVersion, conditionVersion, origin?.reservedIds ?? 0),
+    origin,
   };
 }
 

@@ -88,6 +88,25 @@ export class VersionHistory {
   }
 
   /**
+   * The id of the version that a name stands for in the history that `head` describes; 0 if there can be none. The
+   * alias of an older version takes a listing of the file's entries.
+   */
+  async idOf(
+    file: FileRequest,
+    { head, name }: { readonly head: VersionBlock; readonly name: VersionName },
+    signal: CancelSignal,
+  ): Promise<number> {
+    const id = versionIdOf(name, head);
+    if (id !== "older") return id;
+    if (!file.bucket.versioning) return 0;
+    for await (const entry of this.allOlder(file, head, { deadlineMs: () => file.deadlineMs, signal })) {
+      const block = blockOf(entry);
+      if (block.alias === String(name)) return block.id;
+    }
+    return 0;
+  }
+
+  /**
    * The id of the version that a put, delete or restore has created. The bucket's setting cannot tell whether that is a
    * null version, since it may have changed after an earlier attempt.
    *
@@ -115,7 +134,7 @@ export class VersionHistory {
     const found = await this.read(file, readOptions);
     checkVersioningIsKnown(file.bucket, file.path, found?.value);
     const head = blockOf(found?.value);
-    const id = versionIdOf(name, head);
+    const id = await this.idOf(file, { head, name }, readOptions.signal);
     const isEntry = id === 0 || id !== head.id;
     const version = isEntry ? await this.older(file, { head, id }, readOptions) : found;
     return version && { ...version, isEntry };
@@ -162,7 +181,10 @@ export class VersionHistory {
     const head = resumedFile?.value;
     const resumedHeads: ListedFile[] = head ? [{ path, value: head }] : [];
     // If `afterVersion` stands for no version (0), the highest id is used, so that all versions of the file follow.
-    const id = isWithinFile ? versionIdOf(afterVersion, blockOf(head)) || Number.MAX_SAFE_INTEGER : 0;
+    const id = isWithinFile
+      ? (await this.idOf({ bucket, path, deadlineMs }, { head: blockOf(head), name: afterVersion }, signal)) ||
+        Number.MAX_SAFE_INTEGER
+      : 0;
     const heads = { ...laterFiles, files: [...resumedHeads, ...laterFiles.files] };
     const [first, last] = [heads.files[0], heads.files.at(-1)];
     let entries = noPage;

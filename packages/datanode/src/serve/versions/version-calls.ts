@@ -112,6 +112,7 @@ export class VersionCalls {
     const { bucket, call, signal } = scope;
     const { changes, history, random } = this.#options;
     const params = parseMutation(request.mutation, random);
+    if (params.origin) throw invalidArgument("only a put or a delete can have an origin");
     call.requestId = params.requestId;
     const change = changeOf(request, bucket, changes.lockOfNewVersion(bucket));
     if (change.kind === "restore") checkQuota(bucket);
@@ -137,7 +138,7 @@ export class VersionCalls {
     signal: CancelSignal,
   ): Promise<VersionChangeResult> {
     const { bucket, path } = file;
-    if (change.kind !== "purge" || typeof change.version === "number") {
+    if (change.kind !== "purge" || (change.version !== "null" && change.version !== "current")) {
       // Fails if the file shows that the bucket has become versioned.
       await this.#options.history.version(file, "current", { withContent: false, signal });
       throw change.kind === "purge" ? versionNotFound(`${bucket.name}/${path}`, change.version) : notVersioned(bucket);

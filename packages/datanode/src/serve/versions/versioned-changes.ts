@@ -30,7 +30,6 @@ import {
   type Update,
   type Value,
   type VersionChange,
-  versionIdOf,
   type VersionLock,
   visibleEntry,
 } from "@quorumfs/core";
@@ -106,13 +105,15 @@ export class VersionedChanges {
 
   /** Works like {@link Coordinator.mutate}. A put creates a new version, and a delete creates a delete marker. */
   mutate(request: MutateRequest, done: Done<MutateResult>): CancelOperation {
-    const { intent, bucket, lock } = request;
+    const { intent, bucket, lock, origin } = request;
     const roomError = this.#options.coordinator.noRoomErrorFor(request);
     if (roomError) {
       done(roomError, undefined);
       return noop;
     }
-    const change = intent.kind === "put" ? { ...intent, lock: this.lockOfNewVersion(bucket, lock) } : intent;
+    // A version from elsewhere has the lock that it had there.
+    const settings = origin ? {} : bucket;
+    const change = intent.kind === "put" ? { ...intent, lock: this.lockOfNewVersion(settings, lock) } : intent;
     const cancelSource = new CancelSource();
     this.change({ ...request, change }, cancelSource).then(
       (changed) => done(undefined, changed),
@@ -122,7 +123,10 @@ export class VersionedChanges {
   }
 
   /** Adds the bucket's default retention, unless the writer has specified one. */
-  lockOfNewVersion({ objectLock }: BucketView, requestedLock: VersionLock = {}): VersionLock | undefined {
+  lockOfNewVersion(
+    { objectLock }: Pick<BucketView, "objectLock">,
+    requestedLock: VersionLock = {},
+  ): VersionLock | undefined {
     const defaultRetention = objectLock?.defaultRetention;
     if (requestedLock.retention || !defaultRetention)
       return requestedLock.retention || requestedLock.legalHold ? requestedLock : undefined;
@@ -209,9 +213,9 @@ export class VersionedChanges {
 
   async #plan(run: RunningChange, head: Value | undefined): Promise<{ plan: ChangePlan; target: Value | undefined }> {
     const { history, clock } = this.#options;
-    const { change, bucket, signal } = run;
+    const { change, bucket, origin, signal } = run;
     const block = blockOf(head);
-    const id = "version" in change ? versionIdOf(change.version, block) : 0;
+    const id = "version" in change ? await history.idOf(run, { head: block, name: change.version }, signal) : 0;
     const isCurrent = id !== 0 && id === block.id;
     const isRestore = change.kind === "restore";
     const readOptions = { withContent: isRestore, signal };
@@ -220,7 +224,7 @@ export class VersionedChanges {
     const nowMs = Math.trunc(run.modifiedAtMs ?? clock.wallMs());
     const isSuspended = bucket.versioning === "suspended";
     const planAt = (certainMs: number) =>
-      planChange(change, { head, target, successor, isSuspended, nowMs, certainMs });
+      planChange(change, { head, target, successor, isSuspended, nowMs, origin, certainMs });
     const plan = planAt(expiryTimeMs(clock));
     if (plan.refusal?.kind === "locked" && clock.isInDoubt === true && !planAt(nowMs).refusal) {
       throw unavailable("no retention ends while the cluster is not sure of the time; run `quorumfs doctor`");
@@ -357,6 +361,10 @@ function refusalError(
   switch (refusal.kind) {
     case "no_version":
       return versionNotFound(file, targetVersion);
+    case "not_reserved": {
+      const message = `${file} cannot get a version ${run.origin?.versionId}: its first version has not reserved that number`;
+      return new QuorumError({ code: "precondition_failed", message });
+    }
     case "marker":
       return deleteMarkerError(file, refusal.marker);
     case "locked": {

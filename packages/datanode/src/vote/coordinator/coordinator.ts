@@ -262,6 +262,7 @@ export class Coordinator {
       seemsNew,
       seemsUnanimous: intent.kind === "delete" && this.#seemsUnanimous(request, place),
       nowMs: Math.trunc(nowMs),
+      originMs: request.origin?.modifiedAtMs,
     });
   }
 

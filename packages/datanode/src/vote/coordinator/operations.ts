@@ -6,6 +6,7 @@ import type {
   Intent,
   MutationOutcome,
   NodeId,
+  VersionOrigin,
   QuorumError,
   Update,
   Value,
@@ -41,6 +42,8 @@ export interface MutateRequest extends FileRequest {
   readonly seenVersion: number;
   /** The new version's wall-clock time. Default: when the mutation begins. */
   readonly modifiedAtMs?: number;
+  /** The time and the id that users see in their place. `seenVersion` must be at least its `reservedIds`. */
+  readonly origin?: VersionOrigin | undefined;
   /** For a put into a bucket with Object Lock. */
   readonly lock?: VersionLock | undefined;
 }

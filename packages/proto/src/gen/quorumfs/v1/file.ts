@@ -153,6 +153,23 @@ export interface Mutation {
    * made no other attempt then retries with that version as seen_version.
    */
   mayBeRepeated: boolean;
+  /** Only for a put, or a delete in a versioned bucket, by an operator, once all DataNodes have file rules 6. */
+  origin?: Origin | undefined;
+}
+
+/**
+ * The time and the id that a new version had in the store that it comes from. Such a version gets exactly the lock
+ * that its put names, and no default retention.
+ */
+export interface Origin {
+  modifiedAtMs: number;
+  /**
+   * "null", a decimal number below 2^31, or 16 to 256 letters, digits and `_.+/=-`. Empty means a new id. The caller
+   * keeps the ids of one file unique.
+   */
+  versionId: string;
+  /** In a file's first version: the highest number that later versions may have as their version_id. */
+  reservedIds: number;
 }
 
 /** A file as users see it. */
@@ -167,7 +184,10 @@ export interface FileInfo {
   modifiedAtMs: number;
   /** At most 128, none without a name, and 16 KiB in all. */
   attributes: Map<string, string>;
-  /** In a bucket that has been versioned: decimal digits, or "null" if versioning was not enabled at the write. */
+  /**
+   * In a bucket that has been versioned: decimal digits, "null" if versioning was not enabled at the write, or the id of
+   * its Origin.
+   */
   versionId?: string | undefined;
   lock?: VersionLock | undefined;
 }
@@ -1223,6 +1243,7 @@ function createBaseMutation(): Mutation {
     seenVersion: 0,
     condition: undefined,
     mayBeRepeated: false,
+    origin: undefined,
   };
 }
 
@@ -1242,6 +1263,9 @@ export const Mutation: MessageFns<Mutation> = {
     }
     if (message.mayBeRepeated !== false) {
       writer.uint32(40).bool(message.mayBeRepeated);
+    }
+    if (message.origin !== undefined) {
+      Origin.encode(message.origin, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -1299,6 +1323,14 @@ export const Mutation: MessageFns<Mutation> = {
             message.mayBeRepeated = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.origin = Origin.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1323,6 +1355,88 @@ export const Mutation: MessageFns<Mutation> = {
       ? Condition.fromPartial(object.condition)
       : undefined;
     message.mayBeRepeated = object.mayBeRepeated ?? false;
+    message.origin = (object.origin !== undefined && object.origin !== null)
+      ? Origin.fromPartial(object.origin)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseOrigin(): Origin {
+  return { modifiedAtMs: 0, versionId: "", reservedIds: 0 };
+}
+
+export const Origin: MessageFns<Origin> = {
+  encode(message: Origin, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.modifiedAtMs !== 0) {
+      writer.uint32(8).uint64(message.modifiedAtMs);
+    }
+    if (message.versionId !== "") {
+      writer.uint32(18).string(message.versionId);
+    }
+    if (message.reservedIds !== 0) {
+      writer.uint32(24).uint64(message.reservedIds);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Origin {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOrigin();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.modifiedAtMs = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.versionId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.reservedIds = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Origin>, I>>(base?: I): Origin {
+    return Origin.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Origin>, I>>(object: I): Origin {
+    const message = createBaseOrigin();
+    message.modifiedAtMs = object.modifiedAtMs ?? 0;
+    message.versionId = object.versionId ?? "";
+    message.reservedIds = object.reservedIds ?? 0;
     return message;
   },
 };
