@@ -146,6 +146,37 @@ test("a backup restores versions, markers, locks and settings, also into a partl
   expect(await historyOf("plain")).toEqual(["a=3"]);
 });
 
+test("a restore keeps times and ids, also when it continues, unless a lifecycle rule would remove the file", async () => {
+  await run("bucket create dated --versioning on");
+  const longAgo = { origin: { modifiedAt: new Date("2020-01-01") } };
+  for (const content of ["1", "2", "3"]) await fs.put("dated/a", content);
+  for (let count = 0; count < 2; count += 1) await fs.delete("dated/b", { evenIfAbsent: true });
+  await fs.put("dated/old", "old", longAgo);
+  const place = bench.path("dated-backup");
+  await run(`backup create ${place} dated`);
+  const namesOf = async (bucket) =>
+    JSON.parse(await run(`ls ${bucket} --versions -o json`)).map(({ versionId, modifiedAt }) => [
+      versionId,
+      Date.parse(modifiedAt),
+    ]);
+  const names = await namesOf("dated");
+
+  await run(`backup restore ${place} dated --to dated-copy`);
+  expect(await namesOf("dated-copy")).toEqual(names);
+  for (const [id] of names.slice(0, 2)) await run(`rm dated-copy/a --version-id ${id}`);
+  await run(`backup restore ${place} dated --to dated-copy`);
+  expect(await namesOf("dated-copy")).toEqual(names);
+  expect(await run(`cat dated-copy/a --version-id ${names[1][0]}`)).toBe("2");
+
+  await run("bucket create expiring --versioning on");
+  await fs.buckets.setSettings("expiring", { lifecycle: [{ id: "year", expireDays: 365 }] });
+  expect((await attempt(`backup restore ${place} dated --to expiring`)).err).toContain("would remove at once");
+  const [[oldId, oldMs]] = (await namesOf("expiring")).slice(-1);
+  expect((await namesOf("expiring")).slice(0, -1)).toEqual(names.slice(0, -1));
+  expect(oldId).toBe(names.at(-1)[0]);
+  expect(oldMs).toBeGreaterThanOrEqual(names[0][1]);
+});
+
 test("a backup needs --overwrite to replace a file that was uploaded again and equals its oldest version", async () => {
   await run("bucket create again --versioning on");
   for (const path of ["changed", "deleted"]) await fs.put(`again/${path}`, "A");

@@ -1,7 +1,7 @@
 import type { BucketInfo, FileInfo, ListOptions, QuorumFs } from "@quorumfs/client";
 import { type History, historiesOf } from "./format.js";
 
-export type ListedFile = FileInfo & { readonly isDeleteMarker?: boolean };
+export type ListedFile = FileInfo & { readonly isDeleteMarker?: boolean; readonly sequence?: number };
 
 /** The files of a bucket with their versions, oldest first. Holds one file's history in memory. */
 export async function* listHistories(

@@ -1,7 +1,4 @@
-/**
- * Restores the older versions and settings of versioned buckets. The cluster assigns ids and times, so a history is
- * restored by writing its versions again, oldest first.
- */
+/** Restores the older versions and settings of versioned buckets. A history is written again, oldest version first. */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketInfo, BucketSettings, FileLock, QuorumFs } from "@quorumfs/client";
 import { QuorumError, retentionMsMax } from "@quorumfs/core";
@@ -46,8 +43,8 @@ export async function restoreProtection(
 
 /**
  * Whether the file's saved history can be written, or continued: the cluster has no versions of the file, or only those
- * that an earlier restore may have written, starting with the oldest. A restore gives each version a new timestamp, so
- * a version that still has the saved timestamp is the original, and the result is false.
+ * that an earlier restore may have written, starting with the oldest. If one of them is the original, the
+ * result is false. A copy has a new time, or a new id, or a sequence number above that of its original.
  */
 export function isPartlyRestored(
   { saved, existing }: { readonly saved: readonly Entry[]; readonly existing: readonly ListedFile[] },
@@ -55,12 +52,15 @@ export function isPartlyRestored(
 ): boolean {
   return existing.every((version, index) => {
     const entry = saved[index];
-    return entry !== undefined && isSame(entry, version) && entry.modifiedAt !== version.modifiedAt.toISOString();
+    if (entry === undefined || !isSame(entry, version)) return false;
+    const hasSameName =
+      entry.modifiedAt === version.modifiedAt.toISOString() && (entry.versionId ?? "null") === version.versionId;
+    return !hasSameName || (version.sequence ?? 0) > entry.version;
   });
 }
 
 /**
- * Adds a delete marker to a file that should be absent. A delete cannot have that condition, so this checks afterwards
+ * Adds a delete marker to a file that should be absent. A delete without an origin cannot have that condition, so this checks afterwards
  * which version lies under the marker, and purges the marker again if it hides a file.
  *
  * @throws QuorumError `precondition_failed` if the file existed

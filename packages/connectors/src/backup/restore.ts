@@ -28,6 +28,7 @@ import { type BucketSettings, type Entry, historiesOf, type Page, type Snapshot,
 import { type ListedFile, listHistories } from "./listing.js";
 import { corruptError, rethrowUnlessCorrupt, Repository } from "./repository.js";
 import { restoreAccess } from "./restore-access.js";
+import { type OriginOf, type OriginsFor, restoredOrigins } from "./restore-origins.js";
 import { denialsOf, interimPolicy, isInterimPolicy, noteUncoveredCopy, policyOfCopy } from "./restore-policy.js";
 import { restoreRules } from "./restore-rules.js";
 import {
@@ -130,10 +131,12 @@ export async function restoreSnapshot(
       ownKey: ownKey?.name,
     });
     const isNewerThanSnapshot = !before || before.createdAt.toISOString() > snapshot.startedAt;
-    await restorer.restoreFiles(pages, { target, isAbsent: !before && dryRun, isNewerThanSnapshot });
+    const { lifecycle, notifications } = documents;
+    const rules = mayChangeSettings && bucket === name ? lifecycle : undefined;
+    const originsFor = dryRun ? undefined : await restoredOrigins(run, cluster, { bucket, target, rules });
+    await restorer.restoreFiles(pages, { target, originsFor, isAbsent: !before && dryRun, isNewerThanSnapshot });
     if (dryRun) continue;
     await restoreProtection(run, cluster, { bucket, saved: settings, before, mayChangeSettings });
-    const { lifecycle, notifications } = documents;
     await restoreRules(run, cluster, { from: name, bucket, mayChangeSettings, lifecycle, notifications });
     await finishDocuments?.();
   }
@@ -164,6 +167,16 @@ interface FileWrites {
   entries: readonly Entry[];
   /** The version that the next write replaces; undefined means that the file is absent. */
   version: number | undefined;
+  readonly originOf: OriginOf | undefined;
+}
+
+interface TargetState {
+  readonly target: Target;
+  /** Undefined in a dry run. */
+  readonly originsFor: OriginsFor | undefined;
+  /** A dry run has not created the bucket, so there is nothing to list. */
+  readonly isAbsent: boolean;
+  readonly isNewerThanSnapshot: boolean;
 }
 
 interface RestorerDeps {
@@ -311,15 +324,11 @@ class BucketRestorer {
     });
   }
 
-  async restoreFiles(
-    pages: readonly Page[],
-    state: { readonly target: Target; readonly isAbsent: boolean; readonly isNewerThanSnapshot: boolean },
-  ): Promise<void> {
+  async restoreFiles(pages: readonly Page[], state: TargetState): Promise<void> {
     const { target, isAbsent } = state;
     const { run, cluster, repository, options, result, bucket } = this.#deps;
     const prefix = options.part?.path ?? "";
     const directory = prefix === "" || prefix.endsWith("/") ? prefix : `${prefix}/`;
-    // `isAbsent`: a dry run has not created the bucket, so there is nothing to list.
     const listing = isAbsent
       ? undefined
       : new Cursor(listHistories(cluster, { ...target, name: bucket }, { ...run.call, prefix }));
@@ -356,7 +365,7 @@ class BucketRestorer {
    */
   #planHistory(
     history: { saved: readonly Entry[]; existing: readonly ListedFile[] },
-    { target, isNewerThanSnapshot }: { readonly target: Target; readonly isNewerThanSnapshot: boolean },
+    { target, originsFor, isNewerThanSnapshot }: TargetState,
   ): FileWrites {
     const { run, options, bucket } = this.#deps;
     const { saved, existing } = history;
@@ -374,7 +383,8 @@ class BucketRestorer {
       if (!isWritten) countSkipped(run, entry.size);
       return isWritten;
     });
-    return { entries, version: current?.version };
+    const restored = { saved: getsHistory ? saved : entries, existing, isVersioned: getsHistory };
+    return { entries, version: current?.version, originOf: entries.length > 0 ? originsFor?.(restored) : undefined };
   }
 
   /** Writes the first version of all files in parallel, then the second, and so on. */
@@ -418,10 +428,11 @@ class BucketRestorer {
     const condition = version === undefined ? { ifAbsent: true } : { ifVersion: version };
     const lock = target.objectLock && lockOf(entry, run);
     const name = `${bucket}/${entry.path}`;
-    const callOptions = { ...run.call, ...condition };
+    const origin = file.originOf?.(entry);
+    const callOptions = { ...run.call, ...condition, origin };
     try {
       if (entry.deleteMarker) {
-        if (version === undefined) await addMarkerIfAbsent(run, cluster, { bucket, path: entry.path });
+        if (version === undefined && !origin) await addMarkerIfAbsent(run, cluster, { bucket, path: entry.path });
         else await cluster.delete(name, { ...callOptions, evenIfAbsent: true });
         file.version = undefined;
       } else {

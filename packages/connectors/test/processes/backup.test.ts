@@ -45,6 +45,8 @@ afterEach(() => bench.close());
 
 interface RunOptions {
   readonly on?: LocalCluster;
+  /** False: as if a DataNode ran an earlier release. */
+  readonly keepsTimes?: boolean;
   /** Runs before each read and put of the command. */
   readonly before?: (name: string) => unknown;
   /** Runs before each delete and purge of the command. */
@@ -53,12 +55,13 @@ interface RunOptions {
 
 /** Runs `quorumfs backup COMMAND PLACE ...`. The clock advances by a second for each run. */
 async function backup(command: string, args: readonly string[] = [], options: RunOptions = {}) {
-  const { on = source, before, beforeDelete } = options;
+  const { on = source, before, beforeDelete, keepsTimes = true } = options;
   nowMs += 1000;
   const clock = Object.assign(new VirtualClock({ wallMs: 0 }), { wallMs: () => nowMs });
   const connectTo = async (): Promise<QuorumFs> => {
     const client = await on.client();
     const [read, put, remove] = [client.read.bind(client), client.put.bind(client), client.delete.bind(client)];
+    if (!keepsTimes) client.buckets.acceptOrigins = () => false;
     return Object.assign(client, {
       read: async (...call: Parameters<typeof read>) => (await before?.(call[0]), read(...call)),
       put: async (...call: Parameters<typeof put>) => (await before?.(call[0]), put(...call)),
@@ -218,26 +221,31 @@ describe("restore", () => {
     expect(texts).toEqual(["old", "old", "new", "newest", "newest"]);
   });
 
-  test("does not let a delete marker hide a file that is written during the restore", async () => {
-    await fs.buckets.setSettings(bucket, { versioning: "enabled" });
-    for (const path of ["calm", "calm", "denied", "late"]) {
-      await fs.delete(`${bucket}/${path}`, { evenIfAbsent: true });
-    }
-    await putAll({ "calm-2": "old", late: "old" });
-    await create();
-    const beforeDelete: RunOptions["beforeDelete"] = async (name, options) => {
-      if (options?.versionId === undefined) {
-        if (/denied|late/.test(name)) await restored.put(name, "new");
-      } else if (name.endsWith("denied")) throw new QuorumError({ code: "permission_denied", message: "no purge" });
-    };
-    const outcome = await backup("restore", [], { on: target, beforeDelete });
-    const versions = [];
-    for await (const entry of restored.versions(bucket)) {
-      if (entry.kind !== "prefix") versions.push(`${entry.path}${entry.isDeleteMarker ? " marker" : ""}`);
-    }
-    expect(versions).toEqual(["calm marker", "calm marker", "calm-2", "denied marker", "denied", "late"]);
-    expect(outcome).toMatchObject({ code: 9, conflicts: 2, err: expect.stringContaining(`undelete ${bucket}/denied`) });
-  });
+  test.each([true, false])(
+    "does not let a delete marker hide a file that is written meanwhile; times kept: %s",
+    async (keepsTimes) => {
+      await fs.buckets.setSettings(bucket, { versioning: "enabled" });
+      for (const path of ["calm", "calm", "denied", "late"]) {
+        await fs.delete(`${bucket}/${path}`, { evenIfAbsent: true });
+      }
+      await putAll({ "calm-2": "old", late: "old" });
+      await create();
+      const beforeDelete: RunOptions["beforeDelete"] = async (name, options) => {
+        if (options?.versionId === undefined) {
+          if (/denied|late/.test(name)) await restored.put(name, "new");
+        } else if (name.endsWith("denied")) throw new QuorumError({ code: "permission_denied", message: "no purge" });
+      };
+      const outcome = await backup("restore", [], { on: target, beforeDelete, keepsTimes });
+      const versions = [];
+      for await (const entry of restored.versions(bucket)) {
+        if (entry.kind !== "prefix") versions.push(`${entry.path}${entry.isDeleteMarker ? " marker" : ""}`);
+      }
+      const hidden = keepsTimes ? [] : ["denied marker"];
+      expect(versions).toEqual(["calm marker", "calm marker", "calm-2", ...hidden, "denied", "late"]);
+      expect(outcome).toMatchObject({ code: 9, conflicts: 2 });
+      expect(outcome.err.includes(`undelete ${bucket}/denied`)).toBe(!keepsTimes);
+    },
+  );
 
   test("restores one directory or file from a chosen snapshot", async () => {
     await putAll({ www: "1", "www/a": "1", "www-old/a": "1", z: "1" });

@@ -33,6 +33,6 @@ export function isoTime(wallMs: number): string {
   return new Date(wallMs).toISOString();
 }
 
-export function dateOf(time: string): Date {
+export function dateOf(time: string | number): Date {
   return new Date(time);
 }
