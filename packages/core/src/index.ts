@@ -77,6 +77,7 @@ export * from "./flow/semaphore.js";
 export * from "./flow/transient-map.js";
 export { mix32 } from "./layout/hash.js";
 export * from "./layout/layout.js";
+export * from "./layout/dead-host.js";
 export * from "./layout/host.js";
 export * from "./layout/lineage.js";
 export * from "./layout/machine.js";

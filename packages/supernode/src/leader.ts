@@ -2,6 +2,7 @@
 import { setMaxListeners } from "node:events";
 import {
   type CallContext,
+  deadHosts,
   type KeyPair,
   type Log,
   type Network,
@@ -201,6 +202,13 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const roster = new Roster({ ...options, state, changes, events, stopping: stopping.signal });
   const knownKeys = new KnownKeys({ keys, clusterId, clock });
   const gateways = new GatewayKeys(keys);
+  const gatewayList = new GatewayList({
+    disk,
+    deadHosts: () =>
+      deadHosts(state.members.map(({ id, address }) => ({ address, isUp: state.healthOf(id) !== "down" }))),
+    clock,
+    log,
+  });
   const hasTls = authority !== undefined;
   // What is needed to refuse a new feature until every process of the cluster runs a release that supports it.
   const upgradeGate = { state, roster, gateways, network, hasTls };
@@ -247,7 +255,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...accessRoutes({ keys, documents, gateways, state, clock, stopping: stopping.signal }),
     ...explainRoutes({ state, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),
-    ...gatewayRoutes({ keys, knownKeys, gatewayList: new GatewayList(clock), clusterId, clock, log }),
+    ...gatewayRoutes({ keys, knownKeys, gatewayList, clusterId, clock, log }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
       gaps: new AcceptedGaps({ disk, notice, clock, log }),

@@ -14,6 +14,7 @@ export interface GatewayInfo {
   readonly version: string;
   /** `down`: it has not reported for 10 seconds. */
   readonly state: "up" | "down";
+  /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
 
@@ -27,8 +28,9 @@ export interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "ve
 /** The S3 gateways of the cluster. */
 export interface Gateways {
   /**
-   * Sorted by address. A gateway is left out once it has been stopped, or has been down for an hour. After a SuperNode
-   * has started or taken over, the list takes a few seconds to fill. Gateways of earlier releases are not listed.
+   * Sorted by address. A gateway is left out once it has been stopped, or has been down for an hour, unless all
+   * DataNodes of its machine are down too. After a SuperNode has started or taken over, the list takes up to 10 seconds
+   * to fill. Gateways of earlier releases are not listed.
    */
   list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
   /** Called by each gateway every 3 seconds. It is not retried. */

@@ -1,8 +1,22 @@
-/** The S3 gateways that have reported to this leader. Nothing is stored: running gateways report every few seconds. */
-import { type CancelSignal, type Clock, invalidArgument, pause, QuorumError } from "@quorumfs/core";
-import type { Gateway, ReportGatewayRequest } from "@quorumfs/proto";
+/**
+ * The cluster's S3 gateways. Running ones report every few seconds. Which gateways exist is stored too, because a
+ * gateway often fails together with the leader, and the next leader would never hear of it.
+ */
+import {
+  type CancelSignal,
+  type Clock,
+  type Disk,
+  invalidArgument,
+  listensOn,
+  type Log,
+  pause,
+  QuorumError,
+} from "@quorumfs/core";
+import { type Gateway, ReportGatewayRequest } from "@quorumfs/proto";
 import { parseGatewayUrl } from "@quorumfs/service/http";
+import { SealedTable } from "@quorumfs/storage";
 
+const tableName = "gateways";
 /** A gateway counts as down after three missed reports. */
 const downAfterMs = 10_000;
 /** A gateway that was killed cannot deregister. It stays listed as down for long enough that an operator can notice. */
@@ -12,40 +26,81 @@ const firstReportMs = 4_000;
 const gatewaysMax = 1000;
 const textCharsMax = 300;
 
-interface Report extends Omit<Gateway, "up"> {
+type Identity = Omit<ReportGatewayRequest, "usedKeys">;
+
+interface Report extends Identity {
+  readonly lastSeenAtMs: number;
   readonly receivedAtMs: number;
+  /** It comes from the store, and has the time of this leader's start. */
+  readonly isInherited: boolean;
+}
+
+export interface GatewayListOptions {
+  readonly disk: Disk;
+  /** The hosts whose DataNodes are all down. Their gateways stay listed, even if they have stopped in good order. */
+  readonly deadHosts: () => readonly string[];
+  readonly clock: Clock;
+  readonly log: Log;
 }
 
 export class GatewayList {
-  readonly #clock: Clock;
+  readonly #options: GatewayListOptions;
+  /** The {@link Identity} of each gateway, by address. */
+  readonly #table: SealedTable;
   readonly #startedMs: number;
   /** The latest report of each gateway, by address, oldest first. */
   readonly #reports = new Map<string, Report>();
+  /** The addresses whose rows are out of date. */
+  readonly #unstored = new Set<string>();
+  #isStoring = false;
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
-    this.#startedMs = clock.nowMs();
+  constructor(options: GatewayListOptions) {
+    this.#options = options;
+    this.#startedMs = options.clock.nowMs();
+    const table = options.disk.table(tableName);
+    this.#table = new SealedTable(table);
+    for (const key of Array.from(table.range({ start: new Uint8Array(1) }), (row) => Buffer.from(row.key))) {
+      try {
+        const row = this.#table.get(key);
+        if (row) this.#note(ReportGatewayRequest.decode(row), { isInherited: true });
+      } catch (thrown) {
+        if (QuorumError.from(thrown).code !== "corrupt") throw thrown;
+        this.#unstored.add(key.toString());
+      }
+    }
   }
 
   /** @throws QuorumError `invalid_argument` */
-  addReport({ address, url, version, stopping }: ReportGatewayRequest): void {
-    if ([address, url, version].some((text) => text.length > textCharsMax || !/^[!-~]+$/.test(text))) {
+  addReport({ address, url: urlText, version, stopping }: ReportGatewayRequest): void {
+    if ([address, urlText, version].some((text) => text.length > textCharsMax || !/^[!-~]+$/.test(text))) {
       throw invalidArgument(`a gateway's address, URL and version must each have 1 to ${textCharsMax} characters`);
     }
-    const report = { address, url: parseGatewayUrl(url), version };
-    this.#reports.delete(address);
-    if (stopping) return;
-    this.#reports.set(address, { ...report, lastSeenAtMs: this.#clock.wallMs(), receivedAtMs: this.#clock.nowMs() });
-    const [oldest = ""] = this.#reports.keys();
-    if (this.#reports.size > gatewaysMax) this.#reports.delete(oldest);
+    const url = parseGatewayUrl(urlText);
+    const known = this.#reports.get(address);
+    if (known?.url !== url || known.version !== version || known.stopping !== stopping) this.#unstored.add(address);
+    this.#note({ address, url, version, stopping }, { isInherited: false });
+    for (const report of this.#reports.values()) {
+      if (this.#reports.size <= gatewaysMax) {
+        if (this.#ageMs(report) < forgetAfterMs) break;
+        if (this.#isOnDeadHost(report)) continue;
+      }
+      this.#reports.delete(report.address);
+      this.#unstored.add(report.address);
+    }
+    void this.#store();
   }
 
-  /** The gateways, sorted by address. */
+  /** The gateways, sorted by address. An inherited one is left out until it reports, or is known to be down. */
   list(): Gateway[] {
-    const nowMs = this.#clock.nowMs();
     return [...this.#reports.values()]
-      .filter(({ receivedAtMs }) => nowMs - receivedAtMs < forgetAfterMs)
-      .map(({ receivedAtMs, ...gateway }) => ({ ...gateway, up: nowMs - receivedAtMs < downAfterMs }))
+      .flatMap((report) => {
+        const { address, url, version, lastSeenAtMs, stopping, isInherited } = report;
+        const ageMs = this.#ageMs(report);
+        const up = !stopping && !isInherited && ageMs < downAfterMs;
+        const hasCrashed = !stopping && ageMs >= downAfterMs && ageMs < forgetAfterMs;
+        const isListed = up || hasCrashed || this.#isOnDeadHost(report);
+        return isListed ? { address, url, version, lastSeenAtMs, up } : [];
+      })
       .sort((a, b) => (a.address < b.address ? -1 : 1));
   }
 
@@ -55,15 +110,52 @@ export class GatewayList {
    * @throws QuorumError `precondition_failed` if none is running
    */
   async runningUrl(signal: CancelSignal): Promise<string> {
+    const { clock } = this.#options;
     for (;;) {
       const urls = this.list().flatMap(({ up, url }) => (up ? [url] : []));
       const url = urls.find((one) => !/\/\/(127\.|localhost\b|\[::1\])/.test(one)) ?? urls[0];
       if (url !== undefined) return url;
-      if (signal.aborted || this.#clock.nowMs() - this.#startedMs >= firstReportMs) {
+      if (signal.aborted || clock.nowMs() - this.#startedMs >= firstReportMs) {
         const message = "no S3 gateway is running, and links need one; start `quorumfs-s3`, or give a gateway's URL";
         throw new QuorumError({ code: "precondition_failed", message });
       }
-      await pause(this.#clock, 100);
+      await pause(clock, 100);
     }
+  }
+
+  #note({ address, url, version, stopping }: Identity, { isInherited }: Pick<Report, "isInherited">): void {
+    const { clock } = this.#options;
+    const times = { lastSeenAtMs: clock.wallMs(), receivedAtMs: clock.nowMs() };
+    this.#reports.delete(address);
+    this.#reports.set(address, { address, url, version, stopping, isInherited, ...times });
+  }
+
+  #ageMs({ receivedAtMs }: Report): number {
+    return this.#options.clock.nowMs() - receivedAtMs;
+  }
+
+  #isOnDeadHost(report: Report): boolean {
+    return this.#options.deadHosts().some((host) => listensOn(host, report));
+  }
+
+  /** Never rejects: what could not be stored is tried again with the next report. */
+  async #store(): Promise<void> {
+    if (this.#isStoring) return;
+    const { disk, log } = this.#options;
+    this.#isStoring = true;
+    // A loop over a set also visits what is added to it meanwhile.
+    for (const address of this.#unstored) {
+      this.#unstored.delete(address);
+      const report = this.#reports.get(address);
+      const row = report && ReportGatewayRequest.encode({ ...report, usedKeys: [] }).finish();
+      try {
+        await disk.commit([this.#table.write(Buffer.from(address), row)]);
+      } catch (error) {
+        this.#unstored.add(address);
+        log.warn("gateway.not-stored", { address, error });
+        break;
+      }
+    }
+    this.#isStoring = false;
   }
 }
