@@ -32,7 +32,7 @@ describe("command line", () => {
 
   it.each([
     [["-o", "json"], "missing command; see quorumfs --help"],
-    [["cert"], "cert needs a command: client; see quorumfs cert --help"],
+    [["cert"], "cert needs a command: authority, client; see quorumfs cert --help"],
     [["frobnicate"], 'unknown command "frobnicate"; see quorumfs --help'],
     [["ln", "a", "b"], 'unknown command "ln"; see quorumfs --help'],
     [["bucket", "creat", "x"], 'unknown command "creat"; did you mean create? see quorumfs bucket --help'],

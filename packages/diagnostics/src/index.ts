@@ -1,3 +1,5 @@
+export { authorityFileName, clientCommands } from "./client-commands.js";
+export { deadMachines } from "./dead-machines.js";
 export { examine } from "./doctor/checks.js";
 export { type Facts, gatherFacts } from "./doctor/facts.js";
 export { type Finding, type FindingLevel, summaryOf, summaryText } from "./doctor/finding.js";

@@ -1,10 +1,15 @@
+import { writeFile } from "node:fs/promises";
+import { resolve } from "node:path";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
-import { parseDuration } from "@quorumfs/core";
+import { parseDuration, QuorumError } from "@quorumfs/core";
+import { authorityFileName, clientCommands } from "@quorumfs/diagnostics";
 import { systemRandom } from "@quorumfs/platform";
-import { ClusterSecret } from "@quorumfs/security";
+import { ClusterSecret, fingerprintOf } from "@quorumfs/security";
+import { loginInUse } from "../adapters/logins.js";
+import { withWriteError } from "../adapters/part-file.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
-import { timeText } from "../output/wording.js";
+import { shellQuote, timeText } from "../output/wording.js";
 
 export const secret = command({
   names: ["secret"],
@@ -88,4 +93,49 @@ const client = command({
   },
 });
 
-export const cert = group({ name: "cert", describe: "Create certificates for programs", commands: [client] });
+const authority = command({
+  names: ["authority", "ca"],
+  operands: "[file]",
+  shape: "[FILE]",
+  describe: "Save the certificate that S3 clients must trust, and show the commands for aws, rclone and mc",
+  details:
+    `It is the certificate of the cluster's authority, and is valid for all gateways and consoles. FILE is ${authorityFileName}\n` +
+    "by default; - prints only the certificate. A gateway with --tls-cert presents that certificate instead.",
+  options: {},
+  examples: [
+    ["$0 cert authority", "Then paste the commands for your client"],
+    ["$0 cert authority - | kubectl create configmap quorumfs --from-file ca.pem=/dev/stdin", "For pods"],
+  ],
+  async run({ operands: [name = authorityFileName] }, context) {
+    // Connect first, which reports a login that is missing, or that belongs to another cluster.
+    const gateways = await (await context.cluster()).gateways.list(operationOptions(context));
+    const login = await loginInUse(context.config, context.environment);
+    if (!login) {
+      const message =
+        "this connection has no TLS, so there is no certificate; if the cluster has TLS, run quorumfs login";
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    const certificate = `${login.authority.trimEnd()}\n`;
+    if (name === "-") return context.terminal.write(certificate);
+    const file = resolve(name);
+    await withWriteError(file, () => writeFile(file, certificate));
+    const fingerprint = fingerprintOf(certificate).toString("hex");
+    const urls = [...new Set(gateways.filter(({ state }) => state === "up").map(({ url }) => url))];
+    const commands = clientCommands({ url: urls[0] ?? "https://GATEWAY:9000", authorityFile: shellQuote(file) });
+    const lines = [
+      `Saved the cluster's certificate as ${file}`,
+      `Its SHA-256 is ${fingerprint}`,
+      urls.length > 0 ? `S3 is at ${urls.join(", ")}` : "No S3 gateway is running.",
+      "",
+      "Put an access key into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (quorumfs key create makes one). Then:",
+      ...Object.entries(commands).map(([program, text]) => `\n# ${program}\n${text}`),
+    ];
+    await context.printer.one({ file, fingerprint, urls, commands }, lines.join("\n"));
+  },
+});
+
+export const cert = group({
+  name: "cert",
+  describe: "Get the cluster's certificate, and create certificates for programs",
+  commands: [authority, client],
+});

@@ -185,6 +185,18 @@ describe("doctor: checks", () => {
     expect(findings).toHaveLength(19);
   });
 
+  it("reports a dead machine once, with its DataNodes and its SuperNode", () => {
+    const nodes = [nodeOf(1, { state: "down" }), ...others, nodeOf(4, { address: "n1:7002", state: "down" })];
+    const superNodes = [1, 2, 3].map((id) => ({ address: `n${id}:7000`, state: id === 1 ? "down" : "up" }));
+    const findings = examine(factsOf({ nodes, facts: { superNodes } }));
+    expect(findings.filter(({ message }) => /\bdown\b/.test(message))).toMatchObject([
+      {
+        message: expect.stringMatching(/^machine n1 has been down .*, with its 2 DataNodes and its SuperNode$/),
+        advice: expect.stringContaining("quorumfs node remove 1 4 --lost"),
+      },
+    ]);
+  });
+
   const cases: readonly [
     title: string,
     changes: Changes,

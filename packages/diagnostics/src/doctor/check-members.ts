@@ -1,22 +1,19 @@
 /** Checks of the cluster's members: SuperNodes, DataNodes, reachability, versions and runtimes. */
 import type { NodeInfo } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
+import { deadMachines } from "../dead-machines.js";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 
-export function checkSuperNode({
-  endpoints,
-  status,
-  superNode,
-  superNodes = [],
-  nowMs,
-}: Facts): readonly CheckResult[] {
+export function checkSuperNode(facts: Facts): readonly CheckResult[] {
+  const { endpoints, status, superNode, superNodes = [], nowMs } = facts;
+  const reportedWithMachine = downMachines(facts).flatMap((machine) => machine.superNodes);
   const { version, startedAt, ready, condition } = status;
   const upSeconds = Math.max(0, nowMs + superNode.clockAheadMs - startedAt.getTime()) / 1000;
   const okMessage = `${endpoints.join(" or ")} answers in ${superNode.roundTripMs.toFixed(1)} ms; version ${version}, up for ${durationText(upSeconds)}`;
   const advice = "start it again, or replace it with quorumfs supernode replace; a majority of them must stay up";
   const downWarnings = superNodes
-    .filter(({ state }) => state === "down")
+    .filter((one) => one.state === "down" && !reportedWithMachine.includes(one))
     .map(({ address }) => warning(`the SuperNode at ${address} is down`, advice));
   if (ready) return [ok(okMessage), ...downWarnings];
   return [
@@ -31,7 +28,14 @@ export function checkSuperNode({
   ];
 }
 
-export function checkNodes({ status, nowMs }: Facts): readonly CheckResult[] {
+function downMachines({ status, superNodes = [] }: Facts) {
+  const machines = status.outdated ? [] : deadMachines({ nodes: status.nodes, superNodes, gateways: [] });
+  return machines.filter(({ nodes }) => nodes.every(({ state }) => state === "down"));
+}
+
+export function checkNodes(facts: Facts): readonly CheckResult[] {
+  const { status, nowMs } = facts;
+  const machines = downMachines(facts);
   // An outdated SuperNode admits no node, so healthy ones look down, and must not be given up.
   if (status.outdated) return [warning("the state of the DataNodes is unknown", "check again after the reseed")];
   const faults = status.nodes.flatMap((node): readonly CheckResult[] => {
@@ -48,8 +52,15 @@ export function checkNodes({ status, nowMs }: Facts): readonly CheckResult[] {
             node.id,
           ),
         ];
-      case "down":
-        return [error(`${nodeName(node)} has been down ${since}`, downAdvice(node, status.nodes), node.id)];
+      case "down": {
+        const machine = machines.find(({ nodes }) => nodes.includes(node));
+        if (!machine)
+          return [error(`${nodeName(node)} has been down ${since}`, downAdvice(node, status.nodes), node.id)];
+        if (machine.nodes[0] !== node) return [];
+        const ids = machine.nodes.map(({ id }) => id).join(" ");
+        const advice = `start it again; if it will never come back: quorumfs node remove ${ids} --lost, and quorumfs supernode replace`;
+        return [error(`machine ${machine.host} has been down ${since}, with ${machine.partsText}`, advice, node.id)];
+      }
     }
   });
   return faultsOrOk(faults, `${countText(status.nodes.length, "DataNode")}, all up`);

@@ -1,0 +1,38 @@
+/** One machine that has failed is one problem, however many processes ran on it. */
+import { countText, deadHosts, listensOn } from "@quorumfs/core";
+
+interface Process {
+  readonly address: string;
+  readonly state: "up" | "suspect" | "down";
+}
+
+export interface DeadMachine<Node, SuperNode, Gateway> {
+  readonly host: string;
+  /** None of them is up, but they may not all count as down yet. */
+  readonly nodes: readonly Node[];
+  readonly superNodes: readonly SuperNode[];
+  /** Only those that count as down, which takes a few seconds longer. */
+  readonly gateways: readonly Gateway[];
+  /** Such as `its 2 DataNodes, its SuperNode and its S3 gateway`. */
+  readonly partsText: string;
+}
+
+/** The machines on which all DataNodes have fallen silent, together with a SuperNode or a gateway. */
+export function deadMachines<Node extends Process, SuperNode extends Process, Gateway extends Process>(all: {
+  readonly nodes: readonly Node[];
+  readonly superNodes: readonly SuperNode[];
+  readonly gateways: readonly Gateway[];
+}): readonly DeadMachine<Node, SuperNode, Gateway>[] {
+  const hosts = deadHosts(all.nodes.map(({ address, state }) => ({ address, isUp: state === "up" })));
+  return hosts.flatMap((host) => {
+    const isHere = (process: Process): boolean => listensOn(host, process);
+    const nodes = all.nodes.filter(isHere);
+    const superNodes = all.superNodes.filter(isHere);
+    const gateways = all.gateways.filter((gateway) => isHere(gateway) && gateway.state === "down");
+    if (superNodes.some(({ state }) => state === "up") || superNodes.length + gateways.length === 0) return [];
+    const parts = Object.entries({ DataNode: nodes, SuperNode: superNodes, "S3 gateway": gateways })
+      .filter(([, { length }]) => length > 0)
+      .map(([name, { length }]) => `its ${length === 1 ? name : countText(length, name)}`);
+    return { host, nodes, superNodes, gateways, partsText: `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` };
+  });
+}
