@@ -8,6 +8,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, type Log, noop, pause, QuorumError, type Random } from "@quorumfs/core";
 import type { ClusterSecret } from "@quorumfs/security";
 import { type Supervised, Supervisor } from "@quorumfs/service/process";
+import { redirectToConsole } from "./adapters/console-redirect.js";
 import type { DataDirectory } from "./adapters/data-directory.js";
 import { askPeer } from "./adapters/handshake.js";
 import { spawnRole } from "./adapters/role-process.js";
@@ -89,6 +90,8 @@ export class Server {
     this.#start("s3");
     await this.#becomeReady();
     if (signal.aborted) return;
+    if (!this.#states.has("supernode"))
+      void redirectToConsole(await this.#access.client(), { ...this.#options, signal });
     onReady();
     void this.#reportForeignPeers();
     this.#deliveries = this.#deliverEvents(await this.#access.client());
