@@ -8,6 +8,7 @@ import { accessRoutes } from "./routes/access.js";
 import { auditRoutes } from "./routes/audit.js";
 import { bucketPageRoutes } from "./routes/bucket.js";
 import { bucketRoutes } from "./routes/buckets.js";
+import { authorityRoutes, clientRoutes } from "./routes/clients.js";
 import { clusterRoutes } from "./routes/cluster.js";
 import { contentRoutes } from "./routes/content.js";
 import { fileRoutes } from "./routes/files.js";
@@ -55,6 +56,8 @@ export interface ConsoleSecurity {
   readonly authority: () => string;
   /** `optional`: metrics are served without TLS, too. */
   readonly tlsMode: "optional" | "required";
+  /** The machines share a secret, as those of `quorumfs-server` do. */
+  readonly hasSecret?: boolean;
 }
 
 /** A running console. */
@@ -102,14 +105,16 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
     "GET /metrics/targets": targets,
     "GET /healthz": async () => ({ status: "serving" }),
   };
+  const hasSecret = security?.hasSecret ?? false;
   const handler = requestHandler({
     authentication,
     page: new Page(options.pageDirectory ?? defaultPageDirectory),
     routes: {
-      ...sessionRoutes({ authentication, version: options.version }),
+      ...sessionRoutes({ authentication, version: options.version, hasSecret }),
       ...signOns,
       ...streamRoutes,
       ...clusterRoutes,
+      ...clientRoutes({ hasAuthority: security !== undefined }),
       ...bucketRoutes,
       ...bucketPageRoutes,
       ...keyRoutes,
@@ -119,11 +124,11 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...contentRoutes(),
       ...selectionRoutes(options.random),
       ...jobRoutes,
-      ...maintenanceRoutes(options),
+      ...maintenanceRoutes({ ...options, hasSecret }),
       ...workloadRoutes,
     },
     openRoutes,
-    publicRoutes: { ...publicRoutes, ...signOns },
+    publicRoutes: { ...publicRoutes, ...signOns, ...(security && authorityRoutes(security.authority)) },
     clock,
     log,
   });

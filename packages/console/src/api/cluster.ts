@@ -4,6 +4,9 @@
  * | request | body | answer |
  * |---|---|---|
  * | `GET /api/cluster` | | {@link ClusterView} |
+ * | `GET /api/stored` | | {@link StoredView} |
+ * | `GET /api/clients` | | {@link ClientsView} |
+ * | `GET /quorumfs-authority.pem` | | the certificate of the cluster's authority; only with TLS, and needs no login |
  * | `POST /api/join` | | {@link JoinView} |
  * | `POST /api/doctor` | `{ "disks": true }` also measures the disks | {@link DoctorReport} |
  */
@@ -75,7 +78,31 @@ export interface JoinView {
   readonly endpoints: readonly string[];
   /** Secret, and valid for an hour; null in a cluster without TLS. */
   readonly token: string | null;
+  /** The `--peers` for a new `quorumfs-server`; null if the cluster has no secret, which that command needs. */
+  readonly peers: readonly string[] | null;
 }
+
+/** The sum of the buckets that the login may see, without copies. */
+export interface StoredView {
+  readonly files: number;
+  readonly bytes: number;
+  /** Older versions, which `bytes` leaves out. */
+  readonly olderBytes: number;
+  readonly buckets: number;
+  /** How many of these the sum covers. */
+  readonly bucketsCounted: number;
+}
+
+/** How S3 clients reach the cluster. */
+export interface ClientsView {
+  /** The name under which the console serves the certificate of the cluster's authority; null without TLS. */
+  readonly authorityFile: string | null;
+  /** One for each URL of a running gateway. If none is running, there is one with a placeholder. */
+  readonly endpoints: readonly { readonly url: string; readonly commands: ClientCommands }[];
+}
+
+/** For a shell that has an access key in `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. */
+export type ClientCommands = Readonly<Record<"aws" | "rclone" | "mc", string>>;
 
 /** What `quorumfs doctor` prints. */
 export interface DoctorReport {

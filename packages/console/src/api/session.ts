@@ -21,6 +21,8 @@ export interface About {
   readonly tokenNeeded: boolean;
   /** The server requires an access key. */
   readonly keyNeeded?: boolean;
+  /** The cluster has a secret, from which the page can derive an access key. */
+  readonly hasSecret?: boolean;
   /** This request has valid credentials, or needs none. */
   readonly authorised: boolean;
   /** The user who is logged in, in a cluster with TLS. */

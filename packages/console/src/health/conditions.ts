@@ -1,10 +1,11 @@
 /** The state of machines and of the cluster, in sentences. */
 import type { ClusterStatus } from "@quorumfs/client";
 import { countText, durationText } from "@quorumfs/core";
+import { deadMachines } from "@quorumfs/diagnostics";
 import type { ClusterView, Condition, ConditionLevel } from "../api/index.js";
 import type { Machine } from "./machines.js";
 import type { Availability } from "./outages.js";
-import { serviceProblems, type Services } from "./services.js";
+import { isBareMajority, serviceProblems, type Services } from "./services.js";
 
 const severityRank: Readonly<Record<ConditionLevel, number>> = { error: 3, warning: 2, info: 1, good: 0 };
 
@@ -19,7 +20,7 @@ export function clusterConditions(facts: {
 }): Pick<ClusterView, "headline" | "conditions"> {
   const { status, machines, availability, services } = facts;
   const obstacles = (status.change?.obstacles ?? []).map((text): Condition => ({ level: "warning", text }));
-  const problems = worstFirst([...machines.flatMap(problemsOf), ...serviceProblems(services), ...obstacles]);
+  const problems = worstFirst([...processProblems(facts), ...obstacles]);
   if (availability.headline) {
     return { headline: availability.headline, conditions: worstFirst([...availability.conditions, ...problems]) };
   }
@@ -32,11 +33,44 @@ export function clusterConditions(facts: {
   return { headline: { level: "warning", text }, conditions };
 }
 
+/** A machine that has failed as a whole gets one message, instead of one for each of its processes. */
+function processProblems(facts: {
+  readonly status: ClusterStatus;
+  readonly machines: readonly Machine[];
+  readonly services: Services;
+}): readonly Condition[] {
+  const { status, machines, services } = facts;
+  const dead = deadMachines({ nodes: status.nodes.filter(({ role }) => role !== "lost"), ...services });
+  const deadIds = new Set(dead.flatMap(({ nodes }) => nodes.map(({ id }) => id)));
+  const ofDead = dead.map(({ host, nodes, superNodes, partsText }): Condition => {
+    const isDown = nodes.every(({ state }) => state === "down");
+    const isAtRisk = isBareMajority(services) && superNodes.some(({ role }) => role === "voter");
+    const risk = isAtRisk ? " The cluster cannot afford to lose another SuperNode." : "";
+    return {
+      level: isDown ? "error" : "warning",
+      text: `Machine ${host} ${isDown ? "is down" : "does not answer"}, with ${partsText}.${risk}`,
+      node: Math.min(...nodes.map(({ id }) => id)),
+    };
+  });
+  return [
+    ...ofDead,
+    ...machines.filter(({ view }) => !view.members.every((id) => deadIds.has(id))).flatMap(problemsOf),
+    ...serviceProblems(
+      services,
+      dead.flatMap(({ superNodes, gateways }) => [...superNodes, ...gateways]),
+    ),
+  ];
+}
+
 function overallCondition({ ready, layout, condition, change, nodes }: ClusterStatus, services: Services): Condition {
   if (layout === undefined) return { level: "error", text: toSentence(condition) };
   // None of this login's buckets has an outage, so `condition` would name a bucket that the login may not see.
   if (!ready) return { level: "info", text: "Your buckets can be read and written." };
-  if (condition !== "ready" || change) return { level: "info", text: toSentence(condition) };
+  // The first clause names the DataNodes that are down. All but lost ones have a message of their own.
+  const down = nodes.filter(({ state }) => state === "down");
+  const isRepeat = down.length > 0 && down.every(({ role }) => role !== "lost");
+  const news = isRepeat ? condition.split("; ").slice(1).join("; ") || "ready" : condition;
+  if (news !== "ready" || change) return { level: "info", text: toSentence(news) };
   const processes = Object.entries({ DataNode: nodes, SuperNode: services.superNodes, gateway: services.gateways })
     .map(([name, all]) => [name, all.filter(({ state }) => state === "up").length] as const)
     .flatMap(([name, count]) => (count === 0 ? [] : countText(count, name)));

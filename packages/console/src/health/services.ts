@@ -27,15 +27,21 @@ function emptyIfUnsupported(thrown: unknown): readonly never[] {
   throw thrown;
 }
 
-export function serviceProblems({ superNodes, gateways }: Services): readonly Condition[] {
-  const voters = superNodes.filter(({ role }) => role === "voter");
-  const isBareMajority = voters.filter(({ state }) => state === "up").length === Math.floor(voters.length / 2) + 1;
-  const risk = isBareMajority ? ", and the cluster cannot afford to lose another" : "";
+/** @param reported the SuperNodes and gateways that another message covers */
+export function serviceProblems(services: Services, reported: readonly object[] = []): readonly Condition[] {
+  const { superNodes, gateways } = services;
+  const isUnreported = (one: { readonly state: string }): boolean => one.state === "down" && !reported.includes(one);
+  const risk = isBareMajority(services) ? ", and the cluster cannot afford to lose another" : "";
   const texts = [
     ...superNodes
-      .filter(({ state }) => state === "down")
+      .filter(isUnreported)
       .map(({ address, role }) => `The SuperNode at ${address} is down${role === "voter" ? risk : ""}.`),
-    ...gateways.filter(({ state }) => state === "down").map(({ address }) => `The S3 gateway at ${address} is down.`),
+    ...gateways.filter(isUnreported).map(({ address }) => `The S3 gateway at ${address} is down.`),
   ];
   return texts.map((text) => ({ level: "warning", text }));
+}
+
+export function isBareMajority({ superNodes }: Services): boolean {
+  const voters = superNodes.filter(({ role }) => role === "voter");
+  return voters.filter(({ state }) => state === "up").length === Math.floor(voters.length / 2) + 1;
 }

@@ -1,5 +1,5 @@
-import { invalidArgument, isInternalBucket, replicasMax, Semaphore } from "@quorumfs/core";
-import type { BucketList, BucketSummary, BucketView } from "../api/index.js";
+import { invalidArgument, isInternalBucket, QuorumError, replicasMax, Semaphore } from "@quorumfs/core";
+import type { BucketList, BucketSummary, BucketView, StoredView } from "../api/index.js";
 import { durabilities } from "../api/values.js";
 import { Fields, readJson } from "@quorumfs/service/http";
 import { unlessDenied } from "../unless-denied.js";
@@ -10,6 +10,8 @@ import type { RequestContext, Routes } from "./route.js";
 
 /** Kept low, because measuring a bucket queries all DataNodes. */
 const summariesAtOnce = 4;
+/** Keeps the time that the sum of all buckets takes to a few seconds. */
+const summedBucketsMax = 1000;
 
 export const bucketRoutes: Routes = {
   "GET /api/buckets": async ({ client, signal }): Promise<BucketList> => {
@@ -18,6 +20,7 @@ export const bucketRoutes: Routes = {
     return { replicas, buckets: userBuckets.map(bucketView), choices: quorumChoices(replicas) };
   },
   "GET /api/buckets/summaries": bucketSummaries,
+  "GET /api/stored": storedTotals,
   "POST /api/buckets": async ({ client, request, response, clock, signal }): Promise<BucketView> => {
     const fields = new Fields(await readJson(request, clock), [
       "name",
@@ -47,6 +50,31 @@ export const bucketRoutes: Routes = {
     response.statusCode = 204;
   },
 };
+
+/** Adds up the buckets, because the DataNodes' own figures leave out small files, and include copies and garbage. */
+async function storedTotals({ client, signal }: RequestContext): Promise<StoredView> {
+  const cluster = await client();
+  const buckets = (await cluster.buckets.list({ signal })).filter(({ name }) => !isInternalBucket(name));
+  const slots = new Semaphore({ unitsMax: summariesAtOnce });
+  const usageOf = (name: string) =>
+    unlessDenied(cluster.buckets.usage(name, { signal })).catch((thrown: unknown) => {
+      // It has just been deleted.
+      if (QuorumError.from(thrown).code === "not_found") return null;
+      throw thrown;
+    });
+  const histories = await Promise.all(
+    buckets.slice(0, summedBucketsMax).map(({ name }) => slots.run(() => usageOf(name))),
+  );
+  const counted = histories.flatMap((samples) => samples?.at(-1) ?? []);
+  const sum = (field: "files" | "bytes" | "olderBytes") => counted.reduce((total, usage) => total + usage[field], 0);
+  return {
+    files: sum("files"),
+    bytes: sum("bytes"),
+    olderBytes: sum("olderBytes"),
+    buckets: buckets.length,
+    bucketsCounted: counted.length,
+  };
+}
 
 async function bucketSummaries(context: RequestContext): Promise<readonly BucketSummary[]> {
   const { signal, query } = context;

@@ -15,8 +15,9 @@ const doctorTimeoutMs = 5_000;
 export function maintenanceRoutes(options: {
   readonly endpoints: readonly string[];
   readonly version: string;
+  readonly hasSecret: boolean;
 }): Routes {
-  const { endpoints, version } = options;
+  const { endpoints, version, hasSecret } = options;
   return {
     "POST /api/layout/plan": async (context): Promise<PlanView> => {
       const { signal } = context;
@@ -38,7 +39,9 @@ export function maintenanceRoutes(options: {
     "POST /api/join": async ({ client, signal }): Promise<JoinView> => {
       const cluster = await client();
       const { tls } = await cluster.status({ signal });
-      return { endpoints, token: tls === "off" ? null : (await cluster.security.createJoinToken({ signal })).token };
+      const token = tls === "off" ? null : (await cluster.security.createJoinToken({ signal })).token;
+      const peers = hasSecret ? (await cluster.superNodes.list({ signal })).map(({ address }) => address).sort() : null;
+      return { endpoints, token, peers };
     },
     "POST /api/doctor": async ({ client, request, clock, signal }): Promise<DoctorReport> => {
       const fields = new Fields(await readJson(request, clock), ["disks"]);

@@ -20,10 +20,11 @@ export function sessionRoutes(options: {
   readonly authentication: Authentication;
   /** The SuperNode's version. */
   readonly version: string;
+  readonly hasSecret: boolean;
 }): Routes {
-  const { authentication, version } = options;
+  const { authentication, version, hasSecret } = options;
   const { needs } = authentication;
-  const loginRequirements = { tokenNeeded: needs === "token", ...(needs === "key" && { keyNeeded: true }) };
+  const loginRequirements = { tokenNeeded: needs === "token", ...(needs === "key" && { keyNeeded: true, hasSecret }) };
   const loginFields = needs === "key" ? ["accessKey", "secretKey"] : ["token"];
   return {
     "GET /api/about": async ({ request, response, client }): Promise<About> => {

@@ -350,7 +350,9 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     expect(await textOf("Commands")).toContain(`AWS_SECRET_ACCESS_KEY=${key.secretKey}\naws --endpoint-url https://`);
     await look("key-secret");
     await choose("rclone");
-    expect(await textOf("Commands")).toContain(`access_key_id=${key.accessKey}`);
+    expect(await textOf("Commands")).toMatch(
+      new RegExp(`^export AWS_ACCESS_KEY_ID=${key.accessKey}\n.*\nrclone config`),
+    );
     await submit("Done");
     await see("in 7 days", row(keyName));
     expect(await page.content()).not.toContain(key.secretKey);

@@ -21,7 +21,7 @@ const views = [
   ["layout", "Node 3"],
   ["files", "cheap-reads"],
   ["files/files/", "reports/"],
-  ["files/files/voted.txt", "Exact figures"],
+  ["files/files/voted.txt", "Ballots and quorums"],
   ["buckets", "R 1, W 3"],
   ["workload", "Run a workload"],
   ["events", "has joined the cluster"],
@@ -163,7 +163,7 @@ describe("console: files", () => {
     ] as const) {
       await open("files/odd.names/");
       for (const name of names) await follow(name);
-      await page.getByText("Exact figures").waitFor();
+      await page.getByText("Ballots and quorums").waitFor();
       await size(path);
     }
     await open("files/odd.names/a//b");
@@ -178,7 +178,7 @@ describe("console: files", () => {
     await client.put(`files/markup/${name}`, "text");
     await open("files/files/markup/");
     await page.getByRole("link", { name, exact: true }).click();
-    await page.getByRole("heading", { name: "The vote, explained" }).waitFor();
+    await page.getByRole("heading", { name: "Replicas" }).waitFor();
     await page.getByText("found", { exact: true }).waitFor();
     await page.getByText(name).first().waitFor();
     expect(await page.locator("main img, main b").count()).toBe(0);
@@ -187,13 +187,20 @@ describe("console: files", () => {
 });
 
 describe("console: explain", () => {
-  test("shows the vote of each replica, the quorum and the verdict", async () => {
+  test("shows the verdict, and on request the vote of each replica and the quorum", async () => {
     await client.put("files/voted.txt", "one");
     await client.put("files/voted.txt", "two");
     const told = await client.explain("files/voted.txt");
     await open("files/files/voted.txt");
     const picture = page.getByRole("img", { name: /^Replicas and their ballots: A read returns version 2/ });
+    await page
+      .getByRole("status")
+      .getByText(/^A read returns version 2/)
+      .waitFor();
+    expect(await panel("Replicas").innerText()).not.toMatch(/accepted|promise/);
+    await page.getByText("Ballots and quorums").click();
     await picture.waitFor();
+    await expectAccessibleOnAllScreens(page, "ballots");
     for (const id of [1, 2, 3]) await picture.getByText(`Node ${id}`, { exact: true }).waitFor();
     expect(await picture.getByText("v2").count()).toBe(3);
     await picture.getByText("quorum 2 of 3").waitFor();
@@ -361,6 +368,7 @@ describe("console: when things break", () => {
     expect(await isNarrow()).toBe(true);
     await page.setViewportSize({ width: 1280, height: 800 });
     await open("files/files/voted.txt");
+    await page.getByText("Ballots and quorums").click();
     const picture = page.getByRole("img", { name: /2 of 3 replicas answered/ });
     await picture.waitFor();
     await picture.getByText("✕ no answer").waitFor();

@@ -1,23 +1,44 @@
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { execFile } from "node:child_process";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { delimiter, join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
+import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
 import type { Browser, Page } from "playwright-core";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { isInstalled } from "../../../../scripts/test-programs.mjs";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
 import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
 import { expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
+jest.setTimeout(240_000);
+
+const secret = `qfs-secret-${"0123456789abcdef".repeat(4)}`;
+/** The user's directory, with the file `secret`. */
+let home: TemporaryDirectory;
+let port: number;
 let cluster: SecureCluster;
 let browser: Browser;
 
 beforeAll(async () => {
   buildOnce();
-  [cluster, browser] = await Promise.all([startSecureCluster(), launchChromium()]);
+  home = await temporaryDirectory("quorumfs-home-");
+  const secretFile = join(home.path, "secret");
+  await writeFile(secretFile, `${secret}\n`, { mode: 0o600 });
+  // The ports are laid out as those of quorumfs-server are.
+  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+  const flags = ["--port", `${port}`, "--console-port", `${port + 80}`, "--secret-file", secretFile];
+  [cluster, browser] = await Promise.all([startSecureCluster(flags), launchChromium()]);
 }, buildTimeoutMs + chromiumTimeoutMs);
 
 afterAll(async () => {
   await browser?.close();
   await cluster?.[Symbol.asyncDispose]();
+  await home?.remove();
 });
 
 async function logIn(page: Page, { accessKey, secretKey }: KeyPair): Promise<void> {
@@ -82,6 +103,7 @@ test("a view-only key gets no controls for deleting, downloading or changing the
   await page.reload();
   await logIn(page, cluster.adminKey);
   await page.getByRole("button", { name: "Add a node" }).click();
+  await dialog.getByText("Only a DataNode").click();
   await dialog.getByText(/^quorumfs-datanode --join qfs1-\S+@127/).waitFor();
   await page.close();
 });
@@ -96,4 +118,119 @@ test("shows the login form when the key is revoked", async () => {
   await cluster.admin.keys.revoke("leaver");
   await page.getByLabel("Access key").waitFor();
   await page.close();
+});
+
+// Only Linux has a second loopback address without being told to. Each test continues where the last one ended.
+(process.platform === "linux" ? describe : describe.skip)("the first hour", () => {
+  const host = "127.0.0.2";
+  let page: Page;
+  let problems: string[];
+  let machine: Program | undefined;
+
+  const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
+  const s3Url = (): string => `https://${host}:${port + 181}`;
+
+  async function inShell(script: string, directory: string, key: KeyPair = cluster.adminKey): Promise<string> {
+    await mkdir(directory, { recursive: true });
+    const env = {
+      PATH: [`${clone}node_modules/.bin`, process.env["PATH"]].join(delimiter),
+      HOME: directory,
+      QUORUMFS_ENDPOINT: cluster.endpoint,
+      AWS_ACCESS_KEY_ID: key.accessKey,
+      AWS_SECRET_ACCESS_KEY: key.secretKey,
+      AWS_EC2_METADATA_DISABLED: "true",
+      MC_UPDATE: "off",
+    };
+    return (await promisify(execFile)("bash", ["-ec", script], { cwd: directory, env })).stdout;
+  }
+
+  beforeAll(async () => {
+    ({ page, problems } = await openPage(browser, { ignoreHTTPSErrors: true }));
+    page.setDefaultTimeout(120_000);
+  });
+
+  afterAll(() => machine?.[Symbol.asyncDispose]());
+
+  test("the cluster's secret logs in as the administrator, and stays in the browser", async () => {
+    const sent: string[] = [];
+    page.on("request", (request) => sent.push(`${request.url()} ${request.postData()}`));
+    await page.goto(`${cluster.url.replace("http:", "https:")}/#/nodes`);
+    await press("Use the cluster's secret");
+    await page.getByLabel("Cluster secret").fill(`${secret}0`);
+    await press("Log in");
+    await page.getByText("This is not the secret of this cluster.").waitFor();
+    await expectAccessibleOnAllScreens(page, "secret");
+    await page.getByLabel("Cluster secret").fill(` ${secret} `);
+    await press("Log in");
+    await page.getByText("Logged in as admin").waitFor();
+    expect(sent.join()).not.toContain(secret);
+  });
+
+  test("the command under Add a node starts a machine, whose console port leads to the console", async () => {
+    await press("Add a node");
+    await page.getByLabel("Address or name of the new machine").fill(host);
+    const shown = await page.getByRole("dialog").locator("pre").first().innerText();
+    const [name, ...args] = shown.replace(/ secret$/, ` ${join(home.path, "secret")}`).split(/[\s\\]+/);
+    expect(name).toBe("quorumfs-server");
+    machine = new Program(`${clone}packages/server/bin/quorumfs-server.js`, args, {
+      QUORUMFS_PORT: `${port}`,
+      QUORUMFS_S3_PORT: `${port + 181}`,
+      QUORUMFS_DATA_DIR: join(home.path, "server"),
+    });
+    await machine.said(/^ready /m);
+    await page.getByText("Node 2 joined.").waitFor();
+    await expectAccessibleOnAllScreens(page, "add-server");
+    await press("Show the plan");
+    await press("Apply");
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    await inShell("quorumfs login -q --secret-file secret; quorumfs layout show --follow", home.path);
+    expect((await cluster.admin.layout.show()).shares.filter(({ partitions }) => partitions > 0)).toHaveLength(2);
+    await page.goto(`https://${host}:${port + 80}/#/overview`);
+    expect(page.url()).toBe(`https://127.0.0.1:${port + 80}/#/overview`);
+  });
+
+  test("the overview shows the S3 address, and links to the certificate", async () => {
+    await page.getByRole("region", { name: "S3 address" }).getByText(s3Url()).waitFor();
+    await press("Connect a client");
+    const downloading = page.waitForEvent("download");
+    await page.getByRole("link", { name: "Download the cluster's certificate" }).click();
+    const download = await downloading;
+    expect(await readFile(await download.path(), "utf8")).toBe(cluster.authority);
+    await download.saveAs(join(home.path, "downloads", download.suggestedFilename()));
+    await expectAccessibleOnAllScreens(page, "connect");
+  });
+
+  for (const program of ["aws", "rclone", "mc"]) {
+    (isInstalled(program) ? test : test.skip)(
+      `${program} works with the console's commands, and the terminal's`,
+      async () => {
+        await cluster.admin.buckets.create(`for-${program}`);
+        const key = await cluster.keyFor(program, "all:*");
+        await page.getByRole("radio", { name: program }).press("Space");
+        const shown = (await page.getByRole("dialog").locator("pre").innerText())
+          .replace("=ACCESS_KEY", `=${key.accessKey}`)
+          .replace("=SECRET_KEY", `='${key.secretKey}'`);
+        expect(shown).toContain(s3Url());
+        expect(await inShell(shown, join(home.path, "downloads"))).toContain(`for-${program}`);
+
+        const directory = join(home.path, `user of ${program}`);
+        const printed = await inShell("quorumfs login -q --secret-file ../secret; quorumfs cert authority", directory);
+        const commands = printed.split("\n\n").find((block) => block.startsWith(`# ${program}\n`)) ?? "";
+        expect(commands).toContain(s3Url());
+        expect(await inShell(commands, directory, key)).toContain(`for-${program}`);
+      },
+    );
+  }
+
+  test("a dead machine is one message, and its gateway shows as down", async () => {
+    await press("Close");
+    await page.getByRole("link", { name: "Cluster" }).click();
+    machine?.signal("SIGKILL");
+    const health = page.getByRole("region", { name: "Health" }).getByRole("listitem");
+    await health.getByText(`Machine ${host} is down, with its DataNode and its S3 gateway.`).waitFor();
+    expect(await health.filter({ hasText: /127\.0\.0\.2|is down/ }).count()).toBe(1);
+    const gateway = page.getByRole("region", { name: "S3 gateways" }).getByRole("listitem");
+    await gateway.filter({ hasText: s3Url() }).getByText("down", { exact: true }).waitFor();
+    expect(problems).toEqual([]);
+  });
 });

@@ -184,12 +184,15 @@ test("a node that stalls for 350 ms at a time looks slow, and its page says why"
   await expectAccessibleOnAllScreens(page, "slow");
 });
 
-test("shows used and free capacity, and when it will run out", async () => {
+test("shows the stored bytes before the free space and the whole disks, and when it will run out", async () => {
   await open("overview");
   const capacity = page.getByRole("region", { name: "Capacity" });
   await see("with 3 copies", capacity);
   await see("at the rate of the last", capacity);
-  expect(await capacity.innerText()).toMatch(/Used\s+[\d.]+ .iB.*Free\s+[\d.]+ .iB.*Runs out\s+(in \d|not in sight)/s);
+  await see("in 51 files", capacity);
+  expect(await capacity.innerText()).toMatch(
+    /Stored\s+51 B.*Free\s+[\d.]+ .iB.*Runs out\s+(in \d|not in sight).*Whole disks.*[\d.]+ .iB of [\d.]+ .iB/s,
+  );
 });
 
 test("after a restart of the SuperNode, failed panels reload and the charts keep their history", async () => {

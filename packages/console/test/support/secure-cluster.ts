@@ -33,7 +33,8 @@ export async function startSecureCluster(
   const directory = await temporaryDirectory("quorumfs-console-");
   const home = (name: string) => ["--data-dir", join(directory.path, name), "--log-dir", join(directory.path, "logs")];
   const superNode = new Program(binary("supernode"), [
-    ...["--port", "0", "--console-port", "0", "--tls", "required", "--replicas", "1"],
+    ...(superNodeArgs.includes("--port") ? [] : ["--port", "0", "--console-port", "0"]),
+    ...["--tls", "required", "--replicas", "1"],
     ...home("supernode"),
     ...superNodeArgs,
   ]);

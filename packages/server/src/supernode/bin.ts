@@ -109,6 +109,7 @@ await runBinary({
         address,
         clusterId,
         security: activeTls,
+        hasSecret: secret !== undefined,
         certificate,
         metrics,
       }));

@@ -1,9 +1,10 @@
-/** The login form: an access key or single sign-on in a cluster with TLS, otherwise a token. */
+/** The login form: an access key, the cluster's secret or single sign-on in a cluster with TLS, otherwise a token. */
 import { signal } from "alien-signals";
 import { api, describeError, loginNeeded, RequestError } from "../api.js";
+import { keyOfSecret } from "../secret-key.js";
 import { about } from "../store.js";
 import { button } from "../ui/button.js";
-import { slot } from "../ui/dynamic.js";
+import { keyed, slot } from "../ui/dynamic.js";
 import { errorNote } from "../ui/failure.js";
 import { capitalized } from "../ui/format.js";
 import { type Child, h } from "../ui/h.js";
@@ -26,8 +27,43 @@ const keyTexts: LoginTexts = {
   refusal: "The access key or its secret is wrong, or the key was disabled or revoked, or has expired.",
 };
 
+const secretTexts: LoginTexts = {
+  hint:
+    "The line in the file that quorumfs-server got as --secret-file. A server without one keeps it in the file “secret” " +
+    "in its data directory.",
+  refusal: "This is not the secret of this cluster.",
+};
+
 export function loginForm(): HTMLElement {
-  return untracked(about)?.keyNeeded ? keyForm() : tokenForm();
+  const { keyNeeded, hasSecret } = untracked(about) ?? {};
+  if (!keyNeeded) return tokenForm();
+  // Over plain HTTP, the browser has no cryptography, and the administrator's key would travel in the clear.
+  if (!hasSecret || !isSecureContext) return keyForm(keyTexts);
+  const usesSecret = signal(false);
+  const toggle = (label: string): HTMLElement => button(label, () => usesSecret(!usesSecret()));
+  const texts = {
+    ...keyTexts,
+    hint: "The pair that “quorumfs key create” has printed. No key yet? Use the cluster's secret.",
+  };
+  return h(
+    "div",
+    {},
+    keyed(
+      () => usesSecret(),
+      (isSecret) =>
+        isSecret ? secretForm(toggle("Use an access key")) : keyForm(texts, toggle("Use the cluster's secret")),
+    ),
+  );
+}
+
+function secretForm(alternative: Child): HTMLElement {
+  const secret = field({ name: "secret", label: "Cluster secret", type: "password", autocomplete: "current-password" });
+  const logIn = async (): Promise<void> => {
+    // A key cannot be derived from an empty text, so blanks alone are tried as they are, and refused.
+    await api.login(await keyOfSecret(secret.input.value.trim() || secret.input.value));
+    location.reload();
+  };
+  return form(secretTexts, [secret], logIn, alternative);
 }
 
 function tokenForm(): HTMLElement {
@@ -39,7 +75,7 @@ function tokenForm(): HTMLElement {
   });
 }
 
-function keyForm(): HTMLElement {
+function keyForm(texts: LoginTexts, alternative?: Child): HTMLElement {
   const accessKey = field({ name: "access-key", label: "Access key", type: "text", autocomplete: "username" });
   const secretKey = field({
     name: "secret-key",
@@ -48,14 +84,14 @@ function keyForm(): HTMLElement {
     autocomplete: "current-password",
   });
   return form(
-    keyTexts,
+    texts,
     [accessKey, secretKey],
     async () => {
       await api.login({ accessKey: accessKey.input.value, secretKey: secretKey.input.value });
       // Reload, because the page may still hold data that was fetched for a previous key.
       location.reload();
     },
-    signOnButtons(),
+    [alternative, signOnButtons()],
   );
 }
 

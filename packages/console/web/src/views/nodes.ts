@@ -18,6 +18,7 @@ import { repairPanel } from "./nodes/repair.js";
 import { servicePanels } from "./nodes/services.js";
 import { nodeTable } from "./nodes/table.js";
 import { conditionList } from "./overview/conditions.js";
+import { watchStored } from "./overview/stored.js";
 
 /** The time span that the charts show. */
 const seconds = signal(300);
@@ -48,7 +49,7 @@ function allNodes(): HTMLElement {
     { class: "stack page" },
     conditionList(),
     activeChangePanel(),
-    capacityPanel(),
+    capacityPanel({ stored: watchStored() }),
     nodeTable(seconds, actions),
     servicePanels(),
     repairPanel(),

@@ -3,6 +3,7 @@ import { signal } from "alien-signals";
 import { h } from "../ui/h.js";
 import { onlyIfAllowed, unlessHidden } from "../ui/hidden-note.js";
 import { segmented } from "../ui/segmented.js";
+import { s3Address } from "./connect.js";
 import { capacityPanel } from "./nodes/capacity.js";
 import { nodeTable } from "./nodes/table.js";
 import { activityCharts } from "./overview/charts.js";
@@ -10,18 +11,21 @@ import { conditionList } from "./overview/conditions.js";
 import { figures } from "./overview/figures.js";
 import { busiestPanel } from "./overview/busiest.js";
 import { newestEvents } from "./overview/newest-events.js";
+import { watchStored } from "./overview/stored.js";
 
 /** Kept when the user leaves the view and returns. */
 const seconds = signal(300);
 
 export function overviewView(): HTMLElement {
+  const stored = watchStored();
   return h(
     "div",
     { class: "view overview" },
     conditionList(),
-    figures(),
+    s3Address(),
+    figures(stored),
     unlessHidden("activity", activity),
-    capacityPanel(),
+    capacityPanel({ stored }),
     nodeTable(seconds),
     h("div", { class: "columns" }, onlyIfAllowed("activity", busiestPanel), onlyIfAllowed("events", newestEvents)),
   );

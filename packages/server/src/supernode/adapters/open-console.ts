@@ -35,6 +35,7 @@ export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" |
   readonly address: string;
   readonly clusterId: string;
   readonly security: DemandedTls | undefined;
+  readonly hasSecret: boolean;
   readonly certificate: CertificateFromFiles | undefined;
   readonly metrics: Metrics;
 }
@@ -43,13 +44,13 @@ export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" |
  * A console that fails to start is only logged: the cluster works without it, and its settings were validated earlier.
  */
 export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts): Promise<Console | undefined> {
-  const { address, clusterId, security, certificate, metrics, ...rest } = ports;
+  const { address, clusterId, security, hasSecret, certificate, metrics, ...rest } = ports;
   processMetrics(metrics, { process: "quorumfs-supernode", version: rest.version });
   const options = {
     ...rest,
     config: consoleConfig(settings),
     endpoints: [reachable(address)],
-    security: security && { clusterId, tlsMode: security.tlsMode, authority: () => security.tls.authority },
+    security: security && { clusterId, hasSecret, tlsMode: security.tlsMode, authority: () => security.tls.authority },
     tls: certificate ?? security?.tls,
     metrics: () => [metrics],
   };

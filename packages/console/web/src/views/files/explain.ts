@@ -1,4 +1,4 @@
-/** The current vote on one file: a diagram, the verdict with its reasons, and the exact figures. */
+/** The current vote on one file: the verdict and, folded away, a diagram, the reasons and the exact figures. */
 import { computed, effect, signal } from "alien-signals";
 import type { Explanation, ReplicaVoteView, Verdict } from "../../../../src/api/index.js";
 import { api, type FileName } from "../../api.js";
@@ -45,7 +45,7 @@ export function explainPanel(file: FileName): HTMLElement {
     h(
       "header",
       {},
-      h("h2", { id: "explain" }, "The vote, explained"),
+      h("h2", { id: "explain" }, "Replicas"),
       h(
         "div",
         { class: "row end" },
@@ -67,13 +67,20 @@ export function explainPanel(file: FileName): HTMLElement {
         )
       );
     }),
-    slot(() => {
-      const current = explanation.value();
-      if (current) return body(current, areFiguresOpen);
-      return explanation.errorText() === ""
+    slot(() =>
+      !explanation.value() && explanation.errorText() === ""
         ? h("p", { class: "muted", role: "status" }, "Asking all replicas …")
-        : undefined;
-    }),
+        : undefined,
+    ),
+    h(
+      "details",
+      { class: "ballots", hidden: () => !explanation.value() },
+      h("summary", {}, "Ballots and quorums"),
+      slot(() => {
+        const current = explanation.value();
+        return current && body(current, areFiguresOpen);
+      }),
+    ),
   );
 }
 

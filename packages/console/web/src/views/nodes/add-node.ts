@@ -1,12 +1,13 @@
 /** Adding a node: the command that starts it, and once it has joined, the plan that gives it files. */
-import { computed } from "alien-signals";
+import { computed, signal } from "alien-signals";
 import type { JoinView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { cluster } from "../../store.js";
-import { copyBox } from "../../ui/copy-box.js";
+import { copyBox, shellQuote } from "../../ui/copy-box.js";
 import { dialogButtons, openDialog } from "../../ui/dialog.js";
-import { slot } from "../../ui/dynamic.js";
+import { keyed, slot } from "../../ui/dynamic.js";
 import { errorNote } from "../../ui/failure.js";
+import { textField } from "../../ui/fields.js";
 import { formatList } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
@@ -35,13 +36,13 @@ function steps(): Child {
     h(
       "p",
       {},
-      "Start a DataNode with an empty data directory. It joins by itself, and gets files once you apply the plan.",
+      "Start the new node with an empty data directory. It joins by itself, and gets files once you apply the plan.",
     ),
     errorNote(join.errorText),
-    slot(() => {
-      const joinInfo = join.value();
-      return joinInfo && commandBox(joinInfo);
-    }),
+    keyed(
+      join.value,
+      (joinInfo) => joinInfo && (joinInfo.peers ? serverSteps(joinInfo, joinInfo.peers) : commandBox(joinInfo)),
+    ),
     h(
       "div",
       { role: "status" },
@@ -54,6 +55,37 @@ function steps(): Child {
       h("button", { class: "button primary", value: "plan", disabled: () => joinedNames() === "" }, "Show the plan"),
     ),
   ];
+}
+
+function serverSteps(join: JoinView, peers: readonly string[]): HTMLElement {
+  const host = signal("");
+  const peersText = shellQuote(peers.map((address) => address.replace(/:7000$/, "")).join(","));
+  const command = (): string =>
+    `quorumfs-server --peers ${peersText} \\\n` +
+    `  --host ${shellQuote(host().trim() || "OWN_ADDRESS")} --secret-file secret`;
+  const ignoreEnter = (event: KeyboardEvent): void => {
+    if (event.key === "Enter") event.preventDefault();
+  };
+  return h(
+    "div",
+    { class: "stack" },
+    peers.every((address) => loopback.test(address)) &&
+      note("warning", "This cluster listens on loopback. Before another machine can join, restart it with --host."),
+    textField({ label: "Address or name of the new machine", value: host, input: { onkeydown: ignoreEnter } }),
+    h(
+      "div",
+      { class: "field" },
+      keyed(command, (text) => copyBox("Command", text)),
+      h(
+        "p",
+        { class: "hint" },
+        "Copy the cluster's secret to that machine first, as the file “secret”. If the other machines have flags such as " +
+          "--disks, --zone or --encrypt-with, add them.",
+        peers.length < 3 && " For three SuperNodes, list three machines in --peers, in the same order on each.",
+      ),
+    ),
+    h("details", {}, h("summary", {}, "Only a DataNode, without the secret"), commandBox(join)),
+  );
 }
 
 function commandBox(join: JoinView): HTMLElement {

@@ -1,13 +1,15 @@
-/** Disk space used and free, and when it runs out. */
+/** What is stored, the disk space used and free, and when it runs out. */
 import { computed } from "alien-signals";
 import type { MachineView } from "../../../../src/api/index.js";
 import { cluster, hiddenParts } from "../../store.js";
 import { figure } from "../../ui/figure.js";
 import { formatBytes, formatPercent, formatRoughly, noValue, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
+import { type Stored, storedFigure } from "../overview/stored.js";
 
-/** @param machine limits the panel to one machine; by default it covers all machines that accept files */
-export function capacityPanel(machine?: () => MachineView): HTMLElement {
+/** @param options.machine limits the panel to one machine; by default it covers all machines that accept files */
+export function capacityPanel(options: { machine?: () => MachineView; stored?: Stored }): HTMLElement {
+  const { machine, stored } = options;
   const machines = () => (machine ? [machine()] : (cluster()?.machines ?? []).filter(({ role }) => role === "active"));
   const sum = (field: "diskUsedBytes" | "diskFreeBytes"): number =>
     machines().reduce((total, { load }) => total + (load?.[field] ?? 0), 0);
@@ -22,27 +24,21 @@ export function capacityPanel(machine?: () => MachineView): HTMLElement {
   return h(
     "section",
     { class: "panel capacity", "aria-labelledby": "capacity" },
-    h(
-      "header",
-      {},
-      h("h2", { id: "capacity" }, "Capacity"),
-      h("span", { class: "muted" }, "whole disks, including other programs' data"),
-    ),
-    h("meter", { class: "live", value: usedFraction, high: 0.85, optimum: 0, "aria-label": "Disk space used" }),
+    h("header", {}, h("h2", { id: "capacity" }, "Capacity")),
     h(
       "dl",
       { class: "figures live" },
-      figure(
-        "Used",
-        () => formatBytes(used()),
-        () => `${formatPercent(usedFraction())} of ${formatBytes(used() + free())}`,
-      ),
+      stored && storedFigure(stored),
       figure("Free", () => formatBytes(free()), machine ? undefined : usableSpaceText),
       figure(
         "Runs out",
         () => forecast().when,
         () => forecast().why,
       ),
+      figure("Whole disks", () => `${formatPercent(usedFraction())} used`, [
+        () => `${formatBytes(used())} of ${formatBytes(used() + free())}, with other programs' data`,
+        h("meter", { value: usedFraction, high: 0.85, optimum: 0, "aria-label": "Disk space used" }),
+      ]),
     ),
   );
 }

@@ -88,7 +88,7 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
       ),
     ),
     activeChangePanel(),
-    capacityPanel(() => machine()),
+    capacityPanel({ machine: () => machine() }),
     keyed(
       () => disksOf(machine()).length > 0,
       (hasDisks) => (hasDisks ? diskPanel(machine) : undefined),

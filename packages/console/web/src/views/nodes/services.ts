@@ -1,11 +1,13 @@
 /** The SuperNodes and the S3 gateways. */
 import type { GatewayView, SuperNodeView } from "../../../../src/api/index.js";
 import { cluster } from "../../store.js";
+import { button } from "../../ui/button.js";
 import { keyed } from "../../ui/dynamic.js";
 import { formatClock } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
 import { nodeStateStyle, stateBadge } from "../../ui/state.js";
+import { connectClient } from "../connect.js";
 
 const roles: Readonly<Record<SuperNodeView["role"], string>> = {
   voter: "follows the leader, and can take over",
@@ -28,7 +30,7 @@ export function servicePanels(): HTMLElement {
       ),
     ),
     panel(
-      { title: "S3 gateways" },
+      { title: "S3 gateways", actions: button("Connect a client", connectClient) },
       keyed(
         () => JSON.stringify(gateways().map(({ url, version, state }) => [url, version, state])),
         () => itemList(gateways().map(gatewayItem), noGateway),

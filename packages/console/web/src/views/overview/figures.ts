@@ -1,10 +1,11 @@
-/** The headline figures of the last second. */
+/** The headline figures: what is stored, and the last second. */
 import { cluster, latestSample, samples } from "../../store.js";
 import { figure } from "../../ui/figure.js";
 import { formatBytes, formatMs, formatShort, noValue } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
+import { type Stored, storedFigure } from "./stored.js";
 
-export function figures(): HTMLElement {
+export function figures(stored: Stored): HTMLElement {
   // Until the first live sample arrives, use the end of the history.
   const lastSample = () => latestSample() ?? samples().at(-1);
   const fromLastSample = (read: (sample: NonNullable<ReturnType<typeof lastSample>>) => string): (() => string) => {
@@ -16,6 +17,7 @@ export function figures(): HTMLElement {
   return h(
     "dl",
     { class: "figures live" },
+    storedFigure(stored),
     figure(
       "Operations",
       fromLastSample(({ total }) => formatShort(total.answeredPerSecond)),

@@ -1,0 +1,42 @@
+import { expect, test } from "@jest/globals";
+import { clusterConditions } from "../../src/health/conditions.js";
+import { machinesOf } from "../../src/health/machines.js";
+import { NodeTrends } from "../../src/health/node-trends.js";
+
+/** Three machines with two DataNodes, a SuperNode and a gateway each. @param down the addresses of what is down */
+function messages(down: RegExp, condition: string): readonly string[] {
+  const hosts = ["n1", "n2", "n3"];
+  const at = (address: string) => ({ address, state: down.test(address) ? "down" : "up" });
+  const nodes = hosts
+    .flatMap((host) => [7001, 7002].map((port) => ({ ...at(`${host}.lan:${port}`), machine: host })))
+    .map((node, index) => ({ ...node, id: index + 1, role: "active", stateSince: new Date(0) }));
+  const { conditions } = clusterConditions({
+    status: { ready: true, layout: 1, condition, nodes },
+    machines: machinesOf(nodes, { partitions: [], trends: new NodeTrends(), nowMs: 0 }),
+    availability: {},
+    services: {
+      superNodes: hosts.map((host) => ({ ...at(`${host}.lan:7000`), role: "voter" })),
+      gateways: hosts.map((host) => ({ ...at(`${host}:9000`), url: "https://s3.example.com" })),
+    },
+  });
+  return conditions.filter(({ level }) => level !== "good").map(({ text }) => text);
+}
+
+test("a dead machine is one message, and the SuperNode's other notes stay", () => {
+  const dead =
+    "Machine n2.lan is down, with its 2 DataNodes, its SuperNode and its S3 gateway. " +
+    "The cluster cannot afford to lose another SuperNode.";
+  expect(messages(/^n2/, "ready, but DataNodes 3, 4 are down")).toEqual([dead]);
+  expect(messages(/^n2/, "ready, but DataNodes 3, 4 are down; one note; another")).toEqual([
+    dead,
+    "One note; another.",
+  ]);
+});
+
+test("processes that fail on a machine that still runs, or on different machines, each have their message", () => {
+  expect(messages(/^n2.*(700[12]|9000)|^n3:/, "ready, but DataNodes 3, 4 are down")).toEqual([
+    "Machine n2 at n2.lan:7001 is down.",
+    "The S3 gateway at n2:9000 is down.",
+    "The S3 gateway at n3:9000 is down.",
+  ]);
+});
