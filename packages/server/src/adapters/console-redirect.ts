@@ -24,7 +24,13 @@ export interface ConsoleRedirectOptions {
 /** Serves until the signal is aborted, with the gateway's certificate. Never rejects: the machine works without it. */
 export async function redirectToConsole(cluster: QuorumFs, options: ConsoleRedirectOptions): Promise<void> {
   const { config, directory, signal, clock, log } = options;
-  const { self, listen } = config;
+  const { self, listen, minio } = config;
+  const { host, port: fixedPort } = minio?.console ?? { host: listen, port: undefined };
+  if (fixedPort === "off") return;
+  const urlAt = (superNode: string): string => {
+    const address = superNode.replace(/\d+$/, (port) => String(fixedPort ?? Number(port) + portOffsets.console));
+    return `${minio?.scheme ?? "https"}://${address}/`;
+  };
   try {
     const files = certificateFiles(directory.path("s3", "tls"));
     let certificate = await files.read();
@@ -40,10 +46,10 @@ export async function redirectToConsole(cluster: QuorumFs, options: ConsoleRedir
       },
     };
     await using _http = await serveHttp({
-      host: listen,
-      port: self.port + portOffsets.console,
-      names: isLoopback(listen) ? [self.host] : [],
-      routes: { "/": redirectRoute(cluster) },
+      host,
+      port: fixedPort ?? self.port + portOffsets.console,
+      names: isLoopback(host) ? [self.host] : [],
+      routes: { "/": redirectRoute(cluster, urlAt) },
       // The answer is the same over plain HTTP, and a browser then warns of one certificate instead of two.
       allowsPlaintext: () => true,
       tls,
@@ -58,11 +64,10 @@ export async function redirectToConsole(cluster: QuorumFs, options: ConsoleRedir
   }
 }
 
-function redirectRoute(cluster: QuorumFs): HttpHandler {
+function redirectRoute(cluster: QuorumFs, urlAt: (superNode: string) => string): HttpHandler {
   return async (_request, response) => {
     const leader = (await cluster.superNodes.list(shortTimeout)).find((one) => one.leader);
     if (!leader) throw new QuorumError({ code: "unavailable", message: "no SuperNode leads; try again in a moment" });
-    const address = leader.address.replace(/\d+$/, (port) => String(Number(port) + portOffsets.console));
-    response.writeHead(307, { Location: `https://${address}/` }).end();
+    response.writeHead(307, { Location: urlAt(leader.address) }).end();
   };
 }
