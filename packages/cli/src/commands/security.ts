@@ -1,4 +1,3 @@
-import { writeFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { parseDuration, QuorumError } from "@quorumfs/core";
@@ -6,7 +5,7 @@ import { authorityFileName, clientCommands } from "@quorumfs/diagnostics";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, fingerprintOf } from "@quorumfs/security";
 import { loginInUse } from "../adapters/logins.js";
-import { withWriteError } from "../adapters/part-file.js";
+import { writeText } from "../adapters/write-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { shellQuote, timeText } from "../output/wording.js";
@@ -118,7 +117,7 @@ const authority = command({
     const certificate = `${login.authority.trimEnd()}\n`;
     if (name === "-") return context.terminal.write(certificate);
     const file = resolve(name);
-    await withWriteError(file, () => writeFile(file, certificate));
+    await writeText(file, certificate);
     const fingerprint = fingerprintOf(certificate).toString("hex");
     const urls = [...new Set(gateways.filter(({ state }) => state === "up").map(({ url }) => url))];
     const commands = clientCommands({ url: urls[0] ?? "https://GATEWAY:9000", authorityFile: shellQuote(file) });

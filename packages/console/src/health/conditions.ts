@@ -18,7 +18,7 @@ export function clusterConditions(facts: {
   readonly availability: Availability;
   readonly services: Services;
 }): Pick<ClusterView, "headline" | "conditions"> {
-  const { status, machines, availability, services } = facts;
+  const { status, availability, services } = facts;
   const obstacles = (status.change?.obstacles ?? []).map((text): Condition => ({ level: "warning", text }));
   const problems = worstFirst([...processProblems(facts), ...obstacles]);
   if (availability.headline) {
