@@ -234,8 +234,8 @@ export class Client implements QuorumFs {
   }
 
   /** @throws QuorumError `unavailable` if no SuperNode answers within `timeoutMs` */
-  async start(timeoutMs: number): Promise<void> {
-    await this.#clusterWatch.start(timeoutMs);
+  async start(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    await this.#clusterWatch.start(timeoutMs, signal);
   }
 
   async put(name: string, content: FileContent | ByteSource, options: PutOptions = {}): Promise<PutResult> {

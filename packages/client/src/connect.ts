@@ -29,6 +29,8 @@ export interface ConnectOptions {
   readonly endpoints: readonly string[];
   /** How long to look for a SuperNode. Default 5,000. */
   readonly timeoutMs?: number;
+  /** Ends that search with `cancelled`. It has no effect once the client is connected. */
+  readonly signal?: AbortSignal | undefined;
   /**
    * Caches the cluster view in this file, and connects from the cache while no SuperNode answers: files can then be
    * read and written as usual. Only its owner can read it. Several processes may share it. Default: no cache.
@@ -140,7 +142,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
   });
   try {
     if (login && login.current.session) await login.ensureFresh();
-    await client.start(timeoutMs);
+    await client.start(timeoutMs, options.signal);
     return client;
   } catch (error) {
     await client.close();

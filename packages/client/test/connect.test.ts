@@ -36,6 +36,17 @@ describe("connect", () => {
     expect(clock.nowMs()).toBe(3000);
   });
 
+  it.each([0, 100])("gives up at once when its signal is aborted, after %i ms", async (afterMs) => {
+    const { network, clock } = new FakeCluster();
+    const random = { fraction: () => 0, bytes: (length: number) => new Uint8Array(length) };
+    const stop = new AbortController();
+    if (afterMs === 0) stop.abort();
+    else clock.after(afterMs, () => stop.abort());
+    const attempt = connect({ endpoints: ["nowhere:1"], signal: stop.signal, network, clock, random });
+    await expect(clock.settle(attempt)).rejects.toMatchObject({ code: "cancelled" });
+    expect(clock.nowMs()).toBe(afterMs);
+  });
+
   it("succeeds if one of several endpoints answers", async () => {
     const { network, clock } = new FakeCluster();
     const random = { fraction: () => 0, bytes: (length: number) => new Uint8Array(length) };

@@ -9,7 +9,8 @@ export async function runLifecycle(
   bucket: string,
   options: RunLifecycleOptions,
 ): Promise<void> {
-  const fs = await connect({ ...cluster, pinWrites: false });
+  // A leader that steps down waits for its passes before it stands for election again, or stops.
+  const fs = await connect({ ...cluster, pinWrites: false, signal: options.signal });
   try {
     await fs.lifecycle.run(bucket, options);
   } finally {

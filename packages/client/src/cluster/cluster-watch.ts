@@ -1,4 +1,4 @@
-import { type CancelTimer, type Clock, type Log, positionOf, QuorumError, type Random } from "@quorumfs/core";
+import { type CancelTimer, type Clock, type Log, positionOf, noop, QuorumError, type Random } from "@quorumfs/core";
 import { type Cluster, ClusterServiceService, LoadDetail, type Loads, type WatchLayoutResponse } from "@quorumfs/proto";
 import { backoffMs } from "../retry/backoff.js";
 import type { ClusterCache } from "./cluster-cache.js";
@@ -54,23 +54,29 @@ export class ClusterWatch {
    *
    * @throws QuorumError `unavailable` if there is none within `timeoutMs`
    */
-  async start(timeoutMs: number): Promise<ClusterView> {
+  async start(timeoutMs: number, signal?: AbortSignal): Promise<ClusterView> {
     this.#cachedCluster = await this.#options.cache?.load();
     // The channel gets the cached SuperNode addresses, but not the cached cluster id: a SuperNode that answers
     // overrides the cache, even if it belongs to another cluster.
     this.#options.control.channel.learn({ superNodes: this.#cachedCluster?.superNodes });
     this.#running ??= this.#run();
     const waitMs = this.#cachedCluster ? Math.min(timeoutMs, cacheFallbackMs) : timeoutMs;
+    let endWait = noop;
     await new Promise<void>((resolve) => {
       const cancel = this.#options.clock.after(waitMs, () => {
         this.#useCached();
         resolve();
       });
-      this.#viewWaiters.add(() => {
+      endWait = () => {
         cancel();
         resolve();
-      });
+      };
+      this.#viewWaiters.add(endWait);
+      signal?.addEventListener("abort", endWait);
+      if (signal?.aborted) endWait();
     });
+    signal?.removeEventListener("abort", endWait);
+    if (signal?.aborted) throw new QuorumError({ code: "cancelled", message: "connecting was cancelled" });
     if (this.#view) return this.#view;
     // The SuperNode is reachable, and a retry would be refused too.
     if (this.#lastError?.code === "permission_denied") throw this.#lastError;

@@ -1,4 +1,4 @@
-import { connect, type QuorumFs } from "@quorumfs/client";
+import { connect, type ConnectOptions, type QuorumFs } from "@quorumfs/client";
 import { type DataNode, type DataNodeConfig, dataNodeConfig, isStoreUseless, startDataNode } from "@quorumfs/datanode";
 import { startSuperNode, type SuperNode, type SuperNodeConfig, superNodeConfig } from "@quorumfs/supernode";
 import type { Prng } from "../../simulation/prng.js";
@@ -108,7 +108,7 @@ export class SimulatedCluster {
     this.network.addMachine(machine);
     const process = new SimulatedProcess({ name: machine.name, machine, world: this.world });
     onProcess(process);
-    const client = await this.#connectFrom(process, this.endpoints, writeShards);
+    const client = await this.#connectFrom(process, this.endpoints, { writeShards });
     return { client, process };
   }
 
@@ -133,7 +133,7 @@ export class SimulatedCluster {
           random: process.random,
           log: logs.of(process),
           runLifecycle: async ({ address }, bucket, pass) => {
-            const client = await this.#connectFrom(process, [address]);
+            const client = await this.#connectFrom(process, [address], { signal: pass.signal });
             try {
               await client.lifecycle.run(bucket, pass);
             } finally {
@@ -149,7 +149,11 @@ export class SimulatedCluster {
     return server;
   }
 
-  #connectFrom(process: SimulatedProcess, endpoints: readonly string[], writeShards = false): Promise<QuorumFs> {
+  #connectFrom(
+    process: SimulatedProcess,
+    endpoints: readonly string[],
+    { writeShards = false, signal }: Pick<ConnectOptions, "writeShards" | "signal">,
+  ): Promise<QuorumFs> {
     const { clock, random } = process;
     return connect({
       endpoints,
@@ -159,6 +163,7 @@ export class SimulatedCluster {
       log: this.logs.of(process),
       timeoutMs: 60_000,
       writeShards,
+      signal,
     });
   }
 
