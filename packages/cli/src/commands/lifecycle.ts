@@ -20,6 +20,8 @@ const add = command({
   details: "Ages are whole days, like 30d, and end at the next midnight UTC.",
   options: {
     expire: { ...text, describe: "Delete files at this age, or all from this date on, like 2030-01-01" },
+    "all-versions": { type: "boolean", describe: "With --expire AGE: remove such files for good, with all versions" },
+    "expire-deleted": { ...text, describe: "Remove all versions of a file this long after it was deleted" },
     "expire-older": { ...text, describe: "Remove older versions this long after they were replaced" },
     keep: {
       type: "number",
@@ -45,10 +47,12 @@ const add = command({
   ],
   async run({ operands: [remote = ""], values }, context) {
     const { bucket, rest: prefix } = splitRemote(remote);
-    const { expire, keep, tag, "expire-older": older, "abort-uploads": uploads } = values;
+    const { expire, keep, tag, "expire-older": older, "expire-deleted": deleted, "abort-uploads": uploads } = values;
     const { "larger-than": larger, "smaller-than": smaller, "expire-markers": expireMarkers } = values;
     const actions = {
       ...(expire !== undefined && expiryOf(expire)),
+      ...(values["all-versions"] && { expireAllVersions: true }),
+      ...(deleted !== undefined && { expireDeletedDays: daysOf("expire-deleted", deleted) }),
       ...(expireMarkers && { expireMarkers }),
       ...(older !== undefined && { expireOlderDays: daysOf("expire-older", older) }),
       ...(keep !== undefined && { keepOlder: keep }),
@@ -146,7 +150,8 @@ function filterText(bucket: string, { prefix = "", tags = {}, largerThan, smalle
 function actionsText(rule: LifecycleRule): string {
   const { disabled, expireDays, expireAtMs, expireMarkers, expireOlderDays, keepOlder, abortUploadsDays } = rule;
   const actions = [
-    expireDays && `expire after ${expireDays}d`,
+    expireDays && `expire ${rule.expireAllVersions ? "all versions " : ""}after ${expireDays}d`,
+    rule.expireDeletedDays && `expire all versions of deleted files after ${rule.expireDeletedDays}d`,
     expireAtMs && `expire from ${dayText(expireAtMs)}`,
     expireMarkers && "expire delete markers",
     expireOlderDays && `expire older versions after ${expireOlderDays}d`,

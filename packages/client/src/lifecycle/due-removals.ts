@@ -9,6 +9,8 @@ export interface Removal extends Pick<LifecycleAction, "kind" | "name" | "id" | 
   readonly rule: LifecycleRule;
   /** The listing shows a lock. This only saves a request, since the DataNodes enforce locks anyway. */
   readonly isLocked?: boolean;
+  /** It must wait for the removals that were found before it. */
+  readonly comesLast?: boolean;
   /** Fails with `precondition_failed` or `not_found` if the file has changed since it was listed. */
   readonly remove: () => Promise<unknown>;
 }
@@ -32,7 +34,9 @@ export async function* dueRemovals(scan: Scan): AsyncGenerator<Removal> {
   const { rules } = scan.policy();
   const { versioning } = await scan.fs.buckets.info(scan.bucket, scan.call);
   const fileRules = rules.filter((rule) => rule.expireDays ?? rule.expireAtMs);
-  const versionRules = rules.filter((rule) => rule.expireMarkers || rule.expireOlderDays || rule.keepOlder);
+  const versionRules = rules.filter(
+    (rule) => rule.expireMarkers || rule.expireOlderDays || rule.keepOlder || rule.expireDeletedDays,
+  );
   if (versioning) for (const prefix of prefixesOf([...fileRules, ...versionRules])) yield* dueVersions(scan, prefix);
   else for (const prefix of prefixesOf(fileRules)) yield* dueFiles(scan, prefix);
   for (const prefix of prefixesOf(rules.filter((rule) => rule.abortUploadsDays))) yield* dueUploads(scan, prefix);
@@ -69,6 +73,8 @@ interface FileHistory {
   last: VersionInfo;
   /** The number of older versions, not counting delete markers. */
   older: number;
+  /** Whether one of the older versions is locked. */
+  hasLock?: boolean;
   /** A new listing of the file that is under way. The removals of one batch share it. */
   recheck?: Promise<Recheck> | undefined;
 }
@@ -83,20 +89,18 @@ interface Recheck {
 async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal> {
   const { fs, bucket, call, policy, nowMs } = scan;
   let fileHistory: FileHistory | undefined;
-  // Removing a delete marker that still has versions behind it would bring the file back. It has none if it is both
-  // the last entry listed and the current version (`isLatest`).
-  const currentRemovalOf = (history?: FileHistory) =>
-    history?.expiry && (history.expiry.kind === "file" || history.last.isLatest) ? [history.expiry] : [];
+  const currentRemovalOf = (history?: FileHistory) => (history ? currentRemovals(scan, history) : []);
   for await (const version of fs.versions(bucket, { ...call, prefix })) {
     if (version.kind !== "version" || policy().rules.length === 0) return;
-    const { name, size, versionId: id, lock } = version;
+    const { name, size, versionId: id } = version;
     if (version.isLatest) {
       yield* currentRemovalOf(fileHistory);
       fileHistory = { current: version, expiry: dueCurrent(scan, version), last: version, older: 0 };
     } else if (fileHistory?.current.name === name) {
       const history = fileHistory;
-      const rule = dueRule(scan, addOlder(policy(), history, version));
-      const isLocked = lock?.legalHold || (lock?.retention?.until.getTime() ?? 0) > nowMs;
+      const rule = dueRule(scan, addOlder(scan, history, version));
+      const isLocked = hasLock(version, nowMs);
+      history.hasLock ||= isLocked;
       const remove = () => purgeOlder(scan, history, { version, hasTagFilter: rule?.tags !== undefined });
       if (rule) yield { kind: "version", name, id, size, rule, isLocked, remove };
     }
@@ -104,19 +108,56 @@ async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal>
   yield* currentRemovalOf(fileHistory);
 }
 
+function hasLock({ lock }: VersionInfo, nowMs: number): boolean {
+  return lock?.legalHold === true || (lock?.retention?.until.getTime() ?? 0) > nowMs;
+}
+
+/** What is due for the current version, once all versions of its file have been listed. */
+function currentRemovals(scan: Scan, history: FileHistory): readonly Removal[] {
+  const { current, expiry, last } = history;
+  // Removing a delete marker that still has versions behind it would bring the file back. It has none if it is both
+  // the last entry listed and the current version (`isLatest`).
+  const ordinary = expiry && (expiry.kind === "file" || last.isLatest) ? [expiry] : [];
+  const rule = allVersionsDue(scan, current)?.rule;
+  const isLocked = history.hasLock === true || hasLock(current, scan.nowMs);
+  if (!rule || (isLocked && ordinary.length > 0)) return ordinary;
+  const { name, size, versionId: id, isDeleteMarker } = current;
+  const remove = () => purgeLast(scan, current);
+  return [{ kind: isDeleteMarker ? "marker" : "file", name, id, size, rule, isLocked, comesLast: true, remove }];
+}
+
+function allVersionsDue({ policy, nowMs }: Scan, current: VersionInfo): Expiry | undefined {
+  const expiry = policy().allVersions(current, current.modifiedAt.getTime());
+  return expiry && expiry.atMs <= nowMs ? expiry : undefined;
+}
+
+/** Purges a current version only if no other is left, which would take its place. */
+async function purgeLast(scan: Scan, listed: VersionInfo): Promise<unknown> {
+  const { fs, bucket, call } = scan;
+  const left: VersionInfo[] = [];
+  for await (const version of fs.versions(bucket, { ...call, prefix: listed.path, pageSize: 2 })) {
+    if (version.kind !== "version" || version.path !== listed.path || left.push(version) === 2) break;
+  }
+  const [current, older] = left;
+  if (current?.sequence === listed.sequence && !older && allVersionsDue(scan, current))
+    return purge(scan, current, current);
+  throw new QuorumError({ code: "precondition_failed", message: `${listed.name} has changed, or has other versions` });
+}
+
 /** Adds the next listed version to its file's history, and returns its expiry. */
-function addOlder(policy: LifecyclePolicy, history: FileHistory, version: VersionInfo): Expiry | undefined {
+function addOlder(scan: Scan, history: FileHistory, version: VersionInfo): Expiry | undefined {
   // Versions are listed newest first, so the older versions counted so far are all newer than this one.
-  const expiry = policy.older(version, { sinceMs: history.last.modifiedAt.getTime(), newer: history.older });
+  const expiry = scan.policy().older(version, { sinceMs: history.last.modifiedAt.getTime(), newer: history.older });
   history.last = version;
   if (!version.isDeleteMarker) history.older += 1;
-  return expiry;
+  // While a lock keeps the file, it keeps its history too.
+  return (hasLock(history.current, scan.nowMs) ? undefined : allVersionsDue(scan, history.current)) ?? expiry;
 }
 
 function dueCurrent(scan: Scan, current: VersionInfo): Removal | undefined {
   const { fs, call, policy } = scan;
   const { name, size, versionId: id, version: ifVersion } = current;
-  const rule = dueRule(scan, policy().current(current, current.modifiedAt.getTime()));
+  const rule = dueRule(scan, policy().current(current, current.modifiedAt.getTime(), { keepsVersions: true }));
   if (!rule) return undefined;
   return current.isDeleteMarker
     ? { kind: "marker", name, id, size, rule, remove: () => purge(scan, current, current) }
@@ -154,13 +195,14 @@ async function confirmDue(scan: Scan, history: FileHistory, version: VersionInfo
 }
 
 /** Lists one file's versions again, from the current one down to `oldest`. */
-async function recheck({ fs, bucket, call, policy, nowMs }: Scan, oldest: VersionInfo): Promise<Recheck> {
+async function recheck(scan: Scan, oldest: VersionInfo): Promise<Recheck> {
+  const { fs, bucket, call, nowMs } = scan;
   let history: FileHistory | undefined;
   const due = new Set<number>();
   for await (const version of fs.versions(bucket, { ...call, prefix: oldest.path, pageSize: recheckPageSize })) {
     if (version.kind !== "version" || version.path !== oldest.path) break;
     if (version.isLatest) history = { current: version, last: version, older: 0 };
-    else if (history && (addOlder(policy(), history, version)?.atMs ?? Infinity) <= nowMs) due.add(version.sequence);
+    else if (history && (addOlder(scan, history, version)?.atMs ?? Infinity) <= nowMs) due.add(version.sequence);
     if (version.sequence <= oldest.sequence) break;
   }
   return { current: history?.current, due };

@@ -78,7 +78,7 @@ async function fetchRules(
 ) {
   checkBucketName(request.name);
   const response = await control
-    .ask(AdminServiceService.getLifecycle, request, toCallOptions(options))
+    .ask(AdminServiceService.getLifecycle, { ...request, knowsAllVersions: true }, toCallOptions(options))
     .catch(async (thrown: unknown) => {
       // A SuperNode that is too old for this call answers `internal`; if that is the cause, say so.
       if (QuorumError.from(thrown).code === "internal") await requireSettingsSupport(control, options);
@@ -112,7 +112,11 @@ async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptio
       policy = new LifecyclePolicy(latest.bucketId === bucketId ? policy.rules.filter(isStored) : [], dayMs);
     }
     const stillDue = batch.filter(({ rule }) => policy.rules.includes(rule));
-    const actions = await Promise.all(stillDue.map((removal) => performRemoval(removal, dryRun)));
+    const perform = (removals: readonly Removal[]) => Promise.all(removals.map((one) => performRemoval(one, dryRun)));
+    const actions = [
+      ...(await perform(stillDue.filter(({ comesLast }) => !comesLast))),
+      ...(await perform(stillDue.filter(({ comesLast }) => comesLast))),
+    ];
     for (const action of actions) addToTotals(pass, action);
     for (const action of actions) await onAction?.(action);
   };
@@ -135,7 +139,7 @@ async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptio
 }
 
 async function performRemoval(
-  { remove, rule, isLocked, ...subject }: Removal,
+  { remove, rule, isLocked, comesLast: _comesLast, ...subject }: Removal,
   dryRun: boolean,
 ): Promise<LifecycleAction> {
   const action = { ...subject, rule: rule.id };

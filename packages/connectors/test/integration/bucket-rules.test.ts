@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
+import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { S3Client } from "@aws-sdk/client-s3";
 import { connect } from "@quorumfs/client";
@@ -174,6 +175,49 @@ describe("in a versioned bucket, a lifecycle pass", () => {
     expect(await fs.lifecycle.run(bucket)).toMatchObject({ versions: 2, markers: 1, locked: 1, changed: 0, failed: 0 });
     expect(await historyOf(bucket)).toEqual(["a4", "-a", "a2", "a1", "-b", "b5", "null8", "null7"]);
   });
+
+  test("removes files with all their versions by MinIO's two actions, but not while a lock keeps one", async () => {
+    const fast = await start({ lifecycleDayMs: 720 });
+    const bucket = await newBucket([], fast);
+    await fast.fs.buckets.setSettings(bucket, { versioning: "enabled", objectLock: {} });
+    const write = (path, count) => Promise.all(numbered(count).map(() => fast.fs.put(`${bucket}/${path}`, "")));
+    // More versions than fit into one batch.
+    await write("all/many", 70);
+    const paths = ["all/held", "all/older-held", "all/deleted", "gone/deleted", "gone/held", "gone/live"];
+    for (const path of paths) await write(path, 1);
+    const holds = [];
+    const hold = async (path) => {
+      const { versionId } = (await fast.fs.put(`${bucket}/${path}`, "")).file;
+      await fast.fs.lock(`${bucket}/${path}`, { versionId, legalHold: true });
+      holds.push([`${bucket}/${path}`, { versionId, legalHold: false }]);
+    };
+    for (const path of ["all/held", "all/older-held", "gone/held"]) await hold(path);
+    await write("all/older-held", 1);
+    await write("young/deleted", 1);
+    for (const path of ["all/deleted", "gone/deleted", "gone/held", "young/deleted"])
+      await fast.fs.delete(`${bucket}/${path}`);
+    const lifecycle = [
+      { id: "all", prefix: "all/", expireDays: 1, expireAllVersions: true },
+      { id: "gone", prefix: "gone/", expireDeletedDays: 1 },
+      { id: "young", prefix: "young/", expireDeletedDays: 1000 },
+    ];
+    await fast.fs.buckets.setSettings(bucket, { lifecycle });
+    const leaves = async (counts) => {
+      const left = async () => {
+        const found = {};
+        for await (const { path } of fast.fs.versions(bucket)) found[path] = (found[path] ?? 0) + 1;
+        return found;
+      };
+      const isDone = () => fast.fs.lifecycle.run(bucket).then(async () => isDeepStrictEqual(await left(), counts));
+      await fast.cluster.waitUntil("the passes have removed what is due", isDone, 60_000);
+      return fast.fs.lifecycle.run(bucket);
+    };
+    const untouched = { "all/deleted": 2, "gone/live": 1, "young/deleted": 2 };
+    const pass = await leaves({ ...untouched, "all/held": 2, "all/older-held": 2, "gone/held": 2 });
+    expect(pass).toMatchObject({ files: 0, versions: 0, markers: 0, locked: 5, failed: 0 });
+    for (const lifted of holds) await fast.fs.lock(...lifted);
+    expect(await leaves(untouched)).toMatchObject({ files: 0, versions: 0, markers: 0, locked: 0 });
+  }, 120_000);
 
   test("expires a file by adding a delete marker, which stays while it hides versions", async () => {
     const bucket = await versioned("a", { lifecycle: [expired] });

@@ -22,6 +22,10 @@ export interface LifecycleRule {
 
   /** Deletes files this long after they were written. In a versioned bucket, that makes a delete marker. */
   readonly expireDays?: number;
+  /** With `expireDays`: removes such a file for good, with all its versions, and makes no delete marker. */
+  readonly expireAllVersions?: boolean;
+  /** Removes a deleted file for good, with all its versions, once its delete marker is this old. */
+  readonly expireDeletedDays?: number;
   /** Deletes all files from this time on, which must be midnight UTC; ms since 1970. */
   readonly expireAtMs?: number;
   /** Removes delete markers that have no versions behind them. `expireDays` and `expireAtMs` do that too. */
@@ -46,7 +50,15 @@ export const dayMs = 86_400_000;
 
 /** 100,000 years, so that every expiry is still a valid date. */
 const daysMax = 36_500_000;
-const actions = ["expireDays", "expireAtMs", "expireMarkers", "expireOlderDays", "keepOlder", "abortUploadsDays"];
+const actions = [
+  "expireDays",
+  "expireAtMs",
+  "expireMarkers",
+  "expireOlderDays",
+  "keepOlder",
+  "abortUploadsDays",
+  "expireDeletedDays",
+];
 const fields = [
   "id",
   "disabled",
@@ -55,6 +67,7 @@ const fields = [
   "largerThan",
   "smallerThan",
   ...actions,
+  "expireAllVersions",
   "s3Form",
   "s3MinimumVaries",
 ];
@@ -77,7 +90,7 @@ export function checkLifecycleRules(rules: unknown): void {
       Number(largerThan ?? -1) < Number(smallerThan ?? Infinity),
       "the lower size must be below the upper one",
     );
-    const days = [rule["expireDays"], rule["expireOlderDays"], rule["abortUploadsDays"]];
+    const days = [rule["expireDays"], rule["expireOlderDays"], rule["abortUploadsDays"], rule["expireDeletedDays"]];
     ensureRule(
       days.every((count) => isAbsentOrInteger(count, 1, daysMax)),
       `days must be a whole number from 1 to ${daysMax}`,
@@ -87,17 +100,24 @@ export function checkLifecycleRules(rules: unknown): void {
     ensureRule(isMidnight, "the date must be at midnight UTC");
     const has = (field: string) => rule[field] !== undefined && rule[field] !== false;
     ensureRule(actions.some(has), "it needs at least one action");
+    ensureRule(isFlag(rule["expireAllVersions"] ?? false), "expireAllVersions must be true or false");
+    ensureRule(!has("expireAllVersions") || has("expireDays"), "the expiry of all versions needs an age in days");
     const expiries = ["expireDays", "expireAtMs", "expireMarkers"].filter(has);
     ensureRule(expiries.length <= 1, "choose one of expiry by age, expiry by date, and expiry of delete markers only");
     const filtersByContent = ["tags", "largerThan", "smallerThan"].some(has);
     ensureRule(
-      !filtersByContent || !["expireMarkers", "abortUploadsDays"].some(has),
+      !filtersByContent || !["expireMarkers", "expireDeletedDays", "abortUploadsDays"].some(has),
       "delete markers and unfinished uploads have no tags and no size to filter by",
     );
     const { s3Form = "and", s3MinimumVaries = false } = rule;
     ensureRule(isFlag(s3MinimumVaries), "s3MinimumVaries must be true or false");
     ensureRule(s3Form === "and" || (s3Form === "prefix" && !filtersByContent), "s3Form does not fit the filter");
   });
+}
+
+/** Whether the rule has one of MinIO's two actions, which remove a file together with its history. */
+export function removesAllVersions({ expireAllVersions, expireDeletedDays }: LifecycleRule): boolean {
+  return expireAllVersions === true || expireDeletedDays !== undefined;
 }
 
 function isAbsentOrInteger(value: unknown, min: number, max = Number.MAX_SAFE_INTEGER): boolean {
@@ -129,12 +149,26 @@ export class LifecyclePolicy {
     this.#dayMs = dayLengthMs;
   }
 
-  /** The expiry of a current version, or of a delete marker that has no older versions. */
-  current(file: LifecycleSubject, createdAtMs: number): Expiry | undefined {
+  /**
+   * The expiry of a current version, or of a delete marker that has no older versions.
+   *
+   * @param options.keepsVersions leaves out the rules that would remove all versions of the file
+   */
+  current(file: LifecycleSubject, createdAtMs: number, { keepsVersions = false } = {}): Expiry | undefined {
     if (guardsDirectory(file)) return undefined;
-    return this.#earliest(file, ({ expireDays, expireAtMs, expireMarkers }) => {
+    return this.#earliest(file, ({ expireDays, expireAtMs, expireMarkers, expireAllVersions }) => {
+      if (keepsVersions && expireAllVersions && !file.isDeleteMarker) return undefined;
       if (expireMarkers) return file.isDeleteMarker ? 0 : undefined;
       return expireAtMs ?? this.#daysAfter(createdAtMs, expireDays);
+    });
+  }
+
+  /** When a file goes with all its versions, judged by its current version or delete marker alone. */
+  allVersions(current: LifecycleSubject, createdAtMs: number): Expiry | undefined {
+    if (guardsDirectory(current)) return undefined;
+    return this.#earliest(current, ({ expireDays, expireAllVersions, expireDeletedDays }) => {
+      if (current.isDeleteMarker) return this.#daysAfter(createdAtMs, expireDeletedDays);
+      return expireAllVersions ? this.#daysAfter(createdAtMs, expireDays) : undefined;
     });
   }
 

@@ -21,12 +21,17 @@ function minimumHeaders(varies: boolean): AnswerHeaders {
   return { [transitionMinimumHeader]: varies ? transitionMinimums.varying : transitionMinimums.fixed };
 }
 
+/** @throws S3Error if the document is malformed, or has something that is not supported */
+export function lifecycleRulesOfXml(body: Uint8Array): LifecycleRule[] {
+  // MinIO adds the time of the last change to the documents that it returns.
+  const rules = requireOnlyChildren(parseXml(body, "LifecycleConfiguration"), ["Rule", "ExpiryUpdatedAt"]).all("Rule");
+  if (rules.length === 0) throw malformed();
+  return rules.map(ruleOf);
+}
+
 const operations = operationsFor("lifecycle", {
-  parse: (body, call) => {
-    const rules = requireOnlyChildren(parseXml(body, "LifecycleConfiguration"), ["Rule"]).all("Rule");
-    if (rules.length === 0) throw malformed();
-    return rules.map(ruleOf).map((rule) => (asksForVaryingMinimum(call) ? { ...rule, s3MinimumVaries: true } : rule));
-  },
+  parse: (body, call) =>
+    lifecycleRulesOfXml(body).map((rule) => (asksForVaryingMinimum(call) ? { ...rule, s3MinimumVaries: true } : rule)),
   answer: (rules) => ({
     ...xmlAnswer("LifecycleConfiguration", rules.map(ruleXml)),
     headers: minimumHeaders(rules.some((rule) => rule.s3MinimumVaries)),
@@ -44,7 +49,12 @@ export const bucketLifecycle = {
   }),
 };
 
-const actionElements = ["Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload"];
+const actionElements = [
+  "Expiration",
+  "NoncurrentVersionExpiration",
+  "AbortIncompleteMultipartUpload",
+  "DelMarkerExpiration",
+];
 const filterElements = ["Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan"];
 
 function ruleOf(rule: XmlElement, index: number): LifecycleRule {
@@ -78,14 +88,19 @@ function actionsOf(rule: XmlElement) {
   if (!actionElements.some((name) => rule.nonEmptyChildNames.includes(name))) {
     throw new S3Error("InvalidRequest", "At least one action needs to be specified in a rule.");
   }
-  const expiration = actionElement("Expiration", ["Days", "Date", "ExpiredObjectDeleteMarker"]);
+  const expiration = actionElement("Expiration", [
+    "Days",
+    "Date",
+    "ExpiredObjectDeleteMarker",
+    "ExpiredObjectAllVersions",
+  ]);
   const noncurrent = actionElement("NoncurrentVersionExpiration", ["NoncurrentDays", "NewerNoncurrentVersions"]);
   const uploads = actionElement("AbortIncompleteMultipartUpload", ["DaysAfterInitiation"]);
-  const [date, markers] = ["Date", "ExpiredObjectDeleteMarker"].map((name) =>
+  const [date, markers, allVersions] = ["Date", "ExpiredObjectDeleteMarker", "ExpiredObjectAllVersions"].map((name) =>
     singleChild(expiration, name)?.value.trim(),
   );
   const expireDays = numberIn(expiration, "Days");
-  if (![undefined, "true", "false"].includes(markers)) throw malformed();
+  if (![markers, allVersions].every((flag) => [undefined, "true", "false"].includes(flag))) throw malformed();
   if ([expireDays !== undefined, date !== undefined, markers === "true"].filter(Boolean).length > 1) throw malformed();
   if (date !== undefined && !/^\d{4}-\d\d-\d\d(T.*(Z|[+-]\d\d:\d\d))?$/.test(date)) throw malformed();
   return {
@@ -96,6 +111,8 @@ function actionsOf(rule: XmlElement) {
     expireOlderDays: numberIn(noncurrent, "NoncurrentDays"),
     keepOlder: numberIn(noncurrent, "NewerNoncurrentVersions"),
     abortUploadsDays: numberIn(uploads, "DaysAfterInitiation"),
+    expireAllVersions: allVersions === "true" || undefined,
+    expireDeletedDays: numberIn(actionElement("DelMarkerExpiration", ["Days"]), "Days"),
   };
 }
 
@@ -159,7 +176,9 @@ function ruleXml(rule: LifecycleRule): string {
       text("Date", expireAtMs === undefined ? undefined : isoTimeOf(expireAtMs)),
       text("Days", rule.expireDays),
       text("ExpiredObjectDeleteMarker", rule.expireMarkers),
+      text("ExpiredObjectAllVersions", rule.expireAllVersions || undefined),
     ),
+    unlessEmpty("DelMarkerExpiration", text("Days", rule.expireDeletedDays)),
     unlessEmpty(
       "NoncurrentVersionExpiration",
       text("NoncurrentDays", rule.expireOlderDays),

@@ -21,6 +21,7 @@ import {
   type Principal,
   publicAccessBlock,
   QuorumError,
+  removesAllVersions,
   requireAction,
   type Route,
   unaryRoute,
@@ -32,7 +33,7 @@ import {
   type StoredBucketSettings,
 } from "@quorumfs/proto";
 import { checkCallersCluster, describeCaller } from "../caller.js";
-import { policiesFormat } from "../cluster/identity.js";
+import { minioFormat, policiesFormat } from "../cluster/identity.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import { parseSettings, requireChangeable } from "./buckets.js";
 import type { NotificationTargets } from "./notification-targets.js";
@@ -116,7 +117,7 @@ function documentsOf(bucket: Bucket, { state, log }: SettingsSource): StoredBuck
   return { ...empty, documents: JSON.stringify({ publicAccessBlock: publicAccessBlock(true), policy }) };
 }
 
-async function setSettings(
+export async function setSettings(
   { name, documents, ifRevision, feedCursor, actsFor, requestId }: SetBucketSettingsRequest,
   principal: Principal | undefined,
   options: SettingsOptions,
@@ -127,7 +128,8 @@ async function setSettings(
   for (const action of needed.length > 0 ? needed : (["quorumfs:ConfigureBucket"] as const)) {
     requireAction(principal, { action, bucket: name });
   }
-  const requireUpgraded = await prepareUpgradeCheck(options);
+  const format = change.lifecycle?.some(removesAllVersions) ? minioFormat : undefined;
+  const requireUpgraded = await prepareUpgradeCheck(options, format && "rules cannot remove all versions", format);
   const isEnforcedByAll = change.policy ? await preparePolicy(change.policy, name, options) : undefined;
   let hadPolicy = false;
   const settings = await changes.run(async () => {
@@ -150,7 +152,10 @@ async function setSettings(
     const newPolicy = () => ({ revision: next.settings.revision, denies: hasDeny(after.policy ?? "", name) });
     const changed = { ...next.buckets[0], policy: !hasPolicy ? undefined : isPolicySame ? bucket.policy : newPolicy() };
     await policies.store(changed, after, () =>
-      requests.apply({ buckets: [changed], settings: { ...next.settings, notificationCursors } }, requestId),
+      requests.apply(
+        { buckets: [changed], settings: { ...next.settings, notificationCursors }, ...(format && { format }) },
+        requestId,
+      ),
     );
     recordChange({ bucket: name, change, by: describeCaller(principal, actsFor) }, options);
     return settingsOf(state.requireBucket(name), options);

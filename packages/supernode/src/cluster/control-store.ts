@@ -73,6 +73,8 @@ export interface ControlChange {
   readonly isReplicated?: boolean;
   /** Set if the commit stores a policy, a group or a role. */
   readonly hasPolicies?: boolean;
+  /** The format that the store must have at least from now on. */
+  readonly format?: number;
 }
 
 const identityKey = Buffer.from("identity");
@@ -243,7 +245,7 @@ export class ControlStore {
     const requiredFormat = settings || isResized ? settingsFormat : isReplicated ? replicatedFormat : 0;
     const hasPolicies = change.hasPolicies || change.buckets?.some(({ policy }) => policy);
     const newerFormat = hasPolicies ? policiesFormat : shardTables ? shardsFormat : 0;
-    const format = Math.max(this.#identity.format, requiredFormat, newerFormat);
+    const format = Math.max(this.#identity.format, requiredFormat, newerFormat, change.format ?? 0);
     // The counter grows by 2 here but only by 1 at a start. A SuperNode that starts from an old copy of the store,
     // without this change, therefore has a lower count, by which the DataNodes notice that its store is out of date.
     this.#identity = {

@@ -50,6 +50,8 @@ export const settingsFormat = 4;
 export const shardsFormat = 5;
 /** The format once there has been a policy, a group or a role. Earlier releases would ignore a Deny. */
 export const policiesFormat = 6;
+/** The format once a lifecycle rule has had one of MinIO's actions. Earlier releases would ignore those actions. */
+export const minioFormat = 7;
 
 export function encodeIdentity(identity: Identity): Uint8Array {
   return Buffer.from(JSON.stringify(identity));
@@ -59,8 +61,8 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const content = parse(Buffer.from(bytes).toString("utf8"));
   const { format, clusterId, replicas, starts, changes, bucketsMade } = content;
-  if (!isCount(format) || format < identityFormat || format > policiesFormat) {
-    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${policiesFormat}`);
+  if (!isCount(format) || format < identityFormat || format > minioFormat) {
+    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${minioFormat}`);
   }
   const isComplete =
     isCount(replicas) && isCount(starts) && isCount(changes) && isCount(bucketsMade) && typeof clusterId === "string";

@@ -10,6 +10,7 @@ import {
   invalidArgument,
   type Log,
   QuorumError,
+  removesAllVersions,
   requireAction,
   type Route,
   type Semaphore,
@@ -57,7 +58,7 @@ export class LifecyclePasses {
   get routes(): readonly Route[] {
     const { state, changes, settingsOf, dayMs, clock } = this.#options;
     return [
-      unaryRoute(AdminServiceService.getLifecycle, ({ name, toRun }, call) => {
+      unaryRoute(AdminServiceService.getLifecycle, ({ name, toRun, knowsAllVersions }, call) => {
         checkCallersCluster(call, state.clusterId);
         requireAction(call.principal, { action: "s3:GetLifecycleConfiguration", bucket: name });
         // A caller that intends to apply the rules must also have the right to report the result.
@@ -66,7 +67,12 @@ export class LifecyclePasses {
           // An old copy of the store may have rules that were removed since.
           if (toRun) requireConfirmed(state);
           const bucket = state.requireBucket(name);
-          const rules = JSON.stringify(settingsOf(bucket).lifecycle ?? []);
+          const { lifecycle = [] } = settingsOf(bucket);
+          if (toRun && !knowsAllVersions && lifecycle.some(removesAllVersions)) {
+            const message = `bucket ${name} has lifecycle rules that this client does not know; upgrade it`;
+            throw new QuorumError({ code: "precondition_failed", message });
+          }
+          const rules = JSON.stringify(lifecycle);
           const nowMs = clock.wallMs();
           const agreedTimeMs = clock.isInDoubt === false ? nowMs : undefined;
           return { bucketId: bucket.id, rules, dayMs, nowMs, agreedTimeMs, lastPass: this.lastOf(bucket.id) };

@@ -62,7 +62,7 @@ export class Joins {
       // `fileRules` is the feature level of the DataNode's release.
       if (member.fileRules < fileRulesFor(state.storeFormat)) {
         const features: Record<number, string> = { [policiesFormat]: "policies", [shardsFormat]: "erasure coding" };
-        const feature = features[state.storeFormat] ?? "bucket settings";
+        const feature = features[Math.min(state.storeFormat, policiesFormat)] ?? "bucket settings";
         const message = `this DataNode runs an earlier release, which does not know ${feature}; upgrade it`;
         throw new QuorumError({ code: "permission_denied", message });
       }

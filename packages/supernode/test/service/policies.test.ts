@@ -72,6 +72,13 @@ test("during an upgrade, only a basic bucket policy is stored, and it counts for
   expect(format()).toBe(6);
 });
 
+test("a rule that removes all versions keeps earlier SuperNodes out, and earlier clients from applying it", async () => {
+  const documents = JSON.stringify({ lifecycle: [{ id: "a", expireDeletedDays: 1 }] });
+  await call(AdminServiceService.setBucketSettings, { name: "files", documents });
+  expect(format()).toBe(7);
+  await expect(call(AdminServiceService.getLifecycle, { name: "files", toRun: true })).rejects.toThrow("upgrade it");
+});
+
 test("once there is a policy, an earlier DataNode cannot join, and an earlier gateway gets no keys", async () => {
   await create("app", undefined, ["all:*"]);
   await save("policy", "p", reading);

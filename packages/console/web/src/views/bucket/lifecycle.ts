@@ -40,7 +40,9 @@ function actionsOf(rule: LifecycleRule): readonly string[] {
   const { expireDays, expireAtMs, expireMarkers, expireOlderDays, keepOlder, abortUploadsDays } = rule;
   const exception = keepOlder ? ` except the newest ${keepOlder}` : "";
   return [
-    expireDays && `delete files after ${plural(expireDays, "day")}`,
+    expireDays &&
+      `delete files ${rule.expireAllVersions ? "with all their versions " : ""}after ${plural(expireDays, "day")}`,
+    rule.expireDeletedDays && `remove all versions of deleted files after ${plural(rule.expireDeletedDays, "day")}`,
     expireAtMs && `delete files from ${formatTime(expireAtMs)}`,
     (expireOlderDays ?? keepOlder) &&
       `remove older versions${expireOlderDays ? ` after ${plural(expireOlderDays, "day")}` : ""}${exception}`,
@@ -83,6 +85,7 @@ function ruleForm(bucket: EditedBucket, original: LifecycleRule): RuleForm<Lifec
       prefix: prefix(),
       disabled: isPaused() || undefined,
       expireDays: Number(days()) || undefined,
+      expireAllVersions: Number(days()) > 0 ? original.expireAllVersions : undefined,
       expireOlderDays: Number(olderDays()) || undefined,
       keepOlder: Number(keep()) || undefined,
       abortUploadsDays: Number(uploadDays()) || undefined,

@@ -308,6 +308,8 @@ export interface GetLifecycleRequest {
   name: string;
   /** The caller intends to apply the rules. The call fails unless it also has the right to report the result. */
   toRun: boolean;
+  /** The caller knows the actions that remove all versions of a file. Other callers cannot apply rules that have them. */
+  knowsAllVersions?: boolean | undefined;
 }
 
 export interface GetLifecycleResponse {
@@ -3274,7 +3276,7 @@ export const SetBucketSettingsResponse: MessageFns<SetBucketSettingsResponse> = 
 };
 
 function createBaseGetLifecycleRequest(): GetLifecycleRequest {
-  return { name: "", toRun: false };
+  return { name: "", toRun: false, knowsAllVersions: undefined };
 }
 
 export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
@@ -3284,6 +3286,9 @@ export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
     }
     if (message.toRun !== false) {
       writer.uint32(16).bool(message.toRun);
+    }
+    if (message.knowsAllVersions !== undefined) {
+      writer.uint32(24).bool(message.knowsAllVersions);
     }
     return writer;
   },
@@ -3317,6 +3322,14 @@ export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
             message.toRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.knowsAllVersions = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3336,6 +3349,7 @@ export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
     const message = createBaseGetLifecycleRequest();
     message.name = object.name ?? "";
     message.toRun = object.toRun ?? false;
+    message.knowsAllVersions = object.knowsAllVersions ?? undefined;
     return message;
   },
 };
