@@ -20,6 +20,18 @@ export const webhookOptions = {
     implies: "webhook",
     requiresArg: true,
   },
+  "webhook-token-file": {
+    type: "string",
+    describe: "Send the token in this file as the header Authorization",
+    implies: "webhook",
+    requiresArg: true,
+  },
+  "webhook-format": {
+    choices: ["s3", "minio"],
+    describe: "The form of the requests; default: s3",
+    implies: "webhook",
+    requiresArg: true,
+  },
   "webhook-batch": {
     type: "number",
     describe: "Records per request at most; default: 1, like S3",
@@ -100,10 +112,24 @@ export async function openWebhook(
 ): Promise<Webhook> {
   const { url, retryForMs, "webhook-secret-file": secretFile, "webhook-batch": recordsMax = 1 } = options;
   const secret = secretFile === undefined ? undefined : await readSecret(secretFile, terminal);
+  const { "webhook-token-file": tokenFile, "webhook-format": format } = options;
+  const token = tokenFile === undefined ? undefined : await readSecret(tokenFile, terminal);
   // Loaded on demand, so that its libraries do not slow down the start of other commands.
   const { Webhook } = await import("@quorumfs/connectors");
   const [userAgent, reporter] = [`quorumfs/${version}`, reporterOf(printer)];
-  return new Webhook({ url, secret, recordsMax, retryForMs, timeoutMs, userAgent, clock, reporter, signal });
+  return new Webhook({
+    url,
+    secret,
+    token,
+    format,
+    recordsMax,
+    retryForMs,
+    timeoutMs,
+    userAgent,
+    clock,
+    reporter,
+    signal,
+  });
 }
 
 function lineOf(change: FileChange): string {

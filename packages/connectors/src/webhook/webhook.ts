@@ -1,15 +1,19 @@
 /** Posts changes to a URL, in order. A request is retried until it is accepted: the feed itself is the queue. */
 import { createHmac } from "node:crypto";
-import type { FileChange } from "@quorumfs/client";
-import { BackOff, type Clock, invalidArgument, pause, QuorumError, s3FactsOf } from "@quorumfs/core";
+import { BackOff, type Clock, invalidArgument, pause, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import type { Reporter } from "../reporter.js";
 import { postJson } from "./adapters/post-json.js";
+import { minioEvent, type Notification, s3Event } from "./event-records.js";
 
 export interface WebhookOptions {
   readonly url: string;
   /** The secret that signs each request; if undefined, requests are not signed. */
   readonly secret: string | undefined;
+  /** Sent as the header `Authorization`, after `Bearer` unless it begins with a scheme of its own. */
+  readonly token?: string | undefined;
+  /** The form of the requests. Default: `s3`. */
+  readonly format?: "s3" | "minio" | undefined;
   /** The most changes that one request carries. */
   readonly recordsMax: number;
   /** How long one request is retried; may be Infinity. */
@@ -21,9 +25,6 @@ export interface WebhookOptions {
   readonly reporter: Reporter;
   readonly signal: AbortSignal;
 }
-
-/** `configurationId` is the id of the bucket's rule that matched the change, if there is one. */
-type Notification = FileChange & { readonly configurationId?: string };
 
 const recordsLimit = 1000;
 
@@ -40,6 +41,9 @@ export class Webhook {
     if (!Number.isInteger(recordsMax) || recordsMax < 1 || recordsMax > recordsLimit) {
       throw invalidArgument(`--webhook-batch must be a whole number from 1 to ${recordsLimit}`);
     }
+    if (options.format === "minio" && recordsMax > 1) {
+      throw invalidArgument("MinIO's form has one record in each request; leave out --webhook-batch");
+    }
     this.#url = new URL(url);
     this.#options = options;
   }
@@ -51,10 +55,13 @@ export class Webhook {
    * @throws QuorumError `unavailable`
    */
   async deliver(changes: readonly Notification[]): Promise<readonly Notification[]> {
-    const { recordsMax } = this.#options;
+    const { recordsMax, format } = this.#options;
     const events = changes.filter((change) => change.type === "delete" || !change.attributesOnly);
     for (let start = 0; start < events.length; start += recordsMax) {
-      await this.#send(JSON.stringify({ Records: events.slice(start, start + recordsMax).map(s3EventRecord) }));
+      const batch = events.slice(start, start + recordsMax);
+      for (const body of format === "minio" ? batch.map(minioEvent) : [s3Event(batch)]) {
+        await this.#send(JSON.stringify(body));
+      }
     }
     return events;
   }
@@ -84,39 +91,12 @@ export class Webhook {
   }
 
   #headersFor(body: string): Readonly<Record<string, string>> {
-    const { secret, userAgent, clock } = this.#options;
-    const headers = { "user-agent": userAgent };
+    const { secret, token, userAgent, clock } = this.#options;
+    const authorization = token && (token.includes(" ") ? token : `Bearer ${token}`);
+    const headers = { "user-agent": userAgent, ...(authorization && { authorization }) };
     if (secret === undefined) return headers;
     const timestamp = String(Math.floor(clock.wallMs() / 1000));
     const signature = createHmac("sha256", secret).update(`${timestamp}.${body}`).digest("hex");
     return { ...headers, "quorumfs-timestamp": timestamp, "quorumfs-signature": `sha256=${signature}` };
   }
-}
-
-/**
- * Converts a change to an S3 event notification record. The feed does not record the caller, so those fields are empty.
- */
-function s3EventRecord(change: Notification): object {
-  const nobody = { principalId: "" };
-  return {
-    eventVersion: "2.1",
-    eventSource: "aws:s3",
-    awsRegion: "us-east-1",
-    eventTime: change.modifiedAt.toISOString(),
-    eventName: change.type === "put" ? "ObjectCreated:Put" : "ObjectRemoved:Delete",
-    userIdentity: nobody,
-    requestParameters: { sourceIPAddress: "" },
-    responseElements: { "x-amz-request-id": "", "x-amz-id-2": "" },
-    s3: {
-      s3SchemaVersion: "1.0",
-      configurationId: change.configurationId ?? "quorumfs",
-      bucket: { name: change.bucket, ownerIdentity: nobody, arn: `arn:aws:s3:::${change.bucket}` },
-      object: {
-        // S3 encodes keys like form values, but leaves the slashes.
-        key: encodeURIComponent(change.path).replaceAll("%20", "+").replaceAll("%2F", "/"),
-        ...(change.type === "put" && { size: change.size, eTag: s3FactsOf(change).etag, versionId: change.versionId }),
-        sequencer: change.version.toString(16).toUpperCase().padStart(16, "0"),
-      },
-    },
-  };
 }

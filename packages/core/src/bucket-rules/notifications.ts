@@ -12,7 +12,10 @@ const changeTypes = {
   "s3:ObjectRemoved:Delete": "delete",
 } as const;
 
-export type NotificationEvent = keyof typeof changeTypes;
+/** Never sent. `mc event add` asks for it by default, so it is accepted beside all writes and all deletes. */
+const readEvents = "s3:ObjectAccessed:*";
+
+export type NotificationEvent = keyof typeof changeTypes | typeof readEvents;
 
 export interface NotificationRule {
   /** 1 to 255 characters, unique in the bucket. It is the `configurationId` in the S3 events that are sent. */
@@ -35,7 +38,10 @@ export function checkNotificationRules(rules: unknown): void {
     const { target, events, prefix = "", suffix = "", region = "" } = rule;
     checkTargetName(target);
     ensure(isListOf(events, () => true) && events.length > 0, `${name} needs events`);
-    const unknownEvent = events.find((event) => !Object.hasOwn(changeTypes, event));
+    const hasAllChanges = events.includes("s3:ObjectCreated:*") && events.includes("s3:ObjectRemoved:*");
+    const unknownEvent = events.find(
+      (event) => !Object.hasOwn(changeTypes, event) && !(event === readEvents && hasAllChanges),
+    );
     const validEvents = Object.keys(changeTypes).join(", ");
     ensure(
       unknownEvent === undefined,
@@ -64,7 +70,7 @@ export function ruleForChange(
     ({ events, prefix = "", suffix = "" }) =>
       readingsOf(prefix).some((text) => path.startsWith(text)) &&
       readingsOf(suffix).some((text) => path.endsWith(text)) &&
-      events.some((event) => changeTypes[event] === type),
+      events.some((event) => event !== readEvents && changeTypes[event] === type),
   );
 }
 

@@ -21,12 +21,17 @@ export async function getBucketNotification(call: Call): Promise<Answer> {
 /** An empty configuration removes the rules. */
 export async function putBucketNotification(call: Call): Promise<Answer> {
   await call.bucketInfo();
-  const root = parseXml(await call.readDocument({ bytesMax: documentBytesMax }), "NotificationConfiguration");
-  const unsupportedKinds = ["TopicConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration"];
-  if (unsupportedKinds.some((name) => root.first(name))) throw unknownTarget("Only a QueueConfiguration is supported");
-  const rules = requireOnlyChildren(root, ["QueueConfiguration"]).all("QueueConfiguration").map(ruleOf);
+  const rules = notificationRulesOfXml(await call.readDocument({ bytesMax: documentBytesMax }));
   await changeSettings(call, { notifications: rules.length > 0 ? rules : null });
   return { status: 200 };
+}
+
+/** @throws S3Error if the document is malformed, or names a target that is no webhook */
+export function notificationRulesOfXml(body: Uint8Array): NotificationRule[] {
+  const root = parseXml(body, "NotificationConfiguration");
+  const unsupportedKinds = ["TopicConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration"];
+  if (unsupportedKinds.some((name) => root.first(name))) throw unknownTarget("Only a QueueConfiguration is supported");
+  return requireOnlyChildren(root, ["QueueConfiguration"]).all("QueueConfiguration").map(ruleOf);
 }
 
 function ruleOf(queue: XmlElement, index: number): NotificationRule {

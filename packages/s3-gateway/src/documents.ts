@@ -1,0 +1,3 @@
+/** S3's documents of bucket settings, for programs that read them from another store. */
+export { lifecycleRulesOfXml } from "./buckets/lifecycle-operations.js";
+export { notificationRulesOfXml } from "./buckets/notification-operations.js";
