@@ -573,6 +573,31 @@ declare const actionNeeds: {
   readonly "s3:PutBucketPublicAccessBlock": "all";
   readonly "s3:PutLifecycleConfiguration": "all";
   readonly "s3:PutBucketNotification": "all";
+  readonly "admin:ServerInfo": "observe";
+  readonly "admin:CreateUser": "operate";
+  readonly "admin:DeleteUser": "operate";
+  readonly "admin:ListUsers": "operate";
+  readonly "admin:GetUser": "operate";
+  readonly "admin:EnableUser": "operate";
+  readonly "admin:DisableUser": "operate";
+  readonly "admin:AddUserToGroup": "operate";
+  readonly "admin:RemoveUserFromGroup": "operate";
+  readonly "admin:GetGroup": "operate";
+  readonly "admin:ListGroups": "operate";
+  readonly "admin:EnableGroup": "operate";
+  readonly "admin:DisableGroup": "operate";
+  readonly "admin:CreatePolicy": "operate";
+  readonly "admin:DeletePolicy": "operate";
+  readonly "admin:GetPolicy": "operate";
+  readonly "admin:ListUserPolicies": "operate";
+  readonly "admin:AttachUserOrGroupPolicy": "operate";
+  readonly "admin:UpdatePolicyAssociation": "operate";
+  readonly "admin:CreateServiceAccount": "operate";
+  readonly "admin:UpdateServiceAccount": "operate";
+  readonly "admin:RemoveServiceAccount": "operate";
+  readonly "admin:ListServiceAccounts": "operate";
+  readonly "admin:GetBucketQuota": "operate";
+  readonly "admin:SetBucketQuota": "operate";
   readonly "quorumfs:Observe": "observe";
   readonly "quorumfs:Operate": "operate";
   readonly "s3:ListAllMyBuckets": "never";
@@ -1000,6 +1025,10 @@ interface LifecycleRule {
   readonly smallerThan?: number;
   /** Deletes files this long after they were written. In a versioned bucket, that makes a delete marker. */
   readonly expireDays?: number;
+  /** With `expireDays`: removes such a file for good, with all its versions, and makes no delete marker. */
+  readonly expireAllVersions?: boolean;
+  /** Removes a deleted file for good, with all its versions, once its delete marker is this old. */
+  readonly expireDeletedDays?: number;
   /** Deletes all files from this time on, which must be midnight UTC; ms since 1970. */
   readonly expireAtMs?: number;
   /** Removes delete markers that have no versions behind them. `expireDays` and `expireAtMs` do that too. */
@@ -1028,7 +1057,9 @@ declare const changeTypes: {
   readonly "s3:ObjectRemoved:*": "delete";
   readonly "s3:ObjectRemoved:Delete": "delete";
 };
-type NotificationEvent = keyof typeof changeTypes;
+/** Never sent. `mc event add` asks for it by default, so it is accepted beside all writes and all deletes. */
+declare const readEvents = "s3:ObjectAccessed:*";
+type NotificationEvent = keyof typeof changeTypes | typeof readEvents;
 interface NotificationRule {
   /** 1 to 255 characters, unique in the bucket. It is the `configurationId` in the S3 events that are sent. */
   readonly id: string;
@@ -1891,6 +1922,9 @@ interface KeyGrants {
   readonly limit?: string;
   /** Set for a role, which has no secret that anybody could use, only sessions. */
   readonly trust?: RoleTrust;
+  /** What MinIO's clients call the name and the description of a service account. */
+  readonly label?: string | undefined;
+  readonly description?: string | undefined;
 }
 /** Whose tokens a role accepts; see {@link RoleTrust}. */
 interface RoleTrustOptions
@@ -2929,6 +2963,8 @@ interface GroupInfo {
   /** Rules, as a key has them. */
   readonly allow: readonly string[];
   readonly policies: readonly string[];
+  /** Its members are treated as if they were not in it. If {@link Access.setGroup} omits this, it stays as it is. */
+  readonly disabled?: boolean | undefined;
 }
 interface SetDocumentOptions extends OperationOptions {
   /** Only reports whether it would change. */

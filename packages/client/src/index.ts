@@ -35,7 +35,16 @@ export type {
   ChangedAccessKey,
   SetAccessKeyOptions,
 } from "./admin/access-keys.js";
-export type { GatewayInfo, GatewayReport, Gateways, ShareLink, ShareOptions } from "./admin/gateways.js";
+export type {
+  AdminCaller,
+  AdminRequest,
+  AdminResult,
+  GatewayInfo,
+  GatewayReport,
+  Gateways,
+  ShareLink,
+  ShareOptions,
+} from "./admin/gateways.js";
 export type { Audit } from "./admin/audit.js";
 export type { AcceptedAuditFinding, AuditCheck, AuditEntry, AuditFinding, AuditSetting } from "./model/audit.js";
 export type {

@@ -34,12 +34,15 @@ export {
   actions,
   type Need,
   scopeOf,
+  type AdminAction,
 } from "./policy/actions.js";
 export { parseIsoTime } from "./policy/adapters/iso-time.js";
 export * from "./policy/bucket-access.js";
 export { jwtClaims, principalArn, userIdOf } from "./policy/condition-keys.js";
 export * from "./policy/decide.js";
 export * from "./policy/ip-range.js";
+export * from "./access/admin-task.js";
+export * from "./policy/minio-policies.js";
 export { compilePolicy, compileStoredPolicy } from "./policy/policy.js";
 export * from "./policy/question.js";
 export * from "./bucket-rules/lifecycle.js";

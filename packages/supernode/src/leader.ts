@@ -20,6 +20,7 @@ import { Documents } from "./access/documents.js";
 import { explainRoutes } from "./access/explain-routes.js";
 import { GatewayKeys } from "./access/gateway-keys.js";
 import { guardSuperNode, KnownKeys } from "./access/guard.js";
+import { KeyConfirmations } from "./access/key-confirmations.js";
 import { ActivityHistory } from "./activity/activity-history.js";
 import { activityRoutes } from "./activity/activity-routes.js";
 import { workloadRoutes } from "./activity/workload-routes.js";
@@ -51,6 +52,7 @@ import type { SuperNodeConfig } from "./config.js";
 import { EventLog, type Notice } from "./events/event-log.js";
 import { eventRoutes } from "./events/event-routes.js";
 import { GatewayList } from "./gateways/gateway-list.js";
+import { administerRoute } from "./minio/admin-route.js";
 import { gatewayRoutes } from "./gateways/gateway-routes.js";
 import { Roster } from "./group/roster.js";
 import { rosterRoutes } from "./group/roster-routes.js";
@@ -223,6 +225,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const passes = new LifecyclePasses(lifecycle);
   const { runPass: run } = options;
   const schedule = run && new LifecycleSchedule({ ...lifecycle, passes, run, stopping: stopping.signal });
+  const settings = { ...upgradeGate, ...quotas, requests, targets, policies, timeoutMs: config.deletionTimeoutMs };
+  const confirmations = new KeyConfirmations({ clock, log });
   const routes = [
     ...clusterRoutes({
       state,
@@ -246,13 +250,14 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       startedAtMs: clock.wallMs(),
       process: () => ({ wallMs: clock.machine.wallMs(), ...(options.processFacts?.() ?? noProcessFacts) }),
     }),
-    ...settingsRoutes({ ...upgradeGate, ...quotas, requests, targets, policies, timeoutMs: config.deletionTimeoutMs }),
+    ...settingsRoutes(settings),
     ...usage.routes,
     ...replicationRoutes({ state, clock }),
     ...passes.routes,
     ...targets.routes,
     jobRateRoute({ state, changes, notice }),
-    ...accessRoutes({ keys, documents, gateways, state, clock, stopping: stopping.signal }),
+    ...accessRoutes({ keys, documents, gateways, confirmations, state, clock, stopping: stopping.signal }),
+    administerRoute({ keys, knownKeys, documents, confirmations, settings, random }),
     ...explainRoutes({ state, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),
     ...gatewayRoutes({ keys, knownKeys, gatewayList, clusterId, clock, log }),

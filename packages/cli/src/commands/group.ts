@@ -12,7 +12,11 @@ const set = command({
   completes: ["group"],
   describe: "Create a group, or change its rules and policies",
   details: "--allow replaces all rules, and --policy all policies. What you do not name stays as it is.",
-  options: { allow: grantOptions.allow, policy: grantOptions.policy },
+  options: {
+    allow: grantOptions.allow,
+    policy: grantOptions.policy,
+    disabled: { type: "boolean", describe: "Treat its members as if they were not in it; --no-disabled ends that" },
+  },
   canBeSilent: true,
   examples: [["$0 group set staff --allow read,list:docs --policy own-folder", "Every member gets both"]],
   async run({ operands: [name = ""], values }, context) {
@@ -21,7 +25,7 @@ const set = command({
     const before = (await access.groups(options)).find((one) => one.name === name);
     const allow = listOf(values.allow) ?? before?.allow ?? [];
     const policies = listOf(values.policy) ?? before?.policies ?? [];
-    const changed = await access.setGroup(name, { allow, policies }, options);
+    const changed = await access.setGroup(name, { allow, policies, disabled: values.disabled }, options);
     await context.printer.one(
       { name, allow, policies, changed },
       factBlock(name, [
@@ -52,7 +56,7 @@ const list = command({
     }));
     const rows = groups.map((one) => [
       one.name,
-      grantsText(one),
+      `${one.disabled ? "disabled: " : ""}${grantsText(one)}`,
       one.roles.join(", ") || "-",
       one.members.join(", ") || "-",
     ]);

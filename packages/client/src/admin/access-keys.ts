@@ -4,6 +4,7 @@ import {
   checkBucketName,
   checkKeyName,
   invalidArgument,
+  noop,
   parseAccessRule,
   QuorumError,
 } from "@quorumfs/core";
@@ -155,8 +156,10 @@ export interface AccessKeys {
   /**
    * Yields all keys with their secrets, immediately and after each change, for services that check signatures. Survives
    * SuperNode restarts, waiting up to `timeoutMs` for it to return. Never ends by itself.
+   *
+   * @param options.confirms for gateways: asking for the next set tells the SuperNode that the last one is enforced
    */
-  watch(options?: OperationOptions): AsyncIterable<AccessKeySet>;
+  watch(options?: OperationOptions & { readonly confirms?: boolean }): AsyncIterable<AccessKeySet>;
 }
 
 export interface RevocationResult {
@@ -327,15 +330,16 @@ async function removeAnonymousRules(
 
 async function* watchKeys(
   watch: AccessKeyWatch,
-  call: OperationOptions,
+  { confirms, ...call }: OperationOptions & { readonly confirms?: boolean },
 ): AsyncGenerator<AccessKeySet, void, undefined> {
+  const watcherId = confirms ? Buffer.from(watch.random.bytes(16)).toString("hex") : undefined;
   const responses = resumedStream({
     ...watch,
     call,
     open: (channel, options) =>
       channel.serverStream(
         AccessServiceService.watchAccessKeys,
-        { knowsBucketSettings: true, knowsPolicies: true, position: watch.position() },
+        { knowsBucketSettings: true, knowsPolicies: true, position: watch.position(), watcherId },
         options,
       ),
   });
@@ -343,9 +347,13 @@ async function* watchKeys(
   const stream = new AccessKeyStream();
   for await (const response of responses) {
     const set = stream.add(response);
+    if (!set) continue;
+    const { revision } = set;
     // After a reconnect, the stream starts with a revision that may have been yielded already.
-    if (!set || set.revision === lastRevision) continue;
-    lastRevision = set.revision;
-    yield set;
+    if (revision !== lastRevision) yield set;
+    lastRevision = revision;
+    if (watcherId === undefined) continue;
+    // If this is lost, the SuperNode stops waiting for it after a while.
+    watch.control.ask(AccessServiceService.confirmAccessKeys, { watcherId, revision }, toCallOptions(call)).catch(noop);
   }
 }

@@ -25,6 +25,8 @@ export interface GroupInfo {
   /** Rules, as a key has them. */
   readonly allow: readonly string[];
   readonly policies: readonly string[];
+  /** Its members are treated as if they were not in it. If {@link Access.setGroup} omits this, it stays as it is. */
+  readonly disabled?: boolean | undefined;
 }
 
 export interface SetDocumentOptions extends OperationOptions {
@@ -131,13 +133,9 @@ export function accessOf(deps: RevocationDeps): Access {
       return set({ kind: "policy", name, text: policy }, options);
     },
     deletePolicy: (name, options) => set({ kind: "policy", name, text: "" }, options),
-    groups: async (options) =>
-      (await list("group", options)).map(({ name, text }) => {
-        const { rules, policies } = parseGroup(text);
-        return { name, allow: rules, policies };
-      }),
-    setGroup: (name, { allow = [], policies = [] }, options) =>
-      set({ kind: "group", name, text: JSON.stringify({ rules: allow, policies } satisfies Group) }, options),
+    groups: async (options) => (await list("group", options)).map(toGroupInfo),
+    setGroup: (name, { allow = [], policies = [], disabled }, options) =>
+      set({ kind: "group", name, text: JSON.stringify({ rules: allow, policies, disabled } satisfies Group) }, options),
     deleteGroup: (name, options) => set({ kind: "group", name, text: "" }, options),
     async check({ who, action, resource = "", context = {} }, options = {}) {
       await requirePolicySupport(control, options);
@@ -162,6 +160,11 @@ export function accessOf(deps: RevocationDeps): Access {
       return { unreached: await revoke(deps, name, options) };
     },
   };
+}
+
+export function toGroupInfo({ name, text }: { readonly name: string; readonly text: string }): GroupInfo {
+  const { rules, ...rest } = parseGroup(text);
+  return { name, allow: rules, ...rest };
 }
 
 async function supportsPolicies(control: ControlPlane, options: OperationOptions): Promise<boolean> {

@@ -1,9 +1,18 @@
-import { invalidArgument, parseFileName } from "@quorumfs/core";
+import {
+  type AdminObstacle,
+  adminObstacles,
+  type AdminTask,
+  invalidArgument,
+  type Origin,
+  parseFileName,
+} from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
+import { type AccessKeyInfo, toAccessKeyInfo } from "../model/access-key.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
+import { type GroupInfo, type NamedPolicy, toGroupInfo } from "./access.js";
 
 /** An S3 gateway. */
 export interface GatewayInfo {
@@ -25,6 +34,43 @@ export interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "ve
   readonly stopping: boolean;
 }
 
+/** A call of MinIO's admin API. What is absent stays as it is. */
+export interface AdminRequest {
+  readonly task: AdminTask;
+  readonly name?: string | undefined;
+  readonly names?: readonly string[] | undefined;
+  readonly secretKey?: string | undefined;
+  readonly enabled?: boolean | undefined;
+  /** JSON text. For a service account, an empty text removes its limit. */
+  readonly policy?: string | undefined;
+  /** The access key of the user that a new service account belongs to. Default: the caller. */
+  readonly parent?: string | undefined;
+  readonly label?: string | undefined;
+  readonly description?: string | undefined;
+  /** 0 means never. */
+  readonly expiresAtMs?: number | undefined;
+  /** 0 means none. */
+  readonly quotaBytes?: number | undefined;
+}
+
+export interface AdminCaller extends Omit<Origin, "authType"> {
+  readonly accessKey: string;
+  readonly sessionToken?: string | undefined;
+}
+
+export interface AdminResult {
+  /** Set if the task was not done. */
+  readonly obstacle: AdminObstacle | undefined;
+  readonly keys: readonly AccessKeyInfo[];
+  readonly groups: readonly GroupInfo[];
+  readonly policies: readonly NamedPolicy[];
+  /** The policies that were attached or detached. */
+  readonly changed: readonly string[];
+  readonly quotaBytes: number;
+  /** The revision of the keys that has the change. */
+  readonly revision: number;
+}
+
 /** The S3 gateways of the cluster. */
 export interface Gateways {
   /**
@@ -35,6 +81,13 @@ export interface Gateways {
   list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
   /** Called by each gateway every 3 seconds. It is not retried. */
   report(report: GatewayReport, options?: OperationOptions): Promise<void>;
+  /**
+   * For gateways: does a task with the rights of the caller, whose signature the gateway has checked. Resolves once
+   * the gateways that are connected enforce it, or after waiting 10 seconds for one.
+   *
+   * @throws QuorumError `permission_denied`, `invalid_argument`, `unavailable`, `unknown_outcome`
+   */
+  administer(caller: AdminCaller, request: AdminRequest, options?: OperationOptions): Promise<AdminResult>;
 }
 
 export interface ShareOptions extends OperationOptions {
@@ -73,6 +126,24 @@ export function gatewaysOf(control: ControlPlane): Gateways {
     async report(report, options = {}) {
       const request = { ...report, usedKeys: [...report.usedKeys] };
       await control.channel.unary(AccessServiceService.reportGateway, request, toCallOptions(options));
+    },
+    async administer(caller, { name = "", names = [], ...fields }, options = {}) {
+      const request = { ...fields, caller, name, names: [...names] };
+      const call = { title: fields.task, ...toCallOptions(options) };
+      const { obstacle, keys, documents, ...rest } = await control.command(
+        AccessServiceService.administer,
+        request,
+        call,
+      );
+      const known = adminObstacles.find((one) => one === obstacle);
+      if (obstacle !== "" && !known) throw invalidArgument(`the SuperNode has refused the call: ${obstacle}`);
+      return {
+        ...rest,
+        obstacle: known,
+        keys: keys.map(toAccessKeyInfo),
+        groups: documents.filter(({ kind }) => kind === "group").map(toGroupInfo),
+        policies: documents.flatMap((one) => (one.kind === "policy" ? { name: one.name, policy: one.text } : [])),
+      };
     },
   };
 }

@@ -15,6 +15,9 @@ export interface KeyGrants {
   readonly limit?: string;
   /** Set for a role, which has no secret that anybody could use, only sessions. */
   readonly trust?: RoleTrust;
+  /** What MinIO's clients call the name and the description of a service account. */
+  readonly label?: string | undefined;
+  readonly description?: string | undefined;
 }
 
 /** Whose tokens a role accepts; see {@link RoleTrust}. */
@@ -136,7 +139,7 @@ function grantsOf(identity: KeyIdentity | undefined): KeyGrants {
 }
 
 export function toAccessKeyInfo(key: AccessKey): AccessKeyInfo {
-  const { name, rules, enabled, createdAtMs, pairs, expiresAtMs, lastUsedAtMs, gateway } = key;
+  const { name, rules, enabled, createdAtMs, pairs, expiresAtMs, lastUsedAtMs, gateway, label, description } = key;
   return {
     name,
     allow: rules,
@@ -150,6 +153,8 @@ export function toAccessKeyInfo(key: AccessKey): AccessKeyInfo {
     ...(expiresAtMs !== undefined && { expiresAt: wallDate(expiresAtMs) }),
     ...(lastUsedAtMs !== undefined && { lastUsedAt: wallDate(lastUsedAtMs) }),
     ...(gateway && { isGateway: true }),
+    ...(label && { label }),
+    ...(description && { description }),
     ...grantsOf(key.identity),
   };
 }

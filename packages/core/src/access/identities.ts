@@ -14,6 +14,8 @@ export interface Group {
   /** As in `--allow`. */
   readonly rules: readonly string[];
   readonly policies: readonly string[];
+  /** Its members are then treated as if they were not in it. */
+  readonly disabled?: boolean | undefined;
 }
 
 /** A bucket's policy as DataNodes get it. */
@@ -38,14 +40,15 @@ export function parseGroup(text: string): Group {
   } catch {
     // Refused below.
   }
-  ensure(hasOnly(group, ["rules", "policies"]), "a group must be a JSON object with rules and policies");
-  const { rules, policies } = group;
+  ensure(hasOnly(group, ["rules", "policies", "disabled"]), "a group must be a JSON object with rules and policies");
+  const { rules, policies, disabled } = group;
   ensure(
     isListOf(rules, (rule) => Boolean(parseAccessRule(rule))),
     "the rules of a group must be a list",
   );
   ensure(isListOf(policies, Boolean), "the policies of a group must be a list of names");
-  return { rules, policies };
+  ensure(disabled === undefined || typeof disabled === "boolean", "disabled must be true or false");
+  return { rules, policies, ...(disabled !== undefined && { disabled }) };
 }
 
 export function trustsSubject({ subjects }: RoleTrust, subject: string): boolean {
@@ -82,7 +85,7 @@ export class Identities {
     if (!key.identity && furtherGroups.length === 0) return { kind: "key", name, rules: key.rules };
     const owner = parent ?? key;
     const groupNames = [...new Set([...(owner.identity?.groups ?? []), ...furtherGroups])];
-    const groups = groupNames.map((group) => this.#group(group));
+    const groups = groupNames.flatMap((group) => this.#group(group) ?? []);
     const own = (owner.identity?.policies ?? []).map((policy) => this.#policy(policy));
     const limits = [key, ...(parent ? [parent] : [])].flatMap(({ name: limited, identity }) =>
       identity?.limit ? [compileStoredPolicy(identity.limit, { title: `the limit of ${limited}` })] : [],
@@ -96,7 +99,7 @@ export class Identities {
       principals: [
         `${owner.identity?.trust ? "role" : "user"}/${owner.name}`,
         ...(parent ? [`user/${name}`] : []),
-        ...groupNames.map((group) => `group/${group}`),
+        ...groups.map((group) => `group/${group.name}`),
       ],
     };
   }
@@ -106,7 +109,9 @@ export class Identities {
     if (!identity) return "";
     const groups = [...identity.groups, ...Object.values(identity.trust?.groupByClaim ?? {})];
     const texts = (policies: readonly Policy[]) => policies.flat().map(({ text }) => text);
-    const groupTexts = groups.map((name) => this.#group(name)).map(({ rules, policies }) => [rules, texts(policies)]);
+    const groupTexts = groups
+      .flatMap((name) => this.#group(name) ?? [])
+      .map(({ rules, policies }) => [rules, texts(policies)]);
     return JSON.stringify([identity, texts(identity.policies.map((name) => this.#policy(name))), groupTexts]);
   }
 
@@ -137,12 +142,14 @@ export class Identities {
     return policy;
   }
 
-  #group(name: string): { readonly rules: readonly AccessRule[]; readonly policies: readonly Policy[] } {
+  /** Undefined if it is disabled. */
+  #group(name: string): { name: string; rules: readonly AccessRule[]; policies: readonly Policy[] } | undefined {
     try {
-      const { rules, policies } = parseGroup(this.#texts.get(`group/${name}`) ?? "");
-      return { rules: rules.map(parseAccessRule), policies: policies.map((policy) => this.#policy(policy)) };
+      const { rules, policies, disabled } = parseGroup(this.#texts.get(`group/${name}`) ?? "");
+      if (disabled) return undefined;
+      return { name, rules: rules.map(parseAccessRule), policies: policies.map((policy) => this.#policy(policy)) };
     } catch {
-      return { rules: [], policies: [refusingPolicy(`group ${name}`)] };
+      return { name, rules: [], policies: [refusingPolicy(`group ${name}`)] };
     }
   }
 }

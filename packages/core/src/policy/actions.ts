@@ -74,7 +74,39 @@ const bucketActions = {
   "s3:PutBucketNotification": "all",
 } as const satisfies Record<string, Need>;
 
-const clusterActions = { "quorumfs:Observe": "observe", "quorumfs:Operate": "operate" } as const;
+/** The calls of MinIO's admin API that gateways serve. They are parts of `quorumfs:Operate`. */
+const adminActionNeeds = {
+  "admin:ServerInfo": "observe",
+  "admin:CreateUser": "operate",
+  "admin:DeleteUser": "operate",
+  "admin:ListUsers": "operate",
+  "admin:GetUser": "operate",
+  "admin:EnableUser": "operate",
+  "admin:DisableUser": "operate",
+  "admin:AddUserToGroup": "operate",
+  "admin:RemoveUserFromGroup": "operate",
+  "admin:GetGroup": "operate",
+  "admin:ListGroups": "operate",
+  "admin:EnableGroup": "operate",
+  "admin:DisableGroup": "operate",
+  "admin:CreatePolicy": "operate",
+  "admin:DeletePolicy": "operate",
+  "admin:GetPolicy": "operate",
+  "admin:ListUserPolicies": "operate",
+  "admin:AttachUserOrGroupPolicy": "operate",
+  "admin:UpdatePolicyAssociation": "operate",
+  "admin:CreateServiceAccount": "operate",
+  "admin:UpdateServiceAccount": "operate",
+  "admin:RemoveServiceAccount": "operate",
+  "admin:ListServiceAccounts": "operate",
+  "admin:GetBucketQuota": "operate",
+  "admin:SetBucketQuota": "operate",
+} as const satisfies Record<string, Need>;
+
+export type AdminAction = keyof typeof adminActionNeeds;
+export const adminActions = Object.keys(adminActionNeeds) as readonly AdminAction[];
+
+const clusterActions = { "quorumfs:Observe": "observe", "quorumfs:Operate": "operate", ...adminActionNeeds } as const;
 
 /** Without `s3:ListAllMyBuckets`, a caller sees the buckets in which it has some right. */
 export const actionNeeds = {
@@ -128,6 +160,14 @@ export const foreignActions: readonly string[] = [
   ...["GetObjectTorrent", "GetObjectVersionTorrent", "RestoreObject", "ForceDeleteBucket"].map(inS3),
   ...["ReplicateObject", "ReplicateDelete", "ReplicateTags", "GetObjectVersionForReplication"].map(inS3),
   ...["ListenNotification", "ListenBucketNotification"].map(inS3),
+  ...`Heal StorageInfo DataUsageInfo TopLocksInfo Profiling ServerTrace ConsoleLog OBDInfo BandwidthMonitor Prometheus
+    InspectData ForceUnlock Decommission Rebalance ServerUpdate ServiceRestart ServiceStop ServiceFreeze ConfigUpdate
+    LicenseInfo KMSCreateKey KMSKeyStatus ListTemporaryAccounts SetBucketTarget GetBucketTarget ReplicationDiff SetTier
+    ListTier ImportBucketMetadata ExportBucketMetadata ExportIAM ImportIAM ListBatchJobs DescribeBatchJob StartBatchJob
+    CancelBatchJob SiteReplicationAdd SiteReplicationDisable SiteReplicationRemove SiteReplicationResync
+    SiteReplicationInfo SiteReplicationOperation`
+    .split(/\s+/)
+    .map((name) => `admin:${name}`),
 ];
 
 /** Names that other stores have for a part of an action. They cannot be told from that action here. */

@@ -3,7 +3,7 @@
  * allows more than its author meant to.
  */
 import { anonymousName } from "../access/access-key.js";
-import { type Action, actions, foreignActions, includedActions, scopeOf } from "./actions.js";
+import { type Action, actions, adminActions, foreignActions, includedActions, scopeOf } from "./actions.js";
 import { variableOf } from "./condition-keys.js";
 import { type Condition, parseConditions, patternAt } from "./conditions.js";
 import { Pattern, type Variables } from "./pattern.js";
@@ -119,9 +119,25 @@ class PolicyStatement implements Statement {
     this.effect = effect;
     this.#principals = bucket === undefined ? undefined : select("Principal", parsePrincipals);
     if (this.#principals?.isNegated && effect === "Allow") throw place.error('can have NotPrincipal only with "Deny"');
-    const named = select("Action", (list) => list.items().flatMap((item) => parseAction(item, { effect, bucket })));
-    this.#resources = select("Resource", (list) => list.items().map((item) => parseResource(item, bucket)));
-    this.#actions = new Set(actions.filter((action) => this.#covers(action, named, bucket)));
+    const isDenial = effect === "Deny" && fields.has("Action");
+    const parseActions = (items: readonly Place[]): Action[] =>
+      items.flatMap((item) => withImplied(item, parseAction(item, { effect, bucket }), isDenial));
+    const named = select("Action", (list) => parseActions(list.items()));
+    const listed = fields.get("Action")?.items() ?? [];
+    const isKms = listed.length > 0 && listed.every(({ text }) => /^kms:/i.test(text));
+    const needsNoResource = listed.length > 0 && listed.every(({ text }) => /^(admin|kms):/i.test(text));
+    const hasResource = fields.has("Resource") || fields.has("NotResource");
+    this.#resources =
+      bucket === undefined && (isKms || (needsNoResource && !hasResource))
+        ? { items: [parseResource(new Place("*"), bucket)], isNegated: false }
+        : select("Resource", (list) => list.items().map((item) => parseResource(item, bucket)));
+    // MinIO's own policies write the Resource of its `admin:` actions as all buckets.
+    const administrative = parseActions(listed.filter(isAdminItem));
+    const { items: resources, isNegated: areExcepted } = this.#resources;
+    if (administrative.length > 0 && (areExcepted || !resources.some(({ text }) => text === "*"))) {
+      throw place.error(`has admin: actions, which cannot be limited to buckets; leave out the Resource, or use "*"`);
+    }
+    this.#actions = new Set([...actions.filter((action) => this.#covers(action, named, bucket)), ...administrative]);
     if (bucket !== undefined && this.#actions.size === 0 && named.items.length > 0) {
       const arn = resourcePrefix + bucket;
       throw place.error(`has an Action that does not apply to its Resource; lists need ${arn}, and objects ${arn}/*`);
@@ -218,14 +234,33 @@ function parseAction(place: Place, { effect, bucket }: { effect: string; bucket:
   const pattern = Pattern.parse(place.text.toLowerCase(), { hasWildcards: true });
   const isNamed = (name: string): boolean => pattern.matches(name.toLowerCase()) === true;
   const named = actions.filter(isNamed);
-  if (bucket !== undefined && named.length > 0 && named.every((action) => scopeOf(action) === "cluster")) {
+  const isAboutCluster = named.length > 0 ? named.every((one) => scopeOf(one) === "cluster") : isAdminItem(place);
+  if (bucket !== undefined && isAboutCluster) {
     throw place.error("is about the cluster, so it belongs in the policy of a user, a group or a role");
   }
   if (named.length > 0 || foreignActions.some(isNamed)) return named;
+  // No call that such an action could allow or deny is served.
+  if (bucket === undefined && /^kms:/i.test(place.text)) return [];
   const includingAction = Object.entries(includedActions).find(([name]) => isNamed(name))?.[1];
   if (includingAction && effect === "Allow") return [];
-  const instead = /^admin:/i.test(place.text) ? "quorumfs:Observe or quorumfs:Operate" : "an action of docs/ACCESS.md";
-  throw place.unsupported(includingAction ?? instead);
+  throw place.unsupported(includingAction ?? "an action of docs/ACCESS.md");
+}
+
+function isAdminItem({ text }: Place): boolean {
+  return /^admin:/i.test(text);
+}
+
+/**
+ * To operate includes every `admin:` action, and `admin:*` is to operate. A Deny of a single one must take away the
+ * right to operate as well, or the caller could do the same thing with the command line.
+ */
+function withImplied(item: Place, named: readonly Action[], isDenial: boolean): readonly Action[] {
+  const implied = new Set(named);
+  if (named.includes("quorumfs:Operate")) for (const action of adminActions) implied.add(action);
+  if (named.includes("quorumfs:Observe")) implied.add("admin:ServerInfo");
+  if (isAdminItem(item) && (isDenial || /^admin:\*+$/i.test(item.text))) implied.add("quorumfs:Operate");
+  if (isDenial && named.includes("admin:ServerInfo")) implied.add("quorumfs:Observe");
+  return [...implied];
 }
 
 function parseResource(place: Place, ownBucket: string | undefined): Resource {

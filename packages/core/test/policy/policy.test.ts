@@ -10,7 +10,8 @@ const under = (Condition) => ({ ...read, Condition });
 test.each([
   [{ ...read, Effect: "allow" }, 'Statement[1] needs the Effect "Allow" or "Deny"'],
   [{ ...read, Action: ["s3:GetObject", "s3:DeleteObjects"] }, 'Statement[1].Action[1] is "s3:DeleteObjects"'],
-  [{ ...read, Action: "admin:*" }, "use quorumfs:Observe or quorumfs:Operate"],
+  [{ ...read, Action: "admin:*" }, "cannot be limited to buckets"],
+  [{ Effect: "Deny", Action: "admin:DeleteUsers" }, "use an action of docs/ACCESS.md"],
   [deny("s3:GetObjectAttributes", "*"), "use s3:GetObject"],
   [{ ...read, Action: [] }, "Statement[1].Action is an empty list"],
   [{ ...read, NotAction: "s3:PutObject" }, "needs either Action or NotAction"],

@@ -97,6 +97,9 @@ const stateQuery = {
 };
 
 export const routePermissions = {
+  // The handler checks the rights of the gateway's caller. A gateway knows that caller's secret, so it gains nothing.
+  "/quorumfs.v1.AccessService/Administer": { nodes: ["gateway"] },
+  "/quorumfs.v1.AccessService/ConfirmAccessKeys": { nodes: ["gateway"] },
   "/quorumfs.v1.AccessService/CreateAccessKey": operate,
   "/quorumfs.v1.AccessService/CreateLink": {
     // The gateway decides again when the link is used, and knows the rest of the request then.

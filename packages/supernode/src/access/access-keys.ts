@@ -50,6 +50,8 @@ const pairsMax = 5;
 const roleHasNoSecret = "a role cannot be given a secret, since only its sessions sign requests";
 const graceMsMax = 365 * 24 * 60 * 60 * 1000;
 
+type Labels = Pick<AccessKey, "label" | "description">;
+
 export interface AccessKeysOptions extends AccessStateOptions {
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
@@ -127,7 +129,7 @@ export class AccessKeys {
    *   `resource_exhausted`
    */
   async create(
-    request: CreateAccessKeyRequest & Pick<AccessKey, "gateway">,
+    request: CreateAccessKeyRequest & Pick<AccessKey, "gateway"> & Labels,
     by: string,
   ): Promise<CreateAccessKeyResponse> {
     const name = checkKeyName(request.name);
@@ -154,6 +156,7 @@ export class AccessKeys {
         gateway: request.gateway,
         expiresAtMs: expiresAtMs || undefined,
         ...(identity && { identity }),
+        ...labelsOf(request),
       };
       await this.#put({ key, secrets: new Map(pair && [[pair.accessKey, pair.secretKey]]) });
       this.#recordEvent("key.created", name, "was created", by);
@@ -235,7 +238,7 @@ export class AccessKeys {
    * @throws QuorumError `not_found`; `invalid_argument`; `precondition_failed` if the pair is taken or the key was
    *   revoked
    */
-  async set(request: SetAccessKeyRequest, by: string): Promise<SetAccessKeyResponse> {
+  async set(request: SetAccessKeyRequest & Labels, by: string): Promise<SetAccessKeyResponse> {
     const { name } = request;
     const pair = givenPair(name, request);
     const requireSupported = await this.#prepareIdentity(request.identity);
@@ -254,12 +257,13 @@ export class AccessKeys {
       const pairChanged = pair !== undefined && stored.secrets.get(pair.accessKey) !== pair.secretKey;
       if (expiryChanged) this.#checkExpiry(name, expiresAtMs);
       const { key: keyWithPair, secrets } = pairChanged ? this.#withOnlyPair(stored, pair) : stored;
-      const key = withExpiry({ ...keyWithPair, rules, identity }, expiresAtMs);
+      const key = withExpiry({ ...keyWithPair, rules, identity, ...labelsOf(request) }, expiresAtMs);
       const changedParts = [
         rulesChanged && "rules",
         identityChanged && "policies",
         expiryChanged && "expiry",
         pairChanged && "secret",
+        !isDeepStrictEqual(labelsOf(key), labelsOf(stored.key)) && "description",
       ].filter(Boolean);
       this.#checkOperatorsRemain(name, { key, secrets });
       if (changedParts.length > 0 && !request.dryRun) {
@@ -437,6 +441,14 @@ export class AccessKeys {
     this.#options.log.info(kind, { key: name, by });
     this.#options.notice(kind, `access key ${name} ${what} by ${by}`, { fields: { key: name, by } });
   }
+}
+
+function labelsOf({ label, description }: Labels): Labels {
+  // MinIO's limits.
+  if ((label?.length ?? 0) > 32 || (description?.length ?? 0) > 256) {
+    throw invalidArgument("the name of a service account can have 32 characters, and its description 256");
+  }
+  return { ...(label !== undefined && { label }), ...(description !== undefined && { description }) };
 }
 
 /** Whoever had a role's secret could make sessions in anybody's name. */

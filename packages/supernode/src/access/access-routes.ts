@@ -21,12 +21,14 @@ import { Watchers } from "../watchers.js";
 import type { AccessKeys } from "./access-keys.js";
 import type { Documents } from "./documents.js";
 import type { GatewayKeys } from "./gateway-keys.js";
+import type { KeyConfirmations } from "./key-confirmations.js";
 import { watchKeys } from "./key-feed.js";
 
 export interface AccessRoutesOptions {
   readonly keys: AccessKeys;
   readonly documents: Documents;
   readonly gateways: GatewayKeys;
+  readonly confirmations: KeyConfirmations;
   readonly state: ClusterState;
   readonly clock: Clock;
   /** Aborted when the SuperNode stops. */
@@ -38,6 +40,7 @@ export function accessRoutes({
   keys,
   documents,
   gateways,
+  confirmations,
   state,
   clock,
   stopping,
@@ -134,7 +137,15 @@ export function accessRoutes({
       if (!dryRun) requireAction(call.principal, { action: "s3:PutBucketPolicy", bucket, isPartial: true });
       return { rules: await keys.removeAnonymousRules(request, describePrincipal(call.principal)) };
     }),
-    serverStreamRoute(watchAccessKeys, ({ knowsBucketSettings = false, knowsPolicies = false, position }, call) => {
+    unaryRoute(
+      AccessServiceService.confirmAccessKeys,
+      withClusterCheck(({ watcherId, revision }) => {
+        confirmations.confirm(watcherId, revision);
+        return {};
+      }),
+    ),
+    serverStreamRoute(watchAccessKeys, (request, call) => {
+      const { knowsBucketSettings = false, knowsPolicies = false, position, watcherId } = request;
       checkCluster(call);
       if (state.isOutdated) requireConfirmed(state);
       requireFollowable(state, position);
@@ -143,6 +154,7 @@ export function accessRoutes({
       // While a gateway of an earlier release is connected, the SuperNode refuses the first use of what it would ignore.
       if (!isDataNode && !knowsPolicies)
         gateways.markOutdatedConnected(call, knowsBucketSettings ? shardsFormat : replicatedFormat);
+      if (watcherId) confirmations.add(watcherId, call);
       const isShutOut = () => !knowsPolicies && state.storeFormat >= policiesFormat;
       const feed = { keys, clusterId, isDataNode, takesChanges: knowsPolicies, clock };
       return watchers.track(watchKeys({ ...feed, isShutOut, signals: [call.signal, stopping] }));

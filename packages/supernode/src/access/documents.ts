@@ -51,8 +51,8 @@ export class Documents {
     checkKeyName(name, kind);
     const requireUpgraded = given === "" ? noop : await preparePolicies();
     return changes.run(async () => {
-      const text = given === "" ? "" : kind === "group" ? this.#checkGroup(given) : checkPolicy(given);
       const before = access.documents.get(documentKeyOf({ kind, name }))?.text ?? "";
+      const text = given === "" ? "" : kind === "group" ? this.#checkGroup(given, before) : checkPolicy(given);
       if (text === "") this.#requireUnused(kind, name);
       if (text === before) return false;
       requireUpgraded();
@@ -76,13 +76,15 @@ export class Documents {
     });
   }
 
-  #checkGroup(text: string): string {
+  #checkGroup(text: string, before: string): string {
     const group = parseGroup(text);
+    // A caller that changes only the rights must not enable the group by accident.
+    const disabled = group.disabled ?? (before !== "" && parseGroup(before).disabled);
     const rules = [...new Set(group.rules.map((rule) => formatAccessRule(parseAccessRule(rule))))].sort();
     const policies = [...new Set(group.policies)].sort();
     if (policies.length > namesMax) throw invalidArgument(`a group can have at most ${namesMax} policies`);
     for (const policy of policies) requireDocument(this.#options.access, "policy", policy);
-    return JSON.stringify({ rules, policies });
+    return JSON.stringify({ rules, policies, ...(disabled && { disabled }) });
   }
 
   /** Otherwise a Deny would vanish, and a later document of this name would apply to whoever had this one. */

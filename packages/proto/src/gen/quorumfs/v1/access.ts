@@ -46,7 +46,12 @@ export interface AccessKey {
     | number
     | undefined;
   /** Absent means a user with nothing but rules. */
-  identity?: KeyIdentity | undefined;
+  identity?:
+    | KeyIdentity
+    | undefined;
+  /** What MinIO's clients call the name and the description of a service account. */
+  label?: string | undefined;
+  description?: string | undefined;
 }
 
 /** Used to decide when a gateway's key is no longer needed. */
@@ -238,7 +243,59 @@ export interface WatchAccessKeysRequest {
    * The caller enforces policies, and takes WatchAccessKeysResponse.changes. Other callers get no keys at all once the
    * cluster has policies.
    */
-  knowsPolicies?: boolean | undefined;
+  knowsPolicies?:
+    | boolean
+    | undefined;
+  /** Random. A watcher that has one calls ConfirmAccessKeys with it. */
+  watcherId?: string | undefined;
+}
+
+export interface ConfirmAccessKeysRequest {
+  watcherId: string;
+  revision: number;
+}
+
+export interface ConfirmAccessKeysResponse {
+}
+
+export interface AdministerRequest {
+  caller:
+    | AdminCaller
+    | undefined;
+  /** One of the SDK's AdminTask, which also says what the other fields mean for it. */
+  task: string;
+  name: string;
+  names: string[];
+  secretKey?: string | undefined;
+  enabled?: boolean | undefined;
+  policy?: string | undefined;
+  parent?: string | undefined;
+  label?: string | undefined;
+  description?: string | undefined;
+  expiresAtMs?: number | undefined;
+  quotaBytes?: number | undefined;
+}
+
+/** Who has signed a request to a gateway, and what conditions can know about it. */
+export interface AdminCaller {
+  accessKey: string;
+  sessionToken?: string | undefined;
+  address?: string | undefined;
+  isEncrypted: boolean;
+  userAgent?: string | undefined;
+  referer?: string | undefined;
+}
+
+export interface AdministerResponse {
+  /** Empty if the task was done; otherwise one of the SDK's AdminObstacle. */
+  obstacle: string;
+  keys: AccessKey[];
+  documents: AccessDocument[];
+  /** The policies that were attached or detached. */
+  changed: string[];
+  quotaBytes: number;
+  /** The revision of the keys. */
+  revision: number;
 }
 
 export interface WatchAccessKeysResponse {
@@ -330,6 +387,8 @@ function createBaseAccessKey(): AccessKey {
     expiresAtMs: undefined,
     lastUsedAtMs: undefined,
     identity: undefined,
+    label: undefined,
+    description: undefined,
   };
 }
 
@@ -364,6 +423,12 @@ export const AccessKey: MessageFns<AccessKey> = {
     }
     if (message.identity !== undefined) {
       KeyIdentity.encode(message.identity, writer.uint32(82).fork()).join();
+    }
+    if (message.label !== undefined) {
+      writer.uint32(90).string(message.label);
+    }
+    if (message.description !== undefined) {
+      writer.uint32(98).string(message.description);
     }
     return writer;
   },
@@ -461,6 +526,22 @@ export const AccessKey: MessageFns<AccessKey> = {
             message.identity = KeyIdentity.decode(reader, reader.uint32());
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.label = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.description = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -492,6 +573,8 @@ export const AccessKey: MessageFns<AccessKey> = {
     message.identity = (object.identity !== undefined && object.identity !== null)
       ? KeyIdentity.fromPartial(object.identity)
       : undefined;
+    message.label = object.label ?? undefined;
+    message.description = object.description ?? undefined;
     return message;
   },
 };
@@ -2379,7 +2462,7 @@ export const ImportAccessKeyResponse: MessageFns<ImportAccessKeyResponse> = {
 };
 
 function createBaseWatchAccessKeysRequest(): WatchAccessKeysRequest {
-  return { knowsBucketSettings: undefined, position: undefined, knowsPolicies: undefined };
+  return { knowsBucketSettings: undefined, position: undefined, knowsPolicies: undefined, watcherId: undefined };
 }
 
 export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
@@ -2392,6 +2475,9 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
     }
     if (message.knowsPolicies !== undefined) {
       writer.uint32(328).bool(message.knowsPolicies);
+    }
+    if (message.watcherId !== undefined) {
+      writer.uint32(338).string(message.watcherId);
     }
     return writer;
   },
@@ -2433,6 +2519,14 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
             message.knowsPolicies = reader.bool();
             continue;
           }
+          case 42: {
+            if (tag !== 338) {
+              break;
+            }
+
+            message.watcherId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2455,6 +2549,556 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
       ? ViewPosition.fromPartial(object.position)
       : undefined;
     message.knowsPolicies = object.knowsPolicies ?? undefined;
+    message.watcherId = object.watcherId ?? undefined;
+    return message;
+  },
+};
+
+function createBaseConfirmAccessKeysRequest(): ConfirmAccessKeysRequest {
+  return { watcherId: "", revision: 0 };
+}
+
+export const ConfirmAccessKeysRequest: MessageFns<ConfirmAccessKeysRequest> = {
+  encode(message: ConfirmAccessKeysRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.watcherId !== "") {
+      writer.uint32(10).string(message.watcherId);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).uint64(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmAccessKeysRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConfirmAccessKeysRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.watcherId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ConfirmAccessKeysRequest>, I>>(base?: I): ConfirmAccessKeysRequest {
+    return ConfirmAccessKeysRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ConfirmAccessKeysRequest>, I>>(object: I): ConfirmAccessKeysRequest {
+    const message = createBaseConfirmAccessKeysRequest();
+    message.watcherId = object.watcherId ?? "";
+    message.revision = object.revision ?? 0;
+    return message;
+  },
+};
+
+function createBaseConfirmAccessKeysResponse(): ConfirmAccessKeysResponse {
+  return {};
+}
+
+export const ConfirmAccessKeysResponse: MessageFns<ConfirmAccessKeysResponse> = {
+  encode(_: ConfirmAccessKeysResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmAccessKeysResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConfirmAccessKeysResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ConfirmAccessKeysResponse>, I>>(base?: I): ConfirmAccessKeysResponse {
+    return ConfirmAccessKeysResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ConfirmAccessKeysResponse>, I>>(_: I): ConfirmAccessKeysResponse {
+    const message = createBaseConfirmAccessKeysResponse();
+    return message;
+  },
+};
+
+function createBaseAdministerRequest(): AdministerRequest {
+  return {
+    caller: undefined,
+    task: "",
+    name: "",
+    names: [],
+    secretKey: undefined,
+    enabled: undefined,
+    policy: undefined,
+    parent: undefined,
+    label: undefined,
+    description: undefined,
+    expiresAtMs: undefined,
+    quotaBytes: undefined,
+  };
+}
+
+export const AdministerRequest: MessageFns<AdministerRequest> = {
+  encode(message: AdministerRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.caller !== undefined) {
+      AdminCaller.encode(message.caller, writer.uint32(10).fork()).join();
+    }
+    if (message.task !== "") {
+      writer.uint32(18).string(message.task);
+    }
+    if (message.name !== "") {
+      writer.uint32(26).string(message.name);
+    }
+    for (const v of message.names) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.secretKey !== undefined) {
+      writer.uint32(42).string(message.secretKey);
+    }
+    if (message.enabled !== undefined) {
+      writer.uint32(48).bool(message.enabled);
+    }
+    if (message.policy !== undefined) {
+      writer.uint32(58).string(message.policy);
+    }
+    if (message.parent !== undefined) {
+      writer.uint32(66).string(message.parent);
+    }
+    if (message.label !== undefined) {
+      writer.uint32(74).string(message.label);
+    }
+    if (message.description !== undefined) {
+      writer.uint32(82).string(message.description);
+    }
+    if (message.expiresAtMs !== undefined) {
+      writer.uint32(88).uint64(message.expiresAtMs);
+    }
+    if (message.quotaBytes !== undefined) {
+      writer.uint32(96).uint64(message.quotaBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdministerRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdministerRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.caller = AdminCaller.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.task = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.secretKey = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.enabled = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.policy = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.parent = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.label = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.description = reader.string();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.expiresAtMs = reader.safeUint64();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.quotaBytes = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AdministerRequest>, I>>(base?: I): AdministerRequest {
+    return AdministerRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdministerRequest>, I>>(object: I): AdministerRequest {
+    const message = createBaseAdministerRequest();
+    message.caller = (object.caller !== undefined && object.caller !== null)
+      ? AdminCaller.fromPartial(object.caller)
+      : undefined;
+    message.task = object.task ?? "";
+    message.name = object.name ?? "";
+    message.names = object.names?.map((e) => e) || [];
+    message.secretKey = object.secretKey ?? undefined;
+    message.enabled = object.enabled ?? undefined;
+    message.policy = object.policy ?? undefined;
+    message.parent = object.parent ?? undefined;
+    message.label = object.label ?? undefined;
+    message.description = object.description ?? undefined;
+    message.expiresAtMs = object.expiresAtMs ?? undefined;
+    message.quotaBytes = object.quotaBytes ?? undefined;
+    return message;
+  },
+};
+
+function createBaseAdminCaller(): AdminCaller {
+  return {
+    accessKey: "",
+    sessionToken: undefined,
+    address: undefined,
+    isEncrypted: false,
+    userAgent: undefined,
+    referer: undefined,
+  };
+}
+
+export const AdminCaller: MessageFns<AdminCaller> = {
+  encode(message: AdminCaller, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.accessKey !== "") {
+      writer.uint32(10).string(message.accessKey);
+    }
+    if (message.sessionToken !== undefined) {
+      writer.uint32(18).string(message.sessionToken);
+    }
+    if (message.address !== undefined) {
+      writer.uint32(26).string(message.address);
+    }
+    if (message.isEncrypted !== false) {
+      writer.uint32(32).bool(message.isEncrypted);
+    }
+    if (message.userAgent !== undefined) {
+      writer.uint32(42).string(message.userAgent);
+    }
+    if (message.referer !== undefined) {
+      writer.uint32(50).string(message.referer);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdminCaller {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdminCaller();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.accessKey = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.sessionToken = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isEncrypted = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.userAgent = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.referer = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AdminCaller>, I>>(base?: I): AdminCaller {
+    return AdminCaller.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdminCaller>, I>>(object: I): AdminCaller {
+    const message = createBaseAdminCaller();
+    message.accessKey = object.accessKey ?? "";
+    message.sessionToken = object.sessionToken ?? undefined;
+    message.address = object.address ?? undefined;
+    message.isEncrypted = object.isEncrypted ?? false;
+    message.userAgent = object.userAgent ?? undefined;
+    message.referer = object.referer ?? undefined;
+    return message;
+  },
+};
+
+function createBaseAdministerResponse(): AdministerResponse {
+  return { obstacle: "", keys: [], documents: [], changed: [], quotaBytes: 0, revision: 0 };
+}
+
+export const AdministerResponse: MessageFns<AdministerResponse> = {
+  encode(message: AdministerResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.obstacle !== "") {
+      writer.uint32(10).string(message.obstacle);
+    }
+    for (const v of message.keys) {
+      AccessKey.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.documents) {
+      AccessDocument.encode(v!, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.changed) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.quotaBytes !== 0) {
+      writer.uint32(40).uint64(message.quotaBytes);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(48).uint64(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AdministerResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAdministerResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.obstacle = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.keys.push(AccessKey.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.documents.push(AccessDocument.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.changed.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.quotaBytes = reader.safeUint64();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AdministerResponse>, I>>(base?: I): AdministerResponse {
+    return AdministerResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AdministerResponse>, I>>(object: I): AdministerResponse {
+    const message = createBaseAdministerResponse();
+    message.obstacle = object.obstacle ?? "";
+    message.keys = object.keys?.map((e) => AccessKey.fromPartial(e)) || [];
+    message.documents = object.documents?.map((e) => AccessDocument.fromPartial(e)) || [];
+    message.changed = object.changed?.map((e) => e) || [];
+    message.quotaBytes = object.quotaBytes ?? 0;
+    message.revision = object.revision ?? 0;
     return message;
   },
 };
@@ -3366,6 +4010,31 @@ export const AccessServiceService = {
       asBuffer(WatchAccessKeysResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchAccessKeysResponse => WatchAccessKeysResponse.decode(value),
   },
+  /** A watcher with an id calls this once it enforces a revision of the keys. */
+  confirmAccessKeys: {
+    path: "/quorumfs.v1.AccessService/ConfirmAccessKeys" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ConfirmAccessKeysRequest): Buffer =>
+      asBuffer(ConfirmAccessKeysRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ConfirmAccessKeysRequest => ConfirmAccessKeysRequest.decode(value),
+    responseSerialize: (value: ConfirmAccessKeysResponse): Buffer =>
+      asBuffer(ConfirmAccessKeysResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ConfirmAccessKeysResponse => ConfirmAccessKeysResponse.decode(value),
+  },
+  /**
+   * A call of MinIO's admin API, which a gateway has authenticated. The rights of that caller decide, not the
+   * gateway's. Answers a change once the gateways enforce it.
+   */
+  administer: {
+    path: "/quorumfs.v1.AccessService/Administer" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AdministerRequest): Buffer => asBuffer(AdministerRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AdministerRequest => AdministerRequest.decode(value),
+    responseSerialize: (value: AdministerResponse): Buffer => asBuffer(AdministerResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AdministerResponse => AdministerResponse.decode(value),
+  },
   /** Each S3 gateway calls this every 3 seconds. */
   reportGateway: {
     path: "/quorumfs.v1.AccessService/ReportGateway" as const,
@@ -3435,6 +4104,13 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
    * DataNodes get only the signing keys for a few days.
    */
   watchAccessKeys: handleServerStreamingCall<WatchAccessKeysRequest, WatchAccessKeysResponse>;
+  /** A watcher with an id calls this once it enforces a revision of the keys. */
+  confirmAccessKeys: handleUnaryCall<ConfirmAccessKeysRequest, ConfirmAccessKeysResponse>;
+  /**
+   * A call of MinIO's admin API, which a gateway has authenticated. The rights of that caller decide, not the
+   * gateway's. Answers a change once the gateways enforce it.
+   */
+  administer: handleUnaryCall<AdministerRequest, AdministerResponse>;
   /** Each S3 gateway calls this every 3 seconds. */
   reportGateway: handleUnaryCall<ReportGatewayRequest, ReportGatewayResponse>;
   /** The gateways that have reported to this leader within an hour, in order of address. */
@@ -3640,6 +4316,41 @@ export interface AccessServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchAccessKeysResponse>;
+  /** A watcher with an id calls this once it enforces a revision of the keys. */
+  confirmAccessKeys(
+    request: ConfirmAccessKeysRequest,
+    callback: (error: ServiceError | null, response: ConfirmAccessKeysResponse) => void,
+  ): ClientUnaryCall;
+  confirmAccessKeys(
+    request: ConfirmAccessKeysRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ConfirmAccessKeysResponse) => void,
+  ): ClientUnaryCall;
+  confirmAccessKeys(
+    request: ConfirmAccessKeysRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ConfirmAccessKeysResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * A call of MinIO's admin API, which a gateway has authenticated. The rights of that caller decide, not the
+   * gateway's. Answers a change once the gateways enforce it.
+   */
+  administer(
+    request: AdministerRequest,
+    callback: (error: ServiceError | null, response: AdministerResponse) => void,
+  ): ClientUnaryCall;
+  administer(
+    request: AdministerRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AdministerResponse) => void,
+  ): ClientUnaryCall;
+  administer(
+    request: AdministerRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AdministerResponse) => void,
+  ): ClientUnaryCall;
   /** Each S3 gateway calls this every 3 seconds. */
   reportGateway(
     request: ReportGatewayRequest,

@@ -1,0 +1,35 @@
+import { expect, test } from "@jest/globals";
+import { compilePolicy, fromMinioPolicy, minioPolicies, toMinioPolicy } from "../../src/index.js";
+import { allow, arn, ask, bucketPolicy, deny, textOf, user } from "./ask.js";
+
+const userWith = (...texts: string[]) =>
+  user({ policies: texts.map((text) => compilePolicy(fromMinioPolicy(text), { title: "p" })) });
+const asked = ["admin:ServerInfo", "admin:CreateUser", "admin:DeleteUser", "quorumfs:Observe", "quorumfs:Operate"];
+const [info, create, , observe] = asked;
+
+test.each([
+  ["consoleAdmin", [minioPolicies.get("consoleAdmin")], asked],
+  ["diagnostics", [minioPolicies.get("diagnostics")], [info]],
+  ["readwrite", [minioPolicies.get("readwrite")], []],
+  ["every action on all buckets", [textOf(allow("*", arn("*")))], []],
+  ["one admin action", [textOf(allow("admin:CreateUser"))], [create]],
+  ["the right to operate", [textOf(allow("quorumfs:Operate", "*"))], asked],
+  ["all but one", [textOf(allow("admin:*"), deny("admin:DeleteUser"))], [info, create]],
+  ["a Deny to operate", [textOf(allow("admin:*"), deny("quorumfs:Operate", "*"))], []],
+  ["the right to observe", [textOf(allow("quorumfs:Observe", "*"))], [info, observe]],
+  ["kms actions", [textOf(allow("kms:*", "arn:minio:kms:::key"))], []],
+])("%s allows just these parts of the administration", (_name, texts, allowed) => {
+  expect(asked.filter((action) => ask(userWith(...texts), action).outcome === "allowed")).toEqual(allowed);
+});
+
+test.each(["admin:CreateUser", "admin:Heal", "kms:*"])("a bucket's policy cannot name %s", (action) => {
+  expect(() => bucketPolicy(allow(action, "*", { Principal: "*" }))).toThrow("Statement[0].Action");
+});
+
+test("BUCKET/* covers the bucket as in MinIO, in a Deny too, and the policy reads back as it was written", () => {
+  const text = textOf(allow("s3:*", [arn("box/*"), arn("cup/a/*"), arn("jar/*")]), deny("s3:List*", arn("jar/*")));
+  const outcomes = ["box", "cup", "jar"].map((bucket) => ask(userWith(text), "s3:ListBucket", bucket).outcome);
+  expect(outcomes).toEqual(["allowed", "not allowed", "denied"]);
+  expect(toMinioPolicy(fromMinioPolicy(text))).toEqual(JSON.parse(text));
+  expect(fromMinioPolicy(fromMinioPolicy(text))).toBe(fromMinioPolicy(text));
+});

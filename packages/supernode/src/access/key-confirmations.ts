@@ -1,0 +1,57 @@
+/** Which revision of the keys each gateway enforces, so that a change can be answered once all of them do. */
+import type { CancelSignal, Clock, Log } from "@quorumfs/core";
+import { Notifier } from "../notifier.js";
+
+interface Watcher {
+  readonly peer: string;
+  revision: number;
+  /** It has let a change wait in vain, and holds up no other until it confirms again. */
+  isLate: boolean;
+}
+
+/** Long enough for a busy gateway, and well below the time that a client waits for its answer. */
+const waitMsMax = 10_000;
+
+export class KeyConfirmations {
+  readonly #watchers = new Map<string, Watcher>();
+  readonly #changed = new Notifier();
+  readonly #options: { readonly clock: Clock; readonly log: Log };
+
+  constructor(options: { readonly clock: Clock; readonly log: Log }) {
+    this.#options = options;
+  }
+
+  /** Expects confirmations from this watcher until its call ends. */
+  add(id: string, { peer, signal }: { readonly peer: string; readonly signal: CancelSignal }): void {
+    if (signal.aborted) return;
+    const watcher = { peer, revision: 0, isLate: false };
+    this.#watchers.set(id, watcher);
+    const remove = (): void => {
+      if (this.#watchers.get(id) === watcher) this.#watchers.delete(id);
+      this.#changed.announce();
+    };
+    signal.addEventListener("abort", remove, { once: true });
+  }
+
+  confirm(id: string, revision: number): void {
+    const watcher = this.#watchers.get(id);
+    if (!watcher) return;
+    watcher.revision = Math.max(watcher.revision, revision);
+    watcher.isLate = false;
+    this.#changed.announce();
+  }
+
+  /** Gives up on a gateway that does not answer: it must not keep the cluster from being administered. */
+  async wait(revision: number): Promise<void> {
+    const { clock, log } = this.#options;
+    const behind = () => [...this.#watchers.values()].filter((one) => !one.isLate && one.revision < revision);
+    const deadline = new AbortController();
+    const cancel = clock.after(waitMsMax, () => deadline.abort());
+    while (behind().length > 0 && !deadline.signal.aborted) await this.#changed.next(deadline.signal);
+    cancel();
+    for (const watcher of behind()) {
+      watcher.isLate = true;
+      log.warn("access.not-confirmed", { gateway: watcher.peer, revision });
+    }
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * One call of MinIO's admin API: who makes it, what that caller may do, and the keys as MinIO's clients see them. Those
+ * know a user by its access key alone, and never see operators, roles and gateways, as they never see MinIO's root.
+ */
+import {
+  type AccessDocument,
+  type AdminAction,
+  type AdminObstacle,
+  decideFor,
+  describeDecision,
+  isAllowedInCluster,
+  minioPolicies,
+  notAllowed,
+  parseAccessRule,
+  type Principal,
+  type Random,
+} from "@quorumfs/core";
+import type { AccessKey, AdministerRequest, AdministerResponse } from "@quorumfs/proto";
+import type { AccessKeys } from "../access/access-keys.js";
+import type { Documents } from "../access/documents.js";
+import type { SettingsOptions } from "../buckets/settings.js";
+
+export interface AdminParts {
+  readonly keys: AccessKeys;
+  readonly documents: Documents;
+  readonly settings: SettingsOptions;
+  readonly random: Random;
+}
+
+export interface AdminCall extends AdminParts {
+  readonly request: AdministerRequest;
+  readonly caller: Extract<Principal, { kind: "key" }>;
+  /** The caller, for events. */
+  readonly by: string;
+}
+
+export type Outcome = AdminObstacle | Partial<Omit<AdministerResponse, "obstacle" | "revision">>;
+export type Task = (call: AdminCall) => Outcome | Promise<Outcome>;
+
+/**
+ * @param owner the user whom the call is about. MinIO's users may do some things for themselves unless a Deny says no
+ * @throws QuorumError `permission_denied`
+ */
+export function requireAdmin(call: AdminCall, action: AdminAction | "quorumfs:Operate", owner?: AccessKey): void {
+  const decision = decideFor(call.caller, { action });
+  if (decision.outcome === "allowed") return;
+  if (decision.outcome === "not allowed" && owner && looksAfterItself(call, owner)) return;
+  throw notAllowed(call.caller, `to do this (${action}: ${describeDecision(decision)})`);
+}
+
+/** Only a user as MinIO has them. Other keys get no right that their operator has not given them. */
+function looksAfterItself({ caller }: AdminCall, owner: AccessKey): boolean {
+  const isNamedByAccessKey = owner.pairs.some(({ accessKey }) => owner.name.startsWith(accessKey));
+  return caller.name === owner.name && !caller.session && owner.rules.length === 0 && isNamedByAccessKey;
+}
+
+export function isOperator({ rules }: AccessKey): boolean {
+  return isAllowedInCluster(rules.map(parseAccessRule), "operate");
+}
+
+/** Whether it can have service accounts: a user or an operator. */
+export function isOwner({ pairs, gateway, identity }: AccessKey): boolean {
+  return pairs.length > 0 && !gateway && !identity?.trust && !identity?.parent;
+}
+
+export function isUser(key: AccessKey): boolean {
+  return isOwner(key) && !isOperator(key);
+}
+
+export function keysWhere({ keys }: AdminCall, condition: (key: AccessKey) => boolean): AccessKey[] {
+  return keys.list().filter(condition);
+}
+
+export function findKey({ keys }: AdminCall, accessKey: string): AccessKey | undefined {
+  for (const { key, secrets } of keys.state.keys.values()) if (secrets.has(accessKey)) return key;
+  return undefined;
+}
+
+export function findUser(call: AdminCall, accessKey: string): AccessKey | undefined {
+  const key = findKey(call, accessKey);
+  return key && isUser(key) ? key : undefined;
+}
+
+/** The name for a new key: `wanted`, unless that is no valid name, or taken, as `admin` is. */
+export function freeName({ keys }: AdminCall, wanted: string): string {
+  const base = wanted.replaceAll(/[^\w.@-]/g, "_").replace(/^[^A-Za-z0-9]/, "key$&");
+  let name = base.slice(0, 64);
+  for (let number = 2; keys.has(name) || name === "anonymous"; number += 1) name = `${base.slice(0, 56)}.${number}`;
+  return name;
+}
+
+/** Also finds MinIO's own policies, which are stored only once they have been attached. */
+export function findDocument({ keys }: AdminCall, kind: "policy" | "group", name: string): AccessDocument | undefined {
+  const text = keys.state.documents.get(`${kind}/${name}`)?.text ?? (kind === "policy" && minioPolicies.get(name));
+  return text ? { kind, name, text } : undefined;
+}
+
+export function documentsOf({ documents }: AdminCall, kind: "policy" | "group"): AccessDocument[] {
+  return documents.list().filter((document) => document.kind === kind);
+}

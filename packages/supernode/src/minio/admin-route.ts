@@ -1,0 +1,112 @@
+/**
+ * Serves MinIO's admin API for the gateways. A gateway may not operate the cluster, and says only who has signed the
+ * request; what that caller may do is decided here, by the keys as they are now.
+ */
+import {
+  type AdminAction,
+  type AdminTask,
+  auditNameOf,
+  decideFor,
+  invalidArgument,
+  may,
+  QuorumError,
+  requireAction,
+  type Route,
+  Semaphore,
+  unaryRoute,
+} from "@quorumfs/core";
+import { AccessServiceService, type AdminCaller, AdministerResponse } from "@quorumfs/proto";
+import type { KnownKeys } from "../access/guard.js";
+import type { KeyConfirmations } from "../access/key-confirmations.js";
+import { setSettings } from "../buckets/settings.js";
+import { checkCallersCluster, describeCaller } from "../caller.js";
+import { type AdminCall, type AdminParts, requireAdmin, type Task } from "./admin-call.js";
+import { policyTasks } from "./policies.js";
+import { userTasks } from "./users.js";
+
+export interface AdminRouteOptions extends AdminParts {
+  readonly knownKeys: KnownKeys;
+  readonly confirmations: KeyConfirmations;
+}
+
+/** Each call waits for a few commits at most, so a longer queue would only outlast its callers. */
+const waitingMax = 256;
+
+const tasksByName: Readonly<Record<AdminTask, Task>> = {
+  ...userTasks,
+  ...policyTasks,
+  info(call) {
+    requireAdmin(call, "admin:ServerInfo");
+    return {};
+  },
+  "get-quota"(call) {
+    requireMayConfigure(call, "admin:GetBucketQuota");
+    const bucket = call.settings.state.bucket(call.request.name);
+    return bucket ? { quotaBytes: bucket.quotaBytes ?? 0 } : "no-bucket";
+  },
+  async "set-quota"(call) {
+    const { request, settings, caller } = call;
+    requireMayConfigure(call, "admin:SetBucketQuota");
+    if (!settings.state.bucket(request.name)) return "no-bucket";
+    const documents = JSON.stringify({ quotaBytes: request.quotaBytes || null });
+    await setSettings({ name: request.name, documents, actsFor: auditNameOf(caller) }, { kind: "trusted" }, settings);
+    return {};
+  },
+};
+const tasks = new Map(Object.entries(tasksByName));
+
+export function administerRoute(options: AdminRouteOptions): Route {
+  const { keys, settings, confirmations } = options;
+  // A task reads, checks and then writes, often in several commits, so tasks take turns.
+  const turns = new Semaphore({
+    unitsMax: 1,
+    waitingMax,
+    refusal: { message: `${waitingMax} administrative calls are already waiting; try again later` },
+  });
+  return unaryRoute(AccessServiceService.administer, async (request, context) => {
+    checkCallersCluster(context, settings.state.clusterId);
+    const task = tasks.get(request.task);
+    if (!task) throw invalidArgument("the SuperNode does not know this call; upgrade it");
+    const run = async () => {
+      const caller = callerOf(request.caller, options);
+      return task({ ...options, request, caller, by: describeCaller(context.principal, auditNameOf(caller)) });
+    };
+    // A quota is one write, which then waits for the DataNodes.
+    const outcome = await (request.task === "set-quota" ? run() : turns.run(run, context.signal));
+    const { revision } = keys;
+    await confirmations.wait(revision);
+    return {
+      ...AdministerResponse.create(),
+      ...(typeof outcome === "string" ? { obstacle: outcome } : outcome),
+      revision,
+    };
+  });
+}
+
+function callerOf(given: AdminCaller | undefined, { knownKeys, settings }: AdminRouteOptions): AdminCall["caller"] {
+  if (!given) throw invalidArgument("the call names no caller");
+  const { accessKey, sessionToken, address, isEncrypted, userAgent, referer } = given;
+  const key = knownKeys.find(accessKey);
+  const session = key ? undefined : knownKeys.findSession(accessKey, sessionToken);
+  const name = (key ?? session)?.name;
+  const identity = key ? knownKeys.directory.identityOf(key) : session?.sessionIdentity;
+  if (!identity || name === undefined) {
+    throw new QuorumError({ code: "permission_denied", message: "the access key is unknown, disabled or expired" });
+  }
+  const { policies, clock } = settings;
+  const surroundings = {
+    origins: [{ address, isEncrypted, userAgent, referer }],
+    wallMs: () => clock.wallMs(),
+    bucketPolicy: (bucket: string) => policies.bucketPolicy(bucket),
+    hasPublicBucket: () => policies.hasPublicBucket(),
+  };
+  return { ...identity, kind: "key", name, surroundings };
+}
+
+/** Whoever may set a quota with the command line may do it here too, and a Deny of either action holds. */
+function requireMayConfigure(call: AdminCall, action: AdminAction): void {
+  const { caller, request } = call;
+  const native = { action: "quorumfs:ConfigureBucket", bucket: request.name } as const;
+  if (decideFor(caller, native).outcome === "denied") requireAction(caller, native);
+  if (decideFor(caller, { action }).outcome === "denied" || !may(caller, native)) requireAdmin(call, action);
+}
