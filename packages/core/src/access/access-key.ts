@@ -9,8 +9,8 @@ export const anonymousName = "anonymous";
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
 // Other stores issue keys of 3 to 32 characters. `=`, `/`, `:` and `,` are excluded: they delimit the key in a
 // signature.
-const accessKeyPattern = /^[A-Za-z0-9._~@+-]{3,128}$/;
-const secretKeyPattern = /^[^\p{Cc}\p{Cs}]{8,128}$/u;
+const accessKeyPattern = /^[\w.~@+!#$%&*?^|()[\]{}-]{3,128}$/;
+const secretKeyPattern = /^[^\p{Cc}\p{Cs}]{8,512}$/u;
 
 const accessKeyPrefix = "QFS";
 const accessKeyLength = 20;
@@ -73,11 +73,11 @@ export function checkKeyName(name: string, kind = "key"): string {
 export function checkKeyPair({ accessKey, secretKey }: KeyPair): KeyPair {
   if (!accessKeyPattern.test(accessKey)) {
     throw invalidArgument(
-      `access key ${JSON.stringify(accessKey.slice(0, 80))} is not valid; it has 3 to 128 letters, digits and . _ ~ @ + -`,
+      `access key ${JSON.stringify(accessKey.slice(0, 80))} is not valid; it has 3 to 128 letters, digits and . _ ~ @ + - ! # $ % & * ? ^ | ( ) [ ] { }`,
     );
   }
   if (!secretKeyPattern.test(secretKey)) {
-    throw invalidArgument("the secret key is not valid; it has 8 to 128 characters, and no control characters");
+    throw invalidArgument("the secret key is not valid; it has 8 to 512 characters, and no control characters");
   }
   return { accessKey, secretKey };
 }

@@ -11,7 +11,7 @@ import { sessionHeader } from "./session.js";
 export const accessHeader = "quorumfs-access";
 
 /** The format's version, the access key, the time in seconds since 1970, and the proof. */
-const headerPattern = /^1 ([A-Za-z0-9._~@+-]{3,128}) (\d{1,12}) ([0-9a-f]{64})$/;
+const headerPattern = /^1 ([!-~]{3,128}) (\d{1,12}) ([0-9a-f]{64})$/;
 
 /** @param server the identity in the server's verified certificate: `datanode/ID`, or `supernode` */
 export function proveAccess(pair: SigningKey, server: string, wallMs: number): ReadonlyMap<string, string> {
