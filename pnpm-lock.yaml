@@ -322,6 +322,9 @@ importers:
       '@quorumfs/platform':
         specifier: workspace:*
         version: link:../platform
+      '@quorumfs/s3-gateway':
+        specifier: workspace:*
+        version: link:../s3-gateway
       '@rgrove/parse-xml':
         specifier: 4.2.1
         version: 4.2.1

@@ -11,6 +11,7 @@ import {
   type CorsRule,
   isPolicyPublic,
   isPublicAcl,
+  type PublicAccessBlock,
   publicAccessBlock,
   QuorumError,
 } from "@quorumfs/core";
@@ -134,8 +135,12 @@ export async function getBucketPolicyStatus(call: Call): Promise<Answer> {
   return xmlAnswer("PolicyStatus", [text("IsPublic", isPublic)]);
 }
 
+export function bucketTagsOfXml(body: Uint8Array): Record<string, string> {
+  return Object.fromEntries(tagsOfXml(body, { countMax: Infinity }));
+}
+
 export const bucketTagging = operationsFor("tags", {
-  parse: (body) => Object.fromEntries(tagsOfXml(body, { countMax: Infinity })),
+  parse: bucketTagsOfXml,
   answer: (tags) => ({ status: 200, body: tagsToXml(Object.entries(tags)) }),
   invalid: "InvalidTag",
   missing: ["NoSuchTagSet", "The TagSet does not exist"],
@@ -173,17 +178,19 @@ const blockElements = {
   RestrictPublicBuckets: "restrictPublicBuckets",
 } as const;
 
+export function publicAccessBlockOfXml(body: Uint8Array): PublicAccessBlock {
+  const root = requireOnlyChildren(parseXml(body, "PublicAccessBlockConfiguration"), Object.keys(blockElements));
+  const block = { ...publicAccessBlock(false) };
+  for (const [name, flag] of Object.entries(blockElements)) {
+    const value = root.text(name)?.trim().toLowerCase() ?? "false";
+    if (value !== "true" && value !== "false") throw malformed();
+    block[flag] = value === "true";
+  }
+  return block;
+}
+
 export const bucketPublicAccessBlock = operationsFor("publicAccessBlock", {
-  parse: (body) => {
-    const root = requireOnlyChildren(parseXml(body, "PublicAccessBlockConfiguration"), Object.keys(blockElements));
-    const block = { ...publicAccessBlock(false) };
-    for (const [name, flag] of Object.entries(blockElements)) {
-      const value = root.text(name)?.trim().toLowerCase() ?? "false";
-      if (value !== "true" && value !== "false") throw malformed();
-      block[flag] = value === "true";
-    }
-    return block;
-  },
+  parse: publicAccessBlockOfXml,
   answer: (block) =>
     xmlAnswer(
       "PublicAccessBlockConfiguration",
@@ -195,13 +202,16 @@ export const bucketPublicAccessBlock = operationsFor("publicAccessBlock", {
 });
 
 export const bucketCors = operationsFor("cors", {
-  parse: (body) =>
-    requireOnlyChildren(parseXml(body, "CORSConfiguration"), ["CORSRule"]).all("CORSRule").map(corsRuleOf),
+  parse: corsRulesOfXml,
   answer: (rules) => xmlAnswer("CORSConfiguration", rules.map(corsRuleXml)),
   invalid: "InvalidRequest",
   missing: ["NoSuchCORSConfiguration", "The CORS configuration does not exist"],
   putStatus: 200,
 });
+
+export function corsRulesOfXml(body: Uint8Array): CorsRule[] {
+  return requireOnlyChildren(parseXml(body, "CORSConfiguration"), ["CORSRule"]).all("CORSRule").map(corsRuleOf);
+}
 
 function corsRuleOf(rule: XmlElement): CorsRule {
   requireOnlyChildren(rule, ["ID", "AllowedOrigin", "AllowedMethod", "AllowedHeader", "ExposeHeader", "MaxAgeSeconds"]);

@@ -48,15 +48,19 @@ export async function getObjectLockConfiguration(call: Call): Promise<Answer> {
 
 export async function putObjectLockConfiguration(call: Call): Promise<Answer> {
   await call.bucketInfo();
-  const root = await readConfiguration(call, "ObjectLockConfiguration", ["ObjectLockEnabled", "Rule"]);
-  if (root.text("ObjectLockEnabled")?.trim() !== "Enabled") throw malformed();
-  const rule = root.first("Rule");
-  const objectLock = rule ? lockOf(requireOnlyChildren(rule, ["DefaultRetention"])) : {};
+  const objectLock = objectLockOfXml(await call.readDocument({ bytesMax: documentBytesMax }));
   // Another gateway may have enabled versioning a moment ago.
   if ((await call.fs.buckets.info(call.bucket)).versioning !== "enabled") {
     throw new S3Error("InvalidBucketState", "Versioning must be enabled on the bucket before Object Lock.");
   }
   return changeAndWait(call, { objectLock });
+}
+
+export function objectLockOfXml(body: Uint8Array): ObjectLockSettings {
+  const root = requireOnlyChildren(parseXml(body, "ObjectLockConfiguration"), ["ObjectLockEnabled", "Rule"]);
+  if (root.text("ObjectLockEnabled")?.trim() !== "Enabled") throw malformed();
+  const rule = root.first("Rule");
+  return rule ? lockOf(requireOnlyChildren(rule, ["DefaultRetention"])) : {};
 }
 
 function lockOf(rule: XmlElement): ObjectLockSettings {

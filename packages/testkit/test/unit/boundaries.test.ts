@@ -14,7 +14,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   service: ["core", "platform"],
   client: ["core", "platform", "proto", "rpc", "security"],
   diagnostics: ["client", "core"],
-  connectors: ["client", "core", "platform"],
+  connectors: ["client", "core", "platform", "s3-gateway"],
   mount: ["client", "core", "platform"],
   cli: ["client", "connectors", "core", "diagnostics", "mount", "platform", "security", "service"],
   datanode: ["core", "platform", "proto", "rpc", "security", "service", "storage"],

@@ -160,16 +160,7 @@ export class S3Connection {
       if (bytes > documentBytesMax) return undefined;
       pieces.push(piece);
     }
-    if (bytes === 0) return undefined;
-    try {
-      // Stores echo keys with control characters, which XML 1.0 forbids. The keys that matter here are URL-encoded.
-      const text = Buffer.concat(pieces)
-        .toString()
-        .replace(/&#(x0*1?[\da-f]|0*([12]?\d|3[01]));/gi, "?");
-      return parseXml(text.trimStart()).root ?? undefined;
-    } catch {
-      return undefined;
-    }
+    return documentIn(Buffer.concat(pieces));
   }
 
   #responseError(response: IncomingMessage, document: XmlElement | undefined): QuorumError {
@@ -186,6 +177,18 @@ export class S3Connection {
   #connectionError(cause: unknown): QuorumError {
     const message = `cannot reach ${this.#options.endpoint.origin}: ${QuorumError.from(cause).message || "the connection failed"}`;
     return new QuorumError({ code: "unavailable", message, cause });
+  }
+}
+
+/** @returns undefined if it is not XML */
+export function documentIn(body: Buffer): XmlElement | undefined {
+  if (body.length === 0) return undefined;
+  try {
+    // Stores echo keys with control characters, which XML 1.0 forbids. The keys that matter here are URL-encoded.
+    const text = body.toString().replace(/&#(x0*1?[\da-f]|0*([12]?\d|3[01]));/gi, "?");
+    return parseXml(text.trimStart()).root ?? undefined;
+  } catch {
+    return undefined;
   }
 }
 

@@ -1,0 +1,108 @@
+/**
+ * What the imports from one source have written into a cluster's settings and accounts. An import changes a thing only
+ * if it is absent, or still as an import left it; anything else is the work of the cluster's own people. Each change is
+ * noted before it is made, so that after a kill both the old and the new state count as the import's own.
+ *
+ * It holds digests, and no secrets.
+ */
+import { hash } from "node:crypto";
+import type { QuorumFs } from "@quorumfs/client";
+import { isRecord, QuorumError } from "@quorumfs/core";
+import { unlessMissing } from "../unless-missing.js";
+
+const bucket = ".imports";
+
+export interface Destination {
+  readonly cluster: QuorumFs;
+  readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
+}
+
+/** One setting or account. Its states are JSON values; undefined stands for its absence. */
+export interface Item {
+  readonly id: string;
+  readonly present: unknown;
+  readonly wanted: unknown;
+  /** States that it may pass through while it is changed. */
+  readonly via?: readonly unknown[];
+}
+
+export class Ledger {
+  readonly #destination: Destination;
+  readonly #name: string;
+  readonly #digestsById: Map<string, readonly string[]>;
+  #savedText: string;
+
+  private constructor(destination: Destination, name: string, text: string) {
+    this.#destination = destination;
+    this.#name = name;
+    this.#savedText = text;
+    this.#digestsById = new Map(JSON.parse(text) as [string, string[]][]);
+  }
+
+  static async open(destination: Destination, source: URL): Promise<Ledger> {
+    const { cluster, call } = destination;
+    const name = `${bucket}/settings/${encodeURIComponent(source.host)}.json`;
+    const file = await unlessMissing(cluster.get(name, call));
+    return new Ledger(destination, name, file ? Buffer.from(file.content).toString() : "[]");
+  }
+
+  /** Whether an import has written it, even if somebody has changed it since. */
+  has(id: string): boolean {
+    return this.#digestsById.has(id);
+  }
+
+  /** `keep`: it differs, and is not the import's to change. */
+  verdict({ id, present, wanted }: Item): "same" | "write" | "keep" {
+    if (isSame(present, wanted)) return "same";
+    return (this.#digestsById.get(id)?.includes(digestOf(present)) ?? present === undefined) ? "write" : "keep";
+  }
+
+  /** Counts a state as the import's own. The next {@link change} saves that. */
+  adopt(id: string, state: unknown): void {
+    this.#digestsById.set(id, [digestOf(state)]);
+  }
+
+  /** @param write gives the items with the verdict `write` their wanted states */
+  async change(items: readonly Item[], write: () => Promise<void>): Promise<void> {
+    const own = items.filter((item) => {
+      const verdict = this.verdict(item);
+      return verdict === "write" || (verdict === "same" && this.has(item.id));
+    });
+    for (const { id, present, wanted, via = [] } of own) {
+      const states = [present, ...via, wanted];
+      this.#digestsById.set(id, states.map(digestOf));
+    }
+    await this.#save();
+    await write();
+    for (const { id, wanted } of own) {
+      if (wanted === undefined) this.#digestsById.delete(id);
+      else this.adopt(id, wanted);
+    }
+    await this.#save();
+  }
+
+  async #save(): Promise<void> {
+    const { cluster, call } = this.#destination;
+    const text = JSON.stringify([...this.#digestsById]);
+    if (text === this.#savedText) return;
+    if (!(await unlessMissing(cluster.buckets.info(bucket, call)))) {
+      await cluster.buckets.create(bucket, call).catch((thrown: unknown) => {
+        // Another import has just created it.
+        if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
+      });
+    }
+    await cluster.put(this.#name, Buffer.from(text), call);
+    this.#savedText = text;
+  }
+}
+
+/** Ignores the order of fields, and those that are undefined. */
+export function isSame(a: unknown, b: unknown): boolean {
+  return digestOf(a) === digestOf(b);
+}
+
+function digestOf(state: unknown): string {
+  const sorted = (_: string, value: unknown): unknown =>
+    isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
+  return hash("sha256", JSON.stringify(state ?? null, sorted), "base64url").slice(0, 22);
+}

@@ -1,0 +1,94 @@
+/** Asks an import's source for documents: the settings of its buckets, and MinIO's admin API. It sends only GETs. */
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import type { XmlElement } from "@rgrove/parse-xml";
+import {
+  documentIn,
+  S3Connection,
+  type S3ConnectionOptions,
+  S3Refusal,
+  type S3Request,
+} from "../s3/adapters/s3-connection.js";
+
+/** The largest is the export of the accounts, which is compressed. */
+const answerBytesMax = 16 * 1024 * 1024;
+
+export type StoreOptions = Omit<S3ConnectionOptions, "bucket">;
+
+export interface StoredDocument {
+  readonly bytes: Buffer;
+  /** Undefined unless it is XML. */
+  readonly document: XmlElement | undefined;
+}
+
+/** `absent`: it is not set, or the store lacks the feature. `refused`: it may well be set. */
+type Answer =
+  | ({ readonly outcome: "found" } & StoredDocument)
+  | { readonly outcome: "absent" | "no bucket" }
+  | { readonly outcome: "refused"; readonly error: QuorumError };
+
+export class SettingsStore {
+  readonly isMinio: boolean;
+  readonly #options: StoreOptions;
+
+  private constructor(options: StoreOptions, isMinio: boolean) {
+    this.#options = options;
+    this.isMinio = isMinio;
+  }
+
+  static async open(options: StoreOptions): Promise<SettingsStore> {
+    const { headers } = await get({ ...options, bucket: "" }, {}).catch(refusalIn);
+    const header = (name: string) => String(headers[name] ?? "");
+    // A proxy may put its own name into `Server`. MinIO's host id is a SHA-256, where that of AWS is in base64.
+    return new SettingsStore(options, /^minio/i.test(header("server")) || /^[\da-f]{64}$/.test(header("x-amz-id-2")));
+  }
+
+  /** @param resource such as `versioning` @throws QuorumError `unavailable` */
+  setting(bucket: string, resource: string): Promise<Answer> {
+    return this.#ask(bucket, { query: { [resource]: "" } });
+  }
+
+  /** @param call such as `export-iam` @throws QuorumError `unavailable` */
+  admin(call: string, query: Readonly<Record<string, string>> = {}): Promise<Answer> {
+    return this.#ask("minio", { key: `admin/v3/${call}`, query });
+  }
+
+  async #ask(bucket: string, request: Pick<S3Request, "key" | "query">): Promise<Answer> {
+    try {
+      const { bytes } = await get({ ...this.#options, bucket }, request);
+      const document = documentIn(bytes);
+      // A store that does not know the query may take the request for a listing.
+      const isAbsent = bytes.length === 0 || document?.name === "ListBucketResult";
+      return isAbsent ? { outcome: "absent" } : { outcome: "found", bytes, document };
+    } catch (thrown) {
+      const { status, code } = refusalIn(thrown);
+      if (code === "NoSuchBucket") return { outcome: "no bucket" };
+      if ([404, 405, 501].includes(status) || code === "NotImplemented") return { outcome: "absent" };
+      return { outcome: "refused", error: QuorumError.from(thrown) };
+    }
+  }
+}
+
+/** Rethrows what is not the store's last word. */
+function refusalIn(thrown: unknown): S3Refusal {
+  const refusal = S3Refusal.of(thrown);
+  if (!refusal || QuorumError.from(thrown).code === "unavailable") throw thrown;
+  return refusal;
+}
+
+async function get(options: S3ConnectionOptions, request: Pick<S3Request, "key" | "query">) {
+  const connection = new S3Connection({ ...options, isReadOnly: true });
+  try {
+    const { headers, body } = await connection.open({ ...request, method: "GET" });
+    const pieces: Uint8Array[] = [];
+    let length = 0;
+    for await (const piece of body) {
+      length += piece.length;
+      if (length > answerBytesMax)
+        throw invalidArgument(`${options.endpoint.origin} sends a document that is too large`);
+      pieces.push(piece);
+    }
+    return { headers, bytes: Buffer.concat(pieces) };
+  } finally {
+    connection.close();
+  }
+}

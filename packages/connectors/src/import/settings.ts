@@ -1,0 +1,234 @@
+/**
+ * The part of an import that is not objects: buckets with their settings, and MinIO's accounts. Every call reads the
+ * source and the cluster anew and writes only the difference, so each can be repeated, also after a kill.
+ */
+import { type BucketVersioning, checkBucketName, isInternalBucket } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
+import { inParallel } from "../backup/run.js";
+import { type AccountChanges, planAccounts } from "./access.js";
+import {
+  admit,
+  claim,
+  type PresentBucket,
+  type SettingItem,
+  createBucket,
+  holdsFiles,
+  interimSettings,
+  itemsOf,
+  presentBucket,
+  sayKept,
+  type SourceBucket,
+  type Stage,
+  writeSettings,
+} from "./bucket-settings.js";
+import { type Destination, Ledger } from "./ledger.js";
+import { readMinioAccounts } from "./minio-accounts.js";
+import { reasonOf, type Remark, sayTo } from "./remark.js";
+import { SettingsStore, type StoreOptions } from "./settings-store.js";
+import { type Kind, kindTitles, readSourceSettings } from "./source-settings.js";
+
+export type { Remark };
+
+/** Each bucket takes about 15 small requests, one after the other. */
+const parallel = 8;
+
+export interface SettingsImportOptions extends Destination {
+  readonly source: StoreOptions;
+  /** Whether to import MinIO's users, service accounts, groups and policies. */
+  readonly accounts: boolean;
+}
+
+export interface SettingsPlan {
+  /** Without those that cannot be imported. */
+  readonly buckets: readonly {
+    readonly name: string;
+    /** Whether the cluster has it. */
+    readonly exists: boolean;
+    readonly versioning?: BucketVersioning;
+    readonly objectLock: boolean;
+    /** The names of its other settings, for people. */
+    readonly settings: readonly string[];
+  }[];
+  /** Undefined if none are imported. */
+  readonly accounts: AccountChanges["counts"] | undefined;
+  /** All that is not carried over, is changed, or stays as the cluster has it. */
+  readonly remarks: readonly Remark[];
+}
+
+interface Reading {
+  readonly store: SettingsStore;
+  readonly ledger: Ledger;
+  readonly buckets: readonly SourceBucket[];
+  readonly remarks: Remark[];
+}
+
+/** No call retries. All take the names of buckets, which are the same on both sides, and need the right to operate. */
+export class SettingsImport {
+  readonly #options: SettingsImportOptions;
+  readonly #said = new Set<string>();
+
+  constructor(options: SettingsImportOptions) {
+    this.#options = options;
+  }
+
+  /** Writes nothing. @throws QuorumError `precondition_failed` if a bucket of the cluster is not fit for the import */
+  async plan(names: readonly string[]): Promise<SettingsPlan> {
+    const reading = await this.#read(names);
+    const { store, ledger, remarks } = reading;
+    const buckets = [];
+    for (const bucket of reading.buckets) {
+      const { name, final } = bucket;
+      const present = await presentBucket(this.#options, name);
+      if (present) {
+        await admit({ ...this.#options, ledger }, bucket, present);
+        sayKept(itemsOf(ledger, present, final), sayTo(remarks, `bucket ${name}`));
+      }
+      const { versioning, objectLock, ...others } = final;
+      const settings = Object.entries(others).flatMap(([kind, value]) => (value ? kindTitles[kind as Kind] : []));
+      buckets.push({ name, exists: !!present, ...(versioning && { versioning }), objectLock: !!objectLock, settings });
+    }
+    const accounts = await this.#accounts(reading);
+    const sites = store.isMinio ? await store.admin("site-replication/info") : undefined;
+    if (sites?.outcome === "found" && /"enabled":\s*true/.test(sites.bytes.toString())) {
+      remarks.push({ subject: "site replication", message: "it is not carried over; see `quorumfs replicate`" });
+    }
+    this.#unsaid(remarks);
+    return { buckets, accounts: accounts?.counts, remarks };
+  }
+
+  /**
+   * Makes the buckets ready for the objects, and imports the accounts.
+   *
+   * @returns the remarks that no call has returned yet
+   * @throws QuorumError as {@link plan}, before it changes anything
+   */
+  prepare(names: readonly string[]): Promise<readonly Remark[]> {
+    return this.#apply(names, "interim");
+  }
+
+  /** Gives the buckets all their settings, after the last object. Otherwise like {@link prepare}. */
+  finish(names: readonly string[]): Promise<readonly Remark[]> {
+    return this.#apply(names, "final");
+  }
+
+  /** Writes nothing. @returns how the cluster differs from the source, apart from what cannot be carried over */
+  async verify(names: readonly string[]): Promise<readonly Remark[]> {
+    const reading = await this.#read(names);
+    const differences: Remark[] = [];
+    const describe = ({ present, wanted }: { present: unknown; wanted: unknown }) =>
+      present === undefined ? "missing here" : wanted === undefined ? "not in the source" : "not as in the source";
+    for (const { name, final } of reading.buckets) {
+      const say = sayTo(differences, `bucket ${name}`);
+      const present = await presentBucket(this.#options, name);
+      if (!present) say("missing here");
+      for (const item of present ? itemsOf(reading.ledger, present, final) : []) {
+        if (item.verdict !== "same") say(`${kindTitles[item.kind]} ${describe(item)}`);
+      }
+    }
+    const accounts = await this.#accounts(reading);
+    if (!accounts && this.#options.accounts && reading.store.isMinio) {
+      differences.push({ subject: "accounts", message: "not compared, because the source does not give them out" });
+    }
+    for (const item of accounts?.items ?? []) {
+      if (reading.ledger.verdict(item) !== "same") differences.push({ subject: item.subject, message: describe(item) });
+    }
+    return differences;
+  }
+
+  async #apply(names: readonly string[], stage: Stage): Promise<readonly Remark[]> {
+    const reading = await this.#read(names);
+    const { ledger, remarks } = reading;
+    const destination = { ...this.#options, ledger };
+    const found = [];
+    for (const bucket of reading.buckets) {
+      const present = await presentBucket(destination, bucket.name);
+      if (present) await admit(destination, bucket, present);
+      found.push({ bucket, present });
+    }
+    const accountItems = (await this.#accounts(reading))?.items ?? [];
+    const changes: { present: PresentBucket; items: SettingItem[] }[] = [];
+    for (const { bucket, present: existing } of found) {
+      const present = existing ?? (await createBucket(destination, bucket));
+      if (!existing) claim(ledger, bucket, present);
+      sayKept(itemsOf(ledger, present, bucket.final), sayTo(remarks, `bucket ${bucket.name}`));
+      changes.push({ present, items: itemsOf(ledger, present, bucket[stage]) });
+    }
+    const accountWrites = accountItems.filter((item) => ledger.verdict(item) === "write");
+    const bucketItems = changes.flatMap(({ items }) => items.filter(({ verdict }) => verdict !== "keep"));
+    await ledger.change([...bucketItems, ...accountItems], async () => {
+      // Buckets first, so that their policies hold from the moment that the keys work.
+      for (const { present, items } of changes) await writeSettings(destination, present, items);
+      for (const { write } of accountWrites) await write();
+    });
+    return this.#unsaid(remarks);
+  }
+
+  async #read(names: readonly string[]): Promise<Reading> {
+    const { source, cluster, call } = this.#options;
+    const store = await SettingsStore.open(source);
+    const ledger = await Ledger.open(this.#options, source.endpoint);
+    const ownKey = (await cluster.status(call)).key?.name;
+    const isEncrypted = cluster.buckets.areEncrypted();
+    const slots = names.map((name) => ({ name, remarks: new Array<Remark>(), read: new Array<SourceBucket>() }));
+    await inParallel(slots, { parallel, call }, async ({ name: bucket, remarks, read }) => {
+      const say = sayTo(remarks, `bucket ${bucket}`);
+      try {
+        checkBucketName(bucket);
+      } catch (thrown) {
+        return say(`it is not carried over: ${reasonOf(thrown)}`);
+      }
+      if (isInternalBucket(bucket)) return say("it is not carried over: names that begin with a dot are the cluster's");
+      const final = await readSourceSettings({ store, bucket, say, ownKey, isEncrypted });
+      if (!final) return say("the source has no such bucket");
+      read.push({ name: bucket, final, interim: interimSettings(final, { bucket, ownKey, isMinio: store.isMinio }) });
+    });
+    return {
+      store,
+      ledger,
+      buckets: slots.flatMap(({ read }) => read),
+      remarks: slots.flatMap(({ remarks }) => remarks),
+    };
+  }
+
+  async #accounts({ store, ledger, buckets, remarks }: Reading): Promise<AccountChanges | undefined> {
+    const {
+      accounts,
+      cluster,
+      call,
+      source: { credentials },
+    } = this.#options;
+    if (!accounts) return undefined;
+    const say = sayTo(remarks, "accounts");
+    if (!store.isMinio)
+      return void say("they are not carried over, since the source is not MinIO; see `quorumfs key create`");
+    const source = await readMinioAccounts(store, say);
+    if (!source) return undefined;
+    const otherBuckets = [];
+    for (const { name, id } of await cluster.buckets.list(call)) {
+      const isImported = ledger.has(`bucket/${id}`) || buckets.some((bucket) => bucket.name === name);
+      if (!isImported && (await holdsFiles(this.#options, name))) otherBuckets.push(name);
+    }
+    const sourcePair = { accessKey: credentials.accessKeyId, secretKey: credentials.secretAccessKey };
+    const isSession = credentials.sessionToken !== undefined;
+    const nowMs = systemClock().wallMs();
+    const changes = await planAccounts({
+      cluster,
+      call,
+      ledger,
+      source,
+      sourcePair,
+      isSession,
+      otherBuckets,
+      remarks,
+      nowMs,
+    });
+    for (const { subject } of changes.items.filter((item) => ledger.verdict(item) === "keep")) {
+      remarks.push({ subject, message: "what was set in this cluster stays, and differs from the source" });
+    }
+    return changes;
+  }
+
+  #unsaid(remarks: readonly Remark[]): Remark[] {
+    return remarks.filter(({ subject, message }) => this.#said.size < this.#said.add(`${subject}: ${message}`).size);
+  }
+}

@@ -1,0 +1,266 @@
+/** Reads a bucket's settings from an S3 store, and translates them with the gateway's own parsers. */
+import {
+  type BucketSettings,
+  checkSettingsChange,
+  invalidArgument,
+  type LifecycleRule,
+  type NotificationRule,
+  publicAccessBlock,
+  type PublicAcl,
+} from "@quorumfs/core";
+import {
+  bucketTagsOfXml,
+  corsRulesOfXml,
+  lifecycleRulesOfXml,
+  notificationRulesOfXml,
+  objectLockOfXml,
+  publicAccessBlockOfXml,
+} from "@quorumfs/s3-gateway/documents";
+import { XmlElement } from "@rgrove/parse-xml";
+import { childrenOf, textOf } from "../s3/adapters/s3-connection.js";
+import { bucketPolicyOf, minioBucketPolicyOf, policyAdmittingOnly } from "./policies.js";
+import { reasonOf, type Say } from "./remark.js";
+import type { SettingsStore, StoredDocument } from "./settings-store.js";
+
+export type Kind = keyof BucketSettings;
+
+/** A setting that the source refuses to show is absent. One that it does not have is undefined. */
+export type SourceSettings = { readonly [Name in Kind]?: BucketSettings[Name] | undefined };
+
+export interface BucketReading {
+  readonly store: SettingsStore;
+  readonly bucket: string;
+  readonly say: Say;
+  /** The name of the key that imports; undefined in a cluster without TLS. */
+  readonly ownKey: string | undefined;
+  /** Whether all DataNodes encrypt. */
+  readonly isEncrypted: boolean;
+}
+
+interface Translation<Setting> {
+  /** Its name in the URL's query. */
+  readonly resource: string;
+  readonly translate: (stored: StoredDocument, reading: BucketReading) => Setting | undefined;
+  /** What protects the bucket if the setting cannot be read or translated. */
+  readonly fallback?: (reading: BucketReading) => readonly [setting: Setting, consequence: string] | undefined;
+}
+
+export const kindTitles: Readonly<Record<Kind, string>> = {
+  versioning: "versioning",
+  objectLock: "Object Lock",
+  quotaBytes: "quota",
+  policy: "policy",
+  acl: "ACL",
+  publicAccessBlock: "public access block",
+  cors: "CORS",
+  encryption: "default encryption",
+  tags: "tags",
+  lifecycle: "lifecycle",
+  notifications: "notifications",
+};
+
+const translations: { readonly [Name in Exclude<Kind, "quotaBytes">]: Translation<BucketSettings[Name]> } = {
+  versioning: { resource: "versioning", translate: versioningOf },
+  objectLock: {
+    resource: "object-lock",
+    translate: ({ bytes, document }) => (textOf(document, "ObjectLockEnabled") ? objectLockOfXml(bytes) : undefined),
+  },
+  policy: {
+    resource: "policy",
+    translate: ({ bytes }, { store, bucket, say }) =>
+      (store.isMinio ? minioBucketPolicyOf : bucketPolicyOf)(bytes.toString(), bucket, say),
+    fallback: ({ store, ownKey }) =>
+      store.isMinio
+        ? undefined
+        : [
+            policyAdmittingOnly(ownKey),
+            `${ownKey ? `only ${ownKey}` : "no S3 client"} can use it until you set a policy`,
+          ],
+  },
+  acl: { resource: "acl", translate: aclOf },
+  publicAccessBlock: {
+    resource: "publicAccessBlock",
+    translate: ({ bytes }) => publicAccessBlockOfXml(bytes),
+    fallback: () => [publicAccessBlock(true), "all public access is blocked"],
+  },
+  cors: { resource: "cors", translate: ({ bytes }) => unlessEmpty(corsRulesOfXml(bytes)) },
+  encryption: { resource: "encryption", translate: encryptionOf },
+  tags: {
+    resource: "tagging",
+    translate: ({ bytes }) => [bucketTagsOfXml(bytes)].find((tags) => Object.keys(tags).length > 0),
+  },
+  lifecycle: { resource: "lifecycle", translate: lifecycleOf },
+  notifications: { resource: "notification", translate: notificationsOf },
+};
+
+/** Features that we lack: the name in the URL's query, whether a document turns it on, and what to say then. */
+const lackedFeatures: readonly (readonly [string, (document: XmlElement | undefined) => unknown, string])[] = [
+  [
+    "replication",
+    (root) => childrenOf(root, "Rule")[0],
+    "its replication is not carried over; see `quorumfs replicate`",
+  ],
+  ["website", (root) => root?.name === "WebsiteConfiguration", "its website is not carried over"],
+  [
+    "logging",
+    (root) => childrenOf(root, "LoggingEnabled")[0],
+    "its access log is not carried over; see `quorumfs audit`",
+  ],
+  ["requestPayment", (root) => textOf(root, "Payer") === "Requester", "Requester Pays is not carried over"],
+  ["accelerate", (root) => textOf(root, "Status") === "Enabled", "its transfer acceleration is not carried over"],
+];
+
+/**
+ * @returns undefined if the source has no such bucket
+ * @throws QuorumError if its versioning or Object Lock cannot be read, since versions and locks would be lost
+ */
+export async function readSourceSettings(reading: BucketReading): Promise<SourceSettings | undefined> {
+  const { store, bucket, say } = reading;
+  const settings: Record<string, unknown> = {};
+  for (const [kind, translation] of Object.entries(translations) as [Kind, Translation<unknown>][]) {
+    const answer = await store.setting(bucket, translation.resource);
+    if (answer.outcome === "no bucket") return undefined;
+    try {
+      if (answer.outcome === "refused") throw answer.error;
+      const setting = answer.outcome === "found" ? translation.translate(answer, reading) : undefined;
+      checkSettingsChange({ [kind]: setting }, bucket);
+      settings[kind] = setting;
+    } catch (thrown) {
+      if (kind === "versioning" || kind === "objectLock") {
+        throw invalidArgument(`cannot read the ${kindTitles[kind]} of bucket ${bucket}: ${reasonOf(thrown)}`);
+      }
+      const [setting, consequence] = translation.fallback?.(reading) ?? [];
+      if (consequence) settings[kind] = setting;
+      say(`${kindTitles[kind]} not carried over${consequence ? `, so ${consequence}` : ""}: ${reasonOf(thrown)}`);
+    }
+  }
+  for (const [resource, isOn, message] of lackedFeatures) {
+    const answer = await store.setting(bucket, resource);
+    if (answer.outcome === "found" && isOn(answer.document)) say(message);
+  }
+  return { ...settings, ...(await quotaOf(reading)) };
+}
+
+async function quotaOf({ store, bucket, say }: BucketReading): Promise<SourceSettings> {
+  if (!store.isMinio) return {};
+  const answer = await store.admin("get-bucket-quota", { bucket });
+  if (answer.outcome === "refused") {
+    say(`its quota, if it has one, is not carried over: ${answer.error.message}`);
+    return {};
+  }
+  if (answer.outcome !== "found") return { quotaBytes: undefined };
+  // Which field is set depends on the release of the client that set it.
+  const { size, quota } = JSON.parse(answer.bytes.toString()) as { size?: number; quota?: number };
+  return { quotaBytes: size || quota || undefined };
+}
+
+function versioningOf({ document }: StoredDocument, { say }: BucketReading): BucketSettings["versioning"] {
+  if (document?.name !== "VersioningConfiguration") throw invalidArgument("the answer is not one of S3");
+  const excluded = childrenOf(document, "ExcludedPrefixes").map((prefix) => textOf(prefix, "Prefix"));
+  if (textOf(document, "ExcludeFolders") === "true") excluded.push("folders");
+  if (excluded.length > 0) {
+    say(`nothing can be excluded from versioning here, so ${excluded.join(", ")} will have versions too`);
+  }
+  if (textOf(document, "MfaDelete") === "Enabled") say("MFA delete is not carried over");
+  const status = textOf(document, "Status");
+  return status === "Enabled" ? "enabled" : status === "Suspended" ? "suspended" : undefined;
+}
+
+/** The widest canned ACL that grants no more than the source's does. */
+function aclOf({ document }: StoredDocument, { say }: BucketReading): PublicAcl | undefined {
+  const owner = textOf(childrenOf(document, "Owner")[0], "ID");
+  const grants = childrenOf(childrenOf(document, "AccessControlList")[0], "Grant").flatMap((grant) => {
+    const [grantee] = childrenOf(grant, "Grantee");
+    const who = textOf(grantee, "URI").split("/").at(-1) || textOf(grantee, "ID") || textOf(grantee, "EmailAddress");
+    return who === owner || who === "" ? [] : `${textOf(grant, "Permission")} for ${who}`;
+  });
+  const cannedAcls = [
+    ["public-read-write", ["READ for AllUsers", "WRITE for AllUsers"]],
+    ["public-read", ["READ for AllUsers"]],
+    ["authenticated-read", ["READ for AuthenticatedUsers"]],
+  ] as const;
+  const [acl, carried = []] = cannedAcls.find(([, needed]) => needed.every((one) => grants.includes(one))) ?? [];
+  const lost = grants.filter((grant) => !carried.some((one) => one === grant));
+  if (lost.length > 0) say(`its ACL loses ${lost.join(", ")}; a bucket policy can allow that`);
+  return acl;
+}
+
+function encryptionOf({ document }: StoredDocument, { say, isEncrypted }: BucketReading): "AES256" | undefined {
+  const [rule] = childrenOf(document, "Rule");
+  const algorithm = textOf(childrenOf(rule, "ApplyServerSideEncryptionByDefault")[0], "SSEAlgorithm");
+  if (algorithm === "") return undefined;
+  if (!isEncrypted) {
+    // With the setting, the gateways would refuse every write.
+    say("it is encrypted in the source and will not be here, because not all DataNodes encrypt their disks");
+    return undefined;
+  }
+  if (algorithm !== "AES256") say("it is encrypted with the DataNodes' keys, not with its key in a KMS");
+  return "AES256";
+}
+
+function lifecycleOf({ document }: StoredDocument, { bucket, say }: BucketReading): LifecycleRule[] | undefined {
+  const isTransition = ({ name }: XmlElement) => name.endsWith("Transition");
+  const rules = childrenOf(document, "Rule").flatMap((rule) => {
+    const name = `lifecycle rule ${JSON.stringify(textOf(rule, "ID"))}`;
+    const parts = elementsOf(rule);
+    if (parts.some((part) => isTransition(part) && part.text.trim() !== "")) {
+      say(`${name} moves files to another tier, which is not carried over`);
+      if (!parts.some((part) => /Expiration|Abort/.test(part.name) && part.text.trim() !== "")) return [];
+    }
+    try {
+      const xml = xmlOf(rule, isTransition);
+      const lifecycle = lifecycleRulesOfXml(Buffer.from(`<LifecycleConfiguration>${xml}</LifecycleConfiguration>`));
+      checkSettingsChange({ lifecycle }, bucket);
+      return lifecycle;
+    } catch (thrown) {
+      say(`${name} is not carried over: ${reasonOf(thrown)}`);
+      return [];
+    }
+  });
+  return unlessEmpty(rules);
+}
+
+function notificationsOf({ document }: StoredDocument, { bucket, say }: BucketReading): NotificationRule[] | undefined {
+  const rules = elementsOf(document).flatMap((element) => {
+    const target = textOf(element, "Queue") || textOf(element, "Topic") || element.name;
+    try {
+      const xml = `<NotificationConfiguration>${xmlOf(element)}</NotificationConfiguration>`;
+      return notificationRulesOfXml(Buffer.from(xml)).flatMap((rule) => {
+        const events = rule.events.filter((event) => {
+          try {
+            return checkSettingsChange({ notifications: [{ ...rule, events: [event] }] }, bucket);
+          } catch (thrown) {
+            say(`${event} is not sent to ${target}: ${reasonOf(thrown)}`);
+            return false;
+          }
+        });
+        if (events.length === 0) return [];
+        say(`the address of ${target} is not carried over; \`quorumfs notify serve ${rule.target}\` sends to it`);
+        if (events.some((event) => event.startsWith("s3:ObjectAccessed"))) say(`reads are not sent to ${target}`);
+        return { ...rule, events };
+      });
+    } catch (thrown) {
+      say(`its notifications to ${target} are not carried over: ${reasonOf(thrown)}`);
+      return [];
+    }
+  });
+  return unlessEmpty(rules);
+}
+
+function elementsOf(parent: XmlElement | undefined): XmlElement[] {
+  return (parent?.children ?? []).filter((child) => child instanceof XmlElement);
+}
+
+/** Writes an element again, so that each rule can be translated, or refused, by itself. */
+function xmlOf(element: XmlElement, isLeftOut?: (child: XmlElement) => boolean): string {
+  const children = elementsOf(element);
+  const content =
+    children.length === 0
+      ? element.text.replaceAll("&", "&amp;").replaceAll("<", "&lt;")
+      : children.map((child) => (isLeftOut?.(child) ? "" : xmlOf(child))).join("");
+  return `<${element.name}>${content}</${element.name}>`;
+}
+
+function unlessEmpty<Rule>(rules: Rule[]): Rule[] | undefined {
+  return rules.length > 0 ? rules : undefined;
+}

@@ -1,0 +1,122 @@
+/** Reads settings that neither MinIO nor a gateway can be given here, from a server that answers with AWS's documents. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect, test } from "@jest/globals";
+import { publicAccessBlock } from "@quorumfs/core";
+import { policyAdmittingOnly } from "../src/import/policies.js";
+import { SettingsStore } from "../src/import/settings-store.js";
+import { readSourceSettings } from "../src/import/source-settings.js";
+
+/** @param answers by the name in the query: a document, or the status of an error */
+async function read(answers: Record<string, string | number>, { isEncrypted = true } = {}) {
+  const server = createServer(({ url }, response) => {
+    const answer = answers[/\?([\w-]+)/.exec(url)?.[1]] ?? 404;
+    if (typeof answer === "number") response.writeHead(answer).end();
+    else response.end(answer);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  try {
+    const store = await SettingsStore.open({
+      endpoint: new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`),
+      region: "us-east-1",
+      credentials: { accessKeyId: "key", secretAccessKey: "secret" },
+      timeoutMs: 60_000,
+      signal: new AbortController().signal,
+    });
+    const said: string[] = [];
+    const say = (message: string) => void said.push(message);
+    return { said, settings: await readSourceSettings({ store, bucket: "logs", say, ownKey: "admin", isEncrypted }) };
+  } finally {
+    server.close();
+  }
+}
+
+/** `xml("A/B", text)` is `<A><B>text</B></A>`. */
+function xml(path: string, ...content: string[]): string {
+  return path.split("/").reduceRight((inner, name) => `<${name}>${inner}</${name}>`, content.join(""));
+}
+
+const policyOf = (...statements: object[]) =>
+  JSON.stringify({
+    Version: "2012-10-17",
+    Statement: statements.map((one) => ({
+      Principal: "*",
+      Action: "s3:GetObject",
+      Resource: "arn:aws:s3:::logs/*",
+      ...one,
+    })),
+  });
+
+test("a lifecycle rule keeps its expiry without its transition, and one bad rule does not take the others along", async () => {
+  const rule = (id: string, ...actions: string[]) => xml("Rule", xml("ID", id), xml("Status", "Enabled"), ...actions);
+  const transition = xml("Transition", xml("Days", "30"), xml("StorageClass", "GLACIER"));
+  const rules = [
+    rule("both", transition, xml("Expiration/Days", "90")),
+    rule("cold", transition),
+    rule("odd", xml("Expiration/Weeks", "1")),
+  ];
+  const { settings, said } = await read({ lifecycle: xml("LifecycleConfiguration", ...rules) });
+  expect(settings.lifecycle).toMatchObject([{ id: "both", expireDays: 90 }]);
+  expect(said).toEqual([
+    'lifecycle rule "both" moves files to another tier, which is not carried over',
+    'lifecycle rule "cold" moves files to another tier, which is not carried over',
+    'lifecycle rule "odd" is not carried over: the element Weeks is not supported',
+  ]);
+});
+
+test("notifications keep the targets and the events that we have", async () => {
+  const queue = (arn: string, ...events: string[]) =>
+    xml("QueueConfiguration", xml("Queue", arn), ...events.map((event) => xml("Event", event)));
+  const queues = [
+    queue("arn:minio:sqs::hook:webhook", "s3:ObjectCreated:*", "s3:Replication:*"),
+    queue("arn:minio:sqs::bus:kafka", "s3:ObjectCreated:*"),
+  ];
+  const { settings, said } = await read({ notification: xml("NotificationConfiguration", ...queues) });
+  expect(settings.notifications).toMatchObject([{ target: "hook", events: ["s3:ObjectCreated:*"] }]);
+  expect(said.join("\n")).toMatch(/^s3:Replication:\* is not sent[^]*bus:kafka are not carried over/);
+});
+
+test("default encryption is set only where it would not refuse every write", async () => {
+  const encryption = xml(
+    "ServerSideEncryptionConfiguration/Rule/ApplyServerSideEncryptionByDefault/SSEAlgorithm",
+    "aws:kms",
+  );
+  expect(await read({ encryption })).toMatchObject({
+    settings: { encryption: "AES256" },
+    said: [expect.stringContaining("KMS")],
+  });
+  expect(await read({ encryption }, { isEncrypted: false })).toMatchObject({
+    settings: { encryption: undefined },
+    said: [expect.stringContaining("will not be here")],
+  });
+});
+
+test("replication, grants to other accounts and users in a policy are named", async () => {
+  const { settings, said } = await read({
+    policy: policyOf({ Effect: "Allow", Principal: { AWS: "arn:aws:iam:::user/app" } }),
+    acl: xml("AccessControlPolicy/AccessControlList/Grant", xml("Grantee/ID", "partner"), xml("Permission", "READ")),
+    replication: xml("ReplicationConfiguration/Rule/Status", "Enabled"),
+  });
+  expect(settings.acl).toBeUndefined();
+  expect(said.join("\n")).toMatch(
+    /names arn:aws:iam:::user\/app.*\n.*READ for partner.*\n.*replication is not carried over/,
+  );
+});
+
+test.each([
+  ["cannot be read", 403],
+  [
+    "has a Deny that we cannot enforce",
+    policyOf({ Effect: "Allow" }, { Effect: "Deny", Condition: { StringNotEquals: { "aws:SourceVpce": "vpce-1" } } }),
+  ],
+])("a bucket whose policy %s is closed", async (_, policy) => {
+  const { settings, said } = await read({ policy, publicAccessBlock: 403 });
+  expect(settings).toMatchObject({ policy: policyAdmittingOnly("admin"), publicAccessBlock: publicAccessBlock(true) });
+  expect(said[0]).toContain("only admin can use it until you set a policy");
+});
+
+test("a store that fails, or hides its Object Lock, is not taken for one without the setting", async () => {
+  await expect(read({ "object-lock": 403 })).rejects.toThrow("cannot read the Object Lock of bucket logs");
+  await expect(read({ policy: 503 })).rejects.toMatchObject({ code: "unavailable" });
+});

@@ -1,0 +1,253 @@
+/** Imports bucket settings and accounts into a cluster with TLS: from a real MinIO, and from a gateway as any S3 store. */
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import type { QuorumFs } from "@quorumfs/client";
+import { AccessKeys, type KeyPair, publicAccessBlock, silentLog } from "@quorumfs/core";
+import { startCluster } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+import { startGateway, until, urlOf } from "../../../security/test/support/gateway.js";
+import { type Remark, SettingsImport } from "../../src/import/settings.js";
+import { allowedRequests, fillSettings, mc, minioKeys, settingsBuckets, statement } from "../support/minio-settings.js";
+import { type OtherStore, startOtherStore } from "../support/other-stores.js";
+
+jest.setTimeout(2 * buildTimeoutMs);
+
+const started: AsyncDisposable[] = [];
+let fs: QuorumFs;
+let gatewayUrl: string;
+
+beforeAll(async () => {
+  buildOnce();
+  const cluster = await SecureCluster.create();
+  started.push(cluster);
+  await cluster.startSuperNode("--tls", "required", "--replicas", "1");
+  await cluster.startNode(1, "--join", cluster.joinToken);
+  fs = await cluster.client(await cluster.login());
+  await until("the cluster is ready", async () => (await fs.status()).ready);
+  const gateway = await startGateway(cluster.directory, cluster.joinToken);
+  started.push(gateway);
+  gatewayUrl = urlOf(gateway);
+});
+
+afterAll(async () => {
+  for (const each of started.reverse()) await each[Symbol.asyncDispose]();
+});
+
+function importFrom(url: string, { accessKey, secretKey }: KeyPair, cluster = fs): SettingsImport {
+  const call = { timeoutMs: 60_000, signal: new AbortController().signal };
+  const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey };
+  const source = { endpoint: new URL(url), region: "us-east-1", credentials, ...call };
+  return new SettingsImport({ source, cluster, call, accounts: true });
+}
+
+const linesOf = (remarks: readonly Remark[]) =>
+  remarks.map(({ subject, message }) => `${subject}: ${message}`).join("\n");
+const settingsOf = async (bucket: string) => (await fs.buckets.settings(bucket)).settings;
+const policyOf = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-17", Statement });
+const isAllowed = async (who: string, action: string, resource: string) =>
+  (await fs.access.check({ who, action, resource })).allowed;
+
+describeProgram("minio")("from MinIO", () => {
+  let store: OtherStore;
+  let root: KeyPair;
+  const fromMinio = (cluster = fs) => importFrom(store.url, root, cluster);
+  const run = (line: string, ...more: (string | readonly object[])[]) => mc(store, ...line.split(" "), ...more);
+
+  beforeAll(async () => {
+    store = await startOtherStore("minio");
+    started.push(store);
+    root = { accessKey: store.environment["AWS_ACCESS_KEY_ID"], secretKey: store.environment["AWS_SECRET_ACCESS_KEY"] };
+    await fillSettings(store);
+    await fs.access.setPolicy("keep-all", policyOf(statement("Allow", "*", "*")));
+  });
+
+  test("the plan names what changes on the way, and writes nothing", async () => {
+    const plan = await fromMinio().plan(settingsBuckets);
+    expect(plan.accounts).toEqual({ users: 6, serviceAccounts: 3, groups: 2, policies: 3 });
+    expect(plan.buckets[0]).toEqual({
+      ...{ name: "reports", exists: false, versioning: "enabled", objectLock: false },
+      settings: ["tags", "lifecycle", "quota"],
+    });
+    const lines = linesOf(plan.remarks);
+    expect(lines).toMatch(/^bucket reports: .* tmp\/ will have versions too$/m);
+    expect(lines).toMatch(/^policy keep-all: it is named keep-all-\w{8} here, because its name is taken$/m);
+    expect(lines).toMatch(/^user admin: it is named admin-\w{8} here/m);
+    expect(lines).toMatch(/^user suspended: it is disabled, because .* group former/m);
+    expect(await fs.buckets.list({ internal: true })).not.toContainEqual(expect.objectContaining({ name: ".imports" }));
+    expect(linesOf(await fromMinio().verify(["site"]))).toMatch(
+      /^bucket site: missing here$[^]*^user alice: missing here$/m,
+    );
+  });
+
+  test("settings that would disturb the copy begin only at the end, also after an interruption", async () => {
+    const keys = { ...fs.keys, import: () => Promise.reject(new Error("interrupted")) };
+    const interrupted = new Proxy(fs, {
+      get: (_, name) => (name === "keys" ? keys : typeof fs[name] === "function" ? fs[name].bind(fs) : fs[name]),
+    });
+    await expect(fromMinio(interrupted).prepare(settingsBuckets)).rejects.toThrow("interrupted");
+    expect(linesOf(await fromMinio().prepare(settingsBuckets))).not.toContain("set in this cluster");
+    expect(await settingsOf("reports")).toEqual({ versioning: "enabled", tags: { team: "finance" } });
+    expect(await settingsOf("sealed")).toEqual({ versioning: "enabled", objectLock: {} });
+    expect(await settingsOf("paused")).toEqual({ versioning: "enabled" });
+    expect(linesOf(await fromMinio().verify(settingsBuckets))).toContain("bucket reports: lifecycle missing here");
+
+    await fromMinio().finish(settingsBuckets);
+    expect(await settingsOf("reports")).toMatchObject({
+      quotaBytes: 2 ** 30,
+      lifecycle: [{ prefix: "old/", expireDays: 3000, expireOlderDays: 2000 }],
+    });
+    expect((await settingsOf("sealed")).objectLock).toEqual({ defaultRetention: { mode: "governance", days: 30 } });
+    expect(await settingsOf("paused")).toEqual({ versioning: "suspended" });
+    expect(await fromMinio().verify(settingsBuckets)).toEqual([]);
+  });
+
+  test("the same keys are allowed and refused the same requests", async () => {
+    const expected = await allowedRequests(store.url);
+    expect(expected).toMatchObject({
+      alice: ["read", "readVersion", "list", "listVersions"],
+      anonymous: ["readGuarded"],
+      inDisabledGroup: [],
+    });
+    await until("the gateway has the last key", async () => (await allowedRequests(gatewayUrl)).ofRoot.length > 0);
+    expect(await allowedRequests(gatewayUrl)).toEqual(expected);
+    expect(await isAllowed("anonymous", "GetObject", "site/public/a")).toBe(true);
+    const reader = (await fs.keys.list()).find(({ name }) => name === minioKeys.reader.accessKey);
+    expect(reader).toMatchObject({ parent: "alice", label: "reader", expiresAt: expect.anything() });
+    expect((await fs.access.check({ who: "root", action: "quorumfs:Operate" })).allowed).toBe(false);
+  });
+
+  test("changes in the source are followed, and those made in the cluster stay and are reported", async () => {
+    await fs.buckets.setSettings("reports", { tags: { team: "ours" } });
+    await fs.keys.delete("alice-retired");
+    await run("tag set m/reports team=theirs");
+    await run("anonymous set none m/site/public/");
+    await run("admin user remove m disabled");
+    await run("admin user add m alice another-secret");
+    await run("admin user svcacct disable m alice-reader");
+    await run("admin policy detach m readonly --user", minioKeys.odd.accessKey);
+
+    const lines = linesOf(await fromMinio().finish(settingsBuckets));
+    expect(lines).toContain("bucket reports: what was set in this cluster stays, and differs from the source: tags");
+    expect((await settingsOf("reports")).tags).toEqual({ team: "ours" });
+    expect(await settingsOf("site")).toEqual({});
+    const keys = new Map((await fs.keys.export()).map((key) => [key.name, key]));
+    expect(keys.get("alice").pairs).toMatchObject([{ secretKey: "another-secret" }]);
+    expect(keys.get("alice-reader").enabled).toBe(false);
+    expect(["disabled", "alice-retired"].filter((name) => keys.has(name))).toEqual([]);
+    expect((await fs.access.policies()).map(({ name }) => name)).not.toContain("readonly");
+    expect(await fromMinio().verify(settingsBuckets)).toEqual([
+      { subject: "bucket reports", message: "tags not as in the source" },
+      { subject: "service account alice-retired", message: "missing here" },
+    ]);
+  });
+
+  test("what cannot be enforced takes rights away, and never adds any", async () => {
+    const tagged = { Condition: { StringEquals: { "s3:ExistingObjectTag/level": ["secret"] } } };
+    const everybody = { Principal: { AWS: ["*"] } };
+    const [allow, deny] = ["Allow", "Deny"].map((effect) => statement(effect, "GetObject", "site/*", tagged));
+    await run("admin policy create m by-tag", [allow, statement("Allow", "PutObject", "site/*")]);
+    await run("admin policy create m not-by-tag", [deny]);
+    await run("admin policy create m home", [statement("Allow", "GetObject", "site/${aws:username}/*")]);
+    await run("admin user add m writer writer-secret");
+    await run("admin user add m a/b slash-secret");
+    await run("admin policy attach m by-tag --user writer");
+    await run("admin policy attach m not-by-tag --user alice");
+    await run("admin policy attach m home --user admin");
+    await run(
+      "anonymous set-json",
+      [statement("Allow", "GetObject", "site/*", everybody), { ...deny, ...everybody }],
+      "m/site",
+    );
+
+    const lines = linesOf(await fromMinio().finish(settingsBuckets));
+    expect(lines).toMatch(/^policy by-tag: the Allow of \["s3:GetObject"\] is left out.*ExistingObjectTag/m);
+    expect(lines).toMatch(/^policy not-by-tag: whoever has this policy is refused everything/m);
+    expect(lines).toMatch(/^bucket site: it gets no policy/m);
+    expect(lines).toMatch(/^user a\/b: it is not carried over/m);
+    expect(lines).toContain("user admin: it is disabled, because its policies depend on its name");
+    expect(await isAllowed("writer", "PutObject", "site/a")).toBe(true);
+    expect(await isAllowed("writer", "GetObject", "site/a")).toBe(false);
+    expect(await isAllowed("alice", "GetObject", "reports/a")).toBe(false);
+    expect(await isAllowed("anonymous", "GetObject", "site/a")).toBe(false);
+  });
+
+  test("a key that may not export the accounts removes none", async () => {
+    const before = await fs.keys.export();
+    const lines = linesOf(await importFrom(store.url, minioKeys.admin).finish(["reports"]));
+    expect(lines).toMatch(/^accounts: .* admin:ExportIAM/m);
+    expect(await fs.keys.export()).toEqual(before);
+    expect((await settingsOf("reports")).quotaBytes).toBe(2 ** 30);
+  });
+});
+
+describe("from another S3 store", () => {
+  let source: QuorumFs;
+  let fromStore: () => SettingsImport;
+  const everybody = { Principal: "*" };
+
+  beforeAll(async () => {
+    const cluster = await startCluster({ superNode: { partitions: 8 } });
+    started.push(cluster);
+    source = await cluster.client();
+    const pair = await source.keys.create("owner", { allow: ["all:*"] });
+    const credentials = new AccessKeys();
+    for await (const keys of source.keys.watch()) {
+      credentials.install(keys);
+      break;
+    }
+    const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
+    const gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs: source, credentials, ...ports });
+    started.push({ [Symbol.asyncDispose]: () => gateway.close() });
+    fromStore = () => importFrom(`http://${gateway.address}`, pair);
+  });
+
+  test("every setting arrives, and a bucket with a Deny is closed until the end", async () => {
+    await source.buckets.create("assets");
+    await source.notificationTargets.add("hook");
+    await source.buckets.setSettings("assets", {
+      policy: policyOf(
+        statement("Allow", "GetObject", "assets/*", everybody),
+        statement("Deny", "PutObject", "assets/*", everybody),
+      ),
+      acl: "public-read",
+      cors: [{ origins: ["https://example.com"], methods: ["GET"] }],
+      lifecycle: [{ id: "a&b", prefix: "<tmp>/", expireDays: 1 }],
+      notifications: [{ id: "new", target: "hook", events: ["s3:ObjectCreated:*"], suffix: ".jpg" }],
+    });
+    const block = { ...publicAccessBlock(true), restrictPublicBuckets: false };
+    const { settings } = await source.buckets.setSettings("assets", { publicAccessBlock: block });
+
+    await until(
+      "the gateway has the settings",
+      async () => (await fromStore().plan(["assets"])).buckets[0]?.settings.length === 6,
+    );
+    expect(linesOf(await fromStore().prepare(["assets"]))).toContain("quorumfs notify serve hook");
+    await fs.put("assets/a", "copied");
+    expect(await isAllowed("anonymous", "GetObject", "assets/a")).toBe(false);
+    expect(Object.keys(await settingsOf("assets")).sort()).toEqual(["acl", "cors", "policy", "publicAccessBlock"]);
+    await fromStore().finish(["assets"]);
+    expect(await settingsOf("assets")).toEqual(settings);
+    expect(await fromStore().verify(["assets"])).toEqual([]);
+  });
+
+  test.each([
+    ["open", { acl: "public-read" }, "its ACL is public"],
+    ["expiring", { lifecycle: [{ id: "all", expireDays: 1 }] }, "its lifecycle rules could delete"],
+    ["shared", { policy: policyOf(statement("Allow", "GetObject", "shared/*", everybody)) }, "may allow more"],
+  ] as const)("the cluster's own bucket %s is refused before anything is created", async (name, settings, reason) => {
+    await Promise.all([source.buckets.create(name), source.buckets.create(`${name}-2`), fs.buckets.create(name)]);
+    await fs.buckets.setSettings(name, settings);
+    await expect(fromStore().prepare([`${name}-2`, name])).rejects.toThrow(reason);
+    await expect(fs.buckets.info(`${name}-2`)).rejects.toMatchObject({ code: "not_found" });
+  });
+
+  test("the files that a bucket has already do not become public", async () => {
+    await Promise.all([source.buckets.create("mixed"), fs.buckets.create("mixed")]);
+    await source.buckets.setSettings("mixed", { acl: "public-read" });
+    await fs.put("mixed/ours", "private");
+    await expect(fromStore().prepare(["mixed"])).rejects.toThrow("would open the files that it has");
+  });
+});
