@@ -20,7 +20,11 @@ case "${1:-} ${2:-}" in
     shift
     run_minio "$@"
     ;;
-  "server "* | "gateway "* | -*) run_minio "$@" ;;
+  "server "* | "gateway "*) run_minio "$@" ;;
+  -*)
+    case " $* " in *" server "*) run_minio "$@" ;; esac
+    set -- quorumfs-server "$@"
+    ;;
   "quorumfs-server ")
     # Bitnami's image of MinIO takes no command, only variables.
     if env | grep -Eq '^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|DEFAULT_BUCKETS|VOLUMES)(_FILE)?=.'; then

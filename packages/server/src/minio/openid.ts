@@ -1,6 +1,6 @@
 /** `MINIO_IDENTITY_OPENID_*`: each provider becomes a role for logins. */
 import type { QuorumFs } from "@quorumfs/client";
-import { invalidArgument, type Log, QuorumError } from "@quorumfs/core";
+import { invalidArgument, type Log, minioPolicies, QuorumError } from "@quorumfs/core";
 import { Secret } from "@quorumfs/service/settings";
 import type { Variables } from "./variables.js";
 
@@ -60,10 +60,12 @@ export async function setOpenIdRoles(cluster: QuorumFs, roles: readonly OpenIdRo
   for (const { name, policies: wanted, clientSecret, ...provider } of roles) {
     const warn = (reason: string) => log.warn("server.key-not-set", { key: name, reason });
     const known = (await access.policies()).map((policy) => policy.name);
-    const policies = wanted.filter((policy) => known.includes(policy));
     for (const policy of wanted.filter((one) => !known.includes(one))) {
-      warn(`the policy ${policy} does not exist; create it, and start again`);
+      const builtIn = minioPolicies.get(policy);
+      if (builtIn === undefined) warn(`the policy ${policy} does not exist; create it, and start again`);
+      else await access.setPolicy(policy, builtIn);
     }
+    const policies = wanted.filter((policy) => known.includes(policy) || minioPolicies.has(policy));
     const before = existing.find((key) => key.name === name)?.trust;
     const trust = { ...before, ...provider, login: true, clientSecret: clientSecret?.reveal() };
     try {

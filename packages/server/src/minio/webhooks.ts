@@ -62,6 +62,8 @@ export async function deliverEvents(target: WebhookTarget, options: DeliveryOpti
       const webhook = new Webhook({
         ...shared,
         url: target.url.reveal(),
+        format: "minio",
+        token: target.token?.reveal(),
         secret: undefined,
         recordsMax: 1,
         retryForMs: Infinity,

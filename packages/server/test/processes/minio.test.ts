@@ -11,11 +11,15 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { GetBucketLocationCommand, ListBucketsCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { connect, logIn } from "@quorumfs/client";
+import { silentLog } from "@quorumfs/core";
 import { waitUntil } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
+import { Secret } from "@quorumfs/service/settings";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+import { setRootUser } from "../../src/minio/root-user.js";
 
 const imageBin = `${clone}deploy/docker/bin`;
 const root = { accessKey: "admin", secretKey: "first password" };
@@ -101,6 +105,7 @@ beforeAll(async () => {
     MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN_PRIMARY: "token",
     MINIO_IDENTITY_OPENID_CONFIG_URL: "https://127.0.0.1:1/realm/.well-known/openid-configuration",
     MINIO_IDENTITY_OPENID_CLIENT_ID: "storage",
+    MINIO_IDENTITY_OPENID_ROLE_POLICY: "readonly",
     QUORUMFS_ACCESS_KEY: "app",
     QUORUMFS_SECRET_KEY: "app-secret",
   });
@@ -145,6 +150,7 @@ test("the root user administers the cluster, and --access-key does not", async (
   await using cluster = await connectAs();
   const role = (await cluster.keys.list()).find(({ name }) => name === "minio-openid");
   expect(role?.trust).toMatchObject({ issuer: "https://127.0.0.1:1/realm", audience: "storage", login: true });
+  expect(role?.policies).toEqual(["readonly"]);
   await using app = await connectAs({ accessKey: "app", secretKey: "app-secret" });
   await expect(app.keys.list()).rejects.toMatchObject({ code: "permission_denied" });
 });
@@ -173,7 +179,8 @@ describeProgram("mc")("the real mc", () => {
     await mc("cp", `${directory}/password`, "q/closed/b");
     const condition = async () => events.length > 0;
     await waitUntil({ what: "the event arrives", condition, timeoutMs: 60_000, clock: systemClock() });
-    expect(events[0]?.body).toMatchObject({ Records: [{ s3: { object: { key: "b" } } }] });
+    expect(events[0]?.request.headers.authorization).toBe("Bearer token");
+    expect(events[0]?.body).toMatchObject({ Key: "closed/b", Records: [{ s3: { object: { key: "b" } } }] });
   }, 120_000);
 });
 
@@ -185,6 +192,7 @@ test(
       await cluster.buckets.setSettings("site", { policy: null });
     }
     expect(await container.stop()).toBe(0);
+    expect(container.output()).not.toContain("server.webhook-failed");
     const changed = { ...root, secretKey: "second password" };
     container = startContainer(["quorumfs-server"], {
       MINIO_ROOT_USER: changed.accessKey,
@@ -195,15 +203,38 @@ test(
       MINIO_CONSOLE_PORT_NUMBER: String(port + 182),
     });
     await container.healthy();
+    // On a slow machine, the gateway opens with the keys that it knows before the server has changed them.
+    const condition = () => send(new ListBucketsCommand({}), changed).then(Boolean, () => false);
+    await waitUntil({ what: "the new password works", condition, timeoutMs: startMs, clock: systemClock() });
     await expect(send(new ListBucketsCommand({}))).rejects.toHaveProperty("name", "SignatureDoesNotMatch");
     await send(new PutObjectCommand({ Bucket: "site", Key: "a", Body: "y" }), changed);
     await expect(connectAs()).rejects.toMatchObject({ code: "permission_denied" });
     expect(await anonymous("GET", "site/a")).toBe(403);
     await using cluster = await connectAs(changed);
+    const isReady = async () => /^ready /m.test(container.output());
+    await waitUntil({ what: "the server is ready", condition: isReady, timeoutMs: startMs, clock: systemClock() });
     expect((await cluster.keys.list()).map(({ name }) => name)).not.toContain("minio-openid");
   },
   2 * startMs,
 );
+
+test("the root user is disabled if the settings say so, or if the cluster refuses its name or password", async () => {
+  await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+  const isEnabledWith = async (accessKey: string, isEnabled = true) => {
+    await setRootUser(
+      cluster,
+      { accessKey, secretKey: new Secret("password"), isEnabled, isDefault: false },
+      silentLog,
+    );
+    return (await cluster.keys.list()).find(({ name }) => name === "root")?.enabled;
+  };
+  expect(await isEnabledWith("admin", false)).toBe(false);
+  expect(await isEnabledWith("renamed")).toBe(true);
+  expect(await isEnabledWith("app")).toBe(false);
+  expect(await isEnabledWith("renamed")).toBe(true);
+  await cluster.keys.revoke("root");
+  expect(await isEnabledWith("renamed")).toBe(false);
+});
 
 test.each(["docker-entrypoint.sh minio server old", "quorumfs-server --data-dir old"])(
   "%s leaves MinIO's data untouched, and points to the import",
