@@ -124,6 +124,7 @@ const authority = command({
     const lines = [
       `Saved the cluster's certificate as ${file}`,
       `Its SHA-256 is ${fingerprint}`,
+      "A gateway with a public certificate (--tls-cert) needs no such file.",
       urls.length > 0 ? `S3 is at ${urls.join(", ")}` : "No S3 gateway is running.",
       "",
       "Put an access key into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (quorumfs key create makes one). Then:",

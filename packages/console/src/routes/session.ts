@@ -24,7 +24,11 @@ export function sessionRoutes(options: {
 }): Routes {
   const { authentication, version, hasSecret } = options;
   const { needs } = authentication;
-  const loginRequirements = { tokenNeeded: needs === "token", ...(needs === "key" && { keyNeeded: true, hasSecret }) };
+  const loginRequirements = {
+    tokenNeeded: needs === "token",
+    ...(needs === "key" && { keyNeeded: true }),
+    ...(hasSecret && { hasSecret }),
+  };
   const loginFields = needs === "key" ? ["accessKey", "secretKey"] : ["token"];
   return {
     "GET /api/about": async ({ request, response, client }): Promise<About> => {

@@ -49,7 +49,7 @@ function outlook(machines: readonly MachineView[]): { readonly when: string; rea
   if (full) return { when: "now", why: `${full.name} is full` };
   if (hiddenParts().includes("activity")) return { when: noValue, why: "takes a key with the observe:* right" };
   const [firstToFill] = machines
-    .flatMap(({ name, forecast }) => (forecast ? [{ name, ...forecast }] : []))
+    .flatMap(({ name, state, forecast }) => (forecast && state !== "down" ? [{ name, ...forecast }] : []))
     .sort((a, b) => (a.fullInMs ?? Number.MAX_VALUE) - (b.fullInMs ?? Number.MAX_VALUE));
   if (!firstToFill) return { when: noValue, why: "still measuring the growth" };
   const rate = `at the rate of the last ${formatRoughly(firstToFill.observedMs)}`;
