@@ -249,6 +249,8 @@ interface SuperNodeConfig {
   readonly partitions: number;
   /** How many DataNodes must have joined before files are spread over them; 0 means as many as there are replicas. */
   readonly initialNodes: number;
+  /** Whether a new cluster has the bucket `files`. Default: true. */
+  readonly hasFirstBucket?: boolean;
   /** A DataNode that is silent for this long is suspect. */
   readonly suspectAfterMs: number;
   /** A DataNode that is silent for this long is down. */

@@ -1141,6 +1141,36 @@ interface BucketSettings {
 }
 /** Each document that is named is replaced as a whole; `null` removes it. */
 type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
+/** The calls of MinIO's admin API, as a gateway passes them to the SuperNode. */
+/**
+ * `name` is what the task is about: the access key of a user or of a service account, or the name of a group, a policy
+ * or a bucket. Tasks that attach policies take `user/ACCESS_KEY` or `group/NAME`. `names` are members, policies, or the
+ * users whose service accounts are listed.
+ */
+type AdminTask =
+  | "info"
+  | `${"get" | "set"}-quota`
+  | `${"add" | "remove" | "get" | "enable"}-user`
+  | `${"add" | "remove"}-members`
+  | `${"get" | "enable"}-group`
+  | `${"set" | "remove" | "get"}-policy`
+  | `${"attach" | "detach" | "replace"}-policies`
+  | `${"add" | "update" | "remove" | "get"}-account`
+  | `list-${"users" | "groups" | "policies" | "entities" | "accounts" | "all-accounts"}`;
+/** Why a task was not done, in the cases that MinIO's clients tell apart. */
+declare const adminObstacles: readonly [
+  "no-user",
+  "no-group",
+  "no-policy",
+  "no-account",
+  "no-bucket",
+  "not-a-user",
+  "access-key-taken",
+  "group-not-empty",
+  "policy-in-use",
+  "unchanged",
+];
+type AdminObstacle = (typeof adminObstacles)[number];
 /**
  * - `agreed`: the clocks of most machines agree. In all other states, nothing expires.
  * - `starting`: the clocks have not been compared yet, or the cluster is forming.
@@ -2113,12 +2143,114 @@ interface AccessKeys {
   /**
    * Yields all keys with their secrets, immediately and after each change, for services that check signatures. Survives
    * SuperNode restarts, waiting up to `timeoutMs` for it to return. Never ends by itself.
+   *
+   * @param options.confirms for gateways: asking for the next set tells the SuperNode that the last one is enforced
    */
-  watch(options?: OperationOptions): AsyncIterable<AccessKeySet>;
+  watch(
+    options?: OperationOptions & {
+      readonly confirms?: boolean;
+    },
+  ): AsyncIterable<AccessKeySet>;
 }
 interface RevocationResult {
   /** The ids of the DataNodes that were not reached; 0 stands for the SuperNode. */
   readonly unreached: readonly number[];
+}
+interface NamedPolicy {
+  readonly name: string;
+  /** JSON text, as it was saved. */
+  readonly policy: string;
+}
+interface GroupInfo {
+  readonly name: string;
+  /** Rules, as a key has them. */
+  readonly allow: readonly string[];
+  readonly policies: readonly string[];
+  /** Its members are treated as if they were not in it. If {@link Access.setGroup} omits this, it stays as it is. */
+  readonly disabled?: boolean | undefined;
+}
+interface SetDocumentOptions extends OperationOptions {
+  /** Only reports whether it would change. */
+  readonly dryRun?: boolean | undefined;
+}
+interface AccessQuestion {
+  /** The name of a user, a service account or a role; `anonymous`; or `group/NAME`. */
+  readonly who: string;
+  /** Such as `s3:GetObject`, or just `GetObject`. */
+  readonly action: string;
+  /** `BUCKET/PATH`, `BUCKET`, or for a listing `BUCKET/PREFIX`. Absent for an action on the cluster. */
+  readonly resource?: string | undefined;
+  /**
+   * Values of condition keys, such as `aws:SourceIp`. For a role, `jwt:groups` has the values of its groups claim,
+   * separated by commas.
+   */
+  readonly context?: Readonly<Record<string, string>> | undefined;
+}
+interface AccessAnswer {
+  readonly allowed: boolean;
+  /** Such as `denied by statement 2 of policy office-only`. */
+  readonly reason: string;
+  /** The statement as JSON, or the rules, that decide. Absent if nothing allows the request. */
+  readonly statement?: string;
+}
+interface BucketAccessInfo {
+  /** As in {@link AccessQuestion}. What `anonymous` may do by the bucket's policy, everybody may. */
+  readonly who: string;
+  /** The most that it may do, written as rules. */
+  readonly allow: readonly string[];
+  /** Where that is written. */
+  readonly sources: readonly string[];
+  /** A condition, a pattern, a Deny or a limit takes something away. */
+  readonly restricted: boolean;
+}
+/**
+ * Named policies, groups and sessions; users, service accounts and roles are in `keys`. All calls need the right to
+ * operate. Changes reach every node and gateway within a second, and apply to calls in progress too.
+ *
+ * @throws QuorumError `unavailable` if no SuperNode answers; `precondition_failed` while a process of the cluster runs a
+ * release without policies
+ */
+interface Access {
+  /** Sorted by name. */
+  policies(options?: OperationOptions): Promise<readonly NamedPolicy[]>;
+  /**
+   * Creates or replaces a policy.
+   *
+   * @param policy an IAM policy as JSON text, at most 20 KiB
+   * @returns whether anything has changed
+   * @throws QuorumError `invalid_argument`, with the place of the mistake
+   */
+  setPolicy(name: string, policy: string, options?: SetDocumentOptions): Promise<boolean>;
+  /** @returns whether it existed. @throws QuorumError `precondition_failed` while a key or a group has it */
+  deletePolicy(name: string, options?: SetDocumentOptions): Promise<boolean>;
+  /** Sorted by name. The members are the keys that name a group. */
+  groups(options?: OperationOptions): Promise<readonly GroupInfo[]>;
+  /** Creates or replaces a group. @returns whether anything has changed. @throws QuorumError `not_found` for a policy */
+  setGroup(name: string, group: Partial<Omit<GroupInfo, "name">>, options?: SetDocumentOptions): Promise<boolean>;
+  /** @returns whether it existed. @throws QuorumError `precondition_failed` while it has members, or a role maps to it */
+  deleteGroup(name: string, options?: SetDocumentOptions): Promise<boolean>;
+  /** How a request would be decided, as of now. It sends no request to the file. */
+  check(question: AccessQuestion, options?: OperationOptions): Promise<AccessAnswer>;
+  /** Who can reach a bucket: `anonymous`, then the groups, then the keys. */
+  reach(bucket: string, options?: OperationOptions): Promise<readonly BucketAccessInfo[]>;
+  /**
+   * Ends one session, with its renewals, or all sessions that a person has of a role. That person can log in again.
+   * Works while no SuperNode is up. To end all sessions of a key, revoke the key.
+   *
+   * @param target `session` is the id in the audit log, or the session's access key. `person` is the name in the audit
+   *   log, or the claim `sub`
+   */
+  revokeSessions(
+    target:
+      | {
+          readonly session: string;
+        }
+      | {
+          readonly role: string;
+          readonly person: string;
+        },
+    options?: OperationOptions,
+  ): Promise<RevocationResult>;
 }
 /** An S3 gateway. */
 interface GatewayInfo {
@@ -2129,6 +2261,7 @@ interface GatewayInfo {
   readonly version: string;
   /** `down`: it has not reported for 10 seconds. */
   readonly state: "up" | "down";
+  /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
 interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version"> {
@@ -2137,15 +2270,57 @@ interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version">
   /** Removes the gateway from the list. */
   readonly stopping: boolean;
 }
+/** A call of MinIO's admin API. What is absent stays as it is. */
+interface AdminRequest {
+  readonly task: AdminTask;
+  readonly name?: string | undefined;
+  readonly names?: readonly string[] | undefined;
+  readonly secretKey?: string | undefined;
+  readonly enabled?: boolean | undefined;
+  /** JSON text. For a service account, an empty text removes its limit. */
+  readonly policy?: string | undefined;
+  /** The access key of the user that a new service account belongs to. Default: the caller. */
+  readonly parent?: string | undefined;
+  readonly label?: string | undefined;
+  readonly description?: string | undefined;
+  /** 0 means never. */
+  readonly expiresAtMs?: number | undefined;
+  /** 0 means none. */
+  readonly quotaBytes?: number | undefined;
+}
+interface AdminCaller extends Omit<Origin, "authType"> {
+  readonly accessKey: string;
+  readonly sessionToken?: string | undefined;
+}
+interface AdminResult {
+  /** Set if the task was not done. */
+  readonly obstacle: AdminObstacle | undefined;
+  readonly keys: readonly AccessKeyInfo[];
+  readonly groups: readonly GroupInfo[];
+  readonly policies: readonly NamedPolicy[];
+  /** The policies that were attached or detached. */
+  readonly changed: readonly string[];
+  readonly quotaBytes: number;
+  /** The revision of the keys that has the change. */
+  readonly revision: number;
+}
 /** The S3 gateways of the cluster. */
 interface Gateways {
   /**
-   * Sorted by address. A gateway is left out once it has been stopped, or has been down for an hour. After a SuperNode
-   * has started or taken over, the list takes a few seconds to fill. Gateways of earlier releases are not listed.
+   * Sorted by address. A gateway is left out once it has been stopped, or has been down for an hour, unless all
+   * DataNodes of its machine are down too. After a SuperNode has started or taken over, the list takes up to 10 seconds
+   * to fill. Gateways of earlier releases are not listed.
    */
   list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
   /** Called by each gateway every 3 seconds. It is not retried. */
   report(report: GatewayReport, options?: OperationOptions): Promise<void>;
+  /**
+   * For gateways: does a task with the rights of the caller, whose signature the gateway has checked. Resolves once
+   * the gateways that are connected enforce it, or after waiting 10 seconds for one.
+   *
+   * @throws QuorumError `permission_denied`, `invalid_argument`, `unavailable`, `unknown_outcome`
+   */
+  administer(caller: AdminCaller, request: AdminRequest, options?: OperationOptions): Promise<AdminResult>;
 }
 interface ShareOptions extends OperationOptions {
   /** How long the link works, in milliseconds: 1 second to 7 days. Default: 24 hours. */
@@ -2952,102 +3127,6 @@ interface WorkloadReports {
   save(report: string, options?: OperationOptions): Promise<void>;
   /** Newest first. */
   list(options?: OperationOptions): Promise<readonly string[]>;
-}
-interface NamedPolicy {
-  readonly name: string;
-  /** JSON text, as it was saved. */
-  readonly policy: string;
-}
-interface GroupInfo {
-  readonly name: string;
-  /** Rules, as a key has them. */
-  readonly allow: readonly string[];
-  readonly policies: readonly string[];
-  /** Its members are treated as if they were not in it. If {@link Access.setGroup} omits this, it stays as it is. */
-  readonly disabled?: boolean | undefined;
-}
-interface SetDocumentOptions extends OperationOptions {
-  /** Only reports whether it would change. */
-  readonly dryRun?: boolean | undefined;
-}
-interface AccessQuestion {
-  /** The name of a user, a service account or a role; `anonymous`; or `group/NAME`. */
-  readonly who: string;
-  /** Such as `s3:GetObject`, or just `GetObject`. */
-  readonly action: string;
-  /** `BUCKET/PATH`, `BUCKET`, or for a listing `BUCKET/PREFIX`. Absent for an action on the cluster. */
-  readonly resource?: string | undefined;
-  /**
-   * Values of condition keys, such as `aws:SourceIp`. For a role, `jwt:groups` has the values of its groups claim,
-   * separated by commas.
-   */
-  readonly context?: Readonly<Record<string, string>> | undefined;
-}
-interface AccessAnswer {
-  readonly allowed: boolean;
-  /** Such as `denied by statement 2 of policy office-only`. */
-  readonly reason: string;
-  /** The statement as JSON, or the rules, that decide. Absent if nothing allows the request. */
-  readonly statement?: string;
-}
-interface BucketAccessInfo {
-  /** As in {@link AccessQuestion}. What `anonymous` may do by the bucket's policy, everybody may. */
-  readonly who: string;
-  /** The most that it may do, written as rules. */
-  readonly allow: readonly string[];
-  /** Where that is written. */
-  readonly sources: readonly string[];
-  /** A condition, a pattern, a Deny or a limit takes something away. */
-  readonly restricted: boolean;
-}
-/**
- * Named policies, groups and sessions; users, service accounts and roles are in `keys`. All calls need the right to
- * operate. Changes reach every node and gateway within a second, and apply to calls in progress too.
- *
- * @throws QuorumError `unavailable` if no SuperNode answers; `precondition_failed` while a process of the cluster runs a
- * release without policies
- */
-interface Access {
-  /** Sorted by name. */
-  policies(options?: OperationOptions): Promise<readonly NamedPolicy[]>;
-  /**
-   * Creates or replaces a policy.
-   *
-   * @param policy an IAM policy as JSON text, at most 20 KiB
-   * @returns whether anything has changed
-   * @throws QuorumError `invalid_argument`, with the place of the mistake
-   */
-  setPolicy(name: string, policy: string, options?: SetDocumentOptions): Promise<boolean>;
-  /** @returns whether it existed. @throws QuorumError `precondition_failed` while a key or a group has it */
-  deletePolicy(name: string, options?: SetDocumentOptions): Promise<boolean>;
-  /** Sorted by name. The members are the keys that name a group. */
-  groups(options?: OperationOptions): Promise<readonly GroupInfo[]>;
-  /** Creates or replaces a group. @returns whether anything has changed. @throws QuorumError `not_found` for a policy */
-  setGroup(name: string, group: Partial<Omit<GroupInfo, "name">>, options?: SetDocumentOptions): Promise<boolean>;
-  /** @returns whether it existed. @throws QuorumError `precondition_failed` while it has members, or a role maps to it */
-  deleteGroup(name: string, options?: SetDocumentOptions): Promise<boolean>;
-  /** How a request would be decided, as of now. It sends no request to the file. */
-  check(question: AccessQuestion, options?: OperationOptions): Promise<AccessAnswer>;
-  /** Who can reach a bucket: `anonymous`, then the groups, then the keys. */
-  reach(bucket: string, options?: OperationOptions): Promise<readonly BucketAccessInfo[]>;
-  /**
-   * Ends one session, with its renewals, or all sessions that a person has of a role. That person can log in again.
-   * Works while no SuperNode is up. To end all sessions of a key, revoke the key.
-   *
-   * @param target `session` is the id in the audit log, or the session's access key. `person` is the name in the audit
-   *   log, or the claim `sub`
-   */
-  revokeSessions(
-    target:
-      | {
-          readonly session: string;
-        }
-      | {
-          readonly role: string;
-          readonly person: string;
-        },
-    options?: OperationOptions,
-  ): Promise<RevocationResult>;
 }
 /** A namespace of files with its own quorums, which never change. */
 interface BucketInfo {
@@ -4070,6 +4149,8 @@ interface ConnectOptions {
   readonly endpoints: readonly string[];
   /** How long to look for a SuperNode. Default 5,000. */
   readonly timeoutMs?: number;
+  /** Ends that search with `cancelled`. It has no effect once the client is connected. */
+  readonly signal?: AbortSignal | undefined;
   /**
    * Caches the cluster view in this file, and connects from the cache while no SuperNode answers: files can then be
    * read and written as usual. Only its owner can read it. Several processes may share it. Default: no cache.
@@ -4239,6 +4320,9 @@ export {
   type ActivityFigures,
   type ActivityOptions,
   type ActivitySample,
+  type AdminCaller,
+  type AdminRequest,
+  type AdminResult,
   type AppendOptions,
   type ApplyLayoutOptions,
   type Audit,

@@ -133,7 +133,7 @@ test.each([
   ["server ~/data --access-key admin --secret-key password", user, "must differ"],
   ["server ~/data", "ROOT_USER=admin", "set together"],
   ["server ~/data", "ROOT_USER=ab ROOT_PASSWORD=password", "3 to 128"],
-  ["server ~/data", "ROOT_USER=admin ROOT_PASSWORD=7letter", "8 to 128"],
+  ["server ~/data", "ROOT_USER=admin ROOT_PASSWORD=7letter", "8 to 512"],
   ["server ~/data", "ROOT_USER=admin ROOT_PASSWORD_FILE=~/missing", "does not exist"],
   ["server ~/data", "DEFAULT_BUCKETS=site:open", "none, download, upload or public"],
   ["server ~/data", "NOTIFY_WEBHOOK_ENABLE_A=on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_A must be"],
