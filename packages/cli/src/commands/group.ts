@@ -15,7 +15,7 @@ const set = command({
   options: {
     allow: grantOptions.allow,
     policy: grantOptions.policy,
-    disabled: { type: "boolean", describe: "Treat its members as if they were not in it; --no-disabled ends that" },
+    disabled: { type: "boolean", describe: "Refuse its members everything; --no-disabled ends that" },
   },
   canBeSilent: true,
   examples: [["$0 group set staff --allow read,list:docs --policy own-folder", "Every member gets both"]],

@@ -25,7 +25,7 @@ export interface GroupInfo {
   /** Rules, as a key has them. */
   readonly allow: readonly string[];
   readonly policies: readonly string[];
-  /** Its members are treated as if they were not in it. If {@link Access.setGroup} omits this, it stays as it is. */
+  /** Its members are refused everything. If {@link Access.setGroup} omits this, it stays as it is. */
   readonly disabled?: boolean | undefined;
 }
 

@@ -164,14 +164,11 @@ class AccountPlanner {
     if (!isValidPair({ accessKey, secretKey }, say)) return;
     const name = this.#keyName(accessKey, say);
     const groups = source.groups.filter(({ members }) => members.includes(accessKey));
-    const disabledGroup = groups.find((group) => !group.enabled);
     const usesName = [...policies, ...groups.flatMap((group) => group.policies)].some((policy) =>
       callerName.test(this.#policies.get(policy)?.text ?? ""),
     );
-    const doubt = disabledGroup
-      ? `MinIO refuses the members of the disabled group ${disabledGroup.name} everything`
-      : name !== accessKey && usesName && "its policies depend on its name";
-    if (enabled && doubt) say(`it is disabled, because ${doubt}`);
+    const doubt = name !== accessKey && usesName;
+    if (enabled && doubt) say("it is disabled, because its policies depend on its name");
     const key = {
       name,
       allow: [],

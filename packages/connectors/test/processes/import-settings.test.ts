@@ -75,7 +75,7 @@ describeProgram("minio")("from MinIO", () => {
     expect(lines).toMatch(/^bucket reports: .* tmp\/ will have versions too$/m);
     expect(lines).toMatch(/^policy keep-all: it is named keep-all-\w{8} here, because its name is taken$/m);
     expect(lines).toMatch(/^user admin: it is named admin-\w{8} here/m);
-    expect(lines).toMatch(/^user suspended: it is disabled, because .* group former/m);
+    expect(lines).not.toMatch(/^user suspended:/m);
     expect(await fs.buckets.list({ internal: true })).not.toContainEqual(expect.objectContaining({ name: ".imports" }));
     expect(linesOf(await fromMinio().verify(["site"]))).toMatch(
       /^bucket site: missing here$[^]*^user alice: missing here$/m,

@@ -14,7 +14,7 @@ export interface Group {
   /** As in `--allow`. */
   readonly rules: readonly string[];
   readonly policies: readonly string[];
-  /** Its members are then treated as if they were not in it. */
+  /** Its members are then refused everything, as in MinIO. */
   readonly disabled?: boolean | undefined;
 }
 
@@ -85,7 +85,7 @@ export class Identities {
     if (!key.identity && furtherGroups.length === 0) return { kind: "key", name, rules: key.rules };
     const owner = parent ?? key;
     const groupNames = [...new Set([...(owner.identity?.groups ?? []), ...furtherGroups])];
-    const groups = groupNames.flatMap((group) => this.#group(group) ?? []);
+    const groups = groupNames.map((group) => this.#group(group));
     const own = (owner.identity?.policies ?? []).map((policy) => this.#policy(policy));
     const limits = [key, ...(parent ? [parent] : [])].flatMap(({ name: limited, identity }) =>
       identity?.limit ? [compileStoredPolicy(identity.limit, { title: `the limit of ${limited}` })] : [],
@@ -99,7 +99,7 @@ export class Identities {
       principals: [
         `${owner.identity?.trust ? "role" : "user"}/${owner.name}`,
         ...(parent ? [`user/${name}`] : []),
-        ...groups.map((group) => `group/${group.name}`),
+        ...groupNames.map((group) => `group/${group}`),
       ],
     };
   }
@@ -109,9 +109,7 @@ export class Identities {
     if (!identity) return "";
     const groups = [...identity.groups, ...Object.values(identity.trust?.groupByClaim ?? {})];
     const texts = (policies: readonly Policy[]) => policies.flat().map(({ text }) => text);
-    const groupTexts = groups
-      .flatMap((name) => this.#group(name) ?? [])
-      .map(({ rules, policies }) => [rules, texts(policies)]);
+    const groupTexts = groups.map((name) => this.#group(name)).map(({ rules, policies }) => [rules, texts(policies)]);
     return JSON.stringify([identity, texts(identity.policies.map((name) => this.#policy(name))), groupTexts]);
   }
 
@@ -142,14 +140,14 @@ export class Identities {
     return policy;
   }
 
-  /** Undefined if it is disabled. */
-  #group(name: string): { name: string; rules: readonly AccessRule[]; policies: readonly Policy[] } | undefined {
+  #group(name: string): { readonly rules: readonly AccessRule[]; readonly policies: readonly Policy[] } {
     try {
       const { rules, policies, disabled } = parseGroup(this.#texts.get(`group/${name}`) ?? "");
-      if (disabled) return undefined;
-      return { name, rules: rules.map(parseAccessRule), policies: policies.map((policy) => this.#policy(policy)) };
+      // Merely leaving the group out would lift its Deny statements.
+      if (disabled) return { rules: [], policies: [refusingPolicy(`group ${name}`, "disabled")] };
+      return { rules: rules.map(parseAccessRule), policies: policies.map((policy) => this.#policy(policy)) };
     } catch {
-      return { name, rules: [], policies: [refusingPolicy(`group ${name}`)] };
+      return { rules: [], policies: [refusingPolicy(`group ${name}`)] };
     }
   }
 }

@@ -37,9 +37,9 @@ export function compilePolicy(text: string, owner: PolicyOwner): Policy {
 }
 
 /** Stands in for a policy that is lost, or that only a later release can read. It might have denied anything. */
-export function refusingPolicy(title: string): Policy {
+export function refusingPolicy(title: string, state = "missing or unreadable"): Policy {
   const reach = (): Reach => ({ actions, prefixes: [""], listPrefixes: [""], isRestricted: false });
-  return [{ effect: "Deny", source: `${title}, which is missing or unreadable`, text: "", applies: () => true, reach }];
+  return [{ effect: "Deny", source: `${title}, which is ${state}`, text: "", applies: () => true, reach }];
 }
 
 /** For a policy that was checked when it was saved. Never throws. */
