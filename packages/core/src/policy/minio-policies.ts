@@ -1,6 +1,6 @@
-/** Policies as MinIO's users write them. They are in the same language as ours, but for the reach of a Resource. */
+/** Policies as MinIO's users write them. They are in the same language as ours, but some words reach further. */
 import { isRecord } from "../access/document-checks.js";
-import { scopeOf } from "./actions.js";
+import { type Action, actionOnVersion, scopeOf } from "./actions.js";
 import { compilePolicy } from "./policy.js";
 
 type Statement = Readonly<Record<string, unknown>>;
@@ -24,11 +24,12 @@ export const minioPolicies: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Marks the statements that {@link fromMinioPolicy} adds. */
-const addedSid = "BucketsAsInMinIO";
+const addedSid = "AsInMinIO";
 
 /**
  * The policy that means here what this one means in MinIO, for a user, a group or a service account. There,
- * `arn:aws:s3:::BUCKET/*` also covers the bucket itself, so each statement that relies on that gets a twin.
+ * `arn:aws:s3:::BUCKET/*` also covers the bucket itself, and an action such as `s3:GetObject` also covers older
+ * versions. Each statement that this concerns gets twins that say so, whether it allows or denies.
  *
  * @throws QuorumError `invalid_argument` if it cannot be enforced
  */
@@ -38,14 +39,14 @@ export function fromMinioPolicy(given: string): string {
   compilePolicy(text, { title: "the policy" });
   const { document, statements } = parse(text);
   const known = new Set(statements.map((statement) => JSON.stringify(statement)));
-  const twins = statements.flatMap(twinOf).filter((twin) => !known.has(JSON.stringify(twin)));
+  const twins = statements.flatMap(twinsOf).filter((twin) => !known.has(JSON.stringify(twin)));
   return twins.length === 0 ? text : JSON.stringify({ ...document, Statement: [...statements, ...twins] });
 }
 
 /** Undoes {@link fromMinioPolicy}, for MinIO's clients, which also insist on a list of statements. */
 export function toMinioPolicy(text: string): { readonly Statement: readonly object[] } {
   const { document, statements } = parse(text);
-  const twins = new Set(statements.flatMap(twinOf).map((twin) => JSON.stringify(twin)));
+  const twins = new Set(statements.flatMap(twinsOf).map((twin) => JSON.stringify(twin)));
   return { ...document, Statement: statements.filter((statement) => !twins.has(JSON.stringify(statement))) };
 }
 
@@ -55,16 +56,27 @@ function parse(text: string) {
   return { document, statements: [document["Statement"]].flat().filter(isRecord) };
 }
 
-function twinOf(statement: Statement): readonly Statement[] {
+function twinsOf(statement: Statement): readonly Statement[] {
+  if (statement["Sid"] === addedSid) return [];
+  const named = actionsOf(statement);
+  const onVersions = named.map((one) =>
+    one === "s3:ListBucket" ? "s3:ListBucketVersions" : actionOnVersion(one, "any"),
+  );
+  const implied = statement["Action"] === undefined ? [] : onVersions.filter((action) => !named.includes(action));
+  const forVersions = implied.length > 0 ? [{ ...statement, Sid: addedSid, Action: implied }] : [];
   const resources = [statement["Resource"] ?? []].flat().map(String);
-  if (resources.some((resource) => resource === "*" || allBuckets.includes(resource))) return [];
+  const hasAllBuckets = resources.some((resource) => resource === "*" || allBuckets.includes(resource));
   const buckets = resources.flatMap((resource) => /^([^/]+)\/\*+$/.exec(resource)?.[1] ?? []);
-  const Resource = buckets.filter((bucket) => !resources.includes(bucket));
-  return Resource.length > 0 && namesBucketAction(statement) ? [{ ...statement, Sid: addedSid, Resource }] : [];
+  const Resource = hasAllBuckets ? [] : buckets.filter((bucket) => !resources.includes(bucket));
+  const forBuckets = [statement, ...forVersions]
+    .filter((one) => Resource.length > 0 && actionsOf(one).some((action) => scopeOf(action) === "bucket"))
+    .map((one) => ({ ...one, Sid: addedSid, Resource }));
+  return [...forVersions, ...forBuckets];
 }
 
-function namesBucketAction({ Effect, Action, NotAction }: Statement): boolean {
+/** The actions on buckets and objects that a statement names. */
+function actionsOf({ Effect, Action, NotAction }: Statement): readonly Action[] {
   const everywhere = JSON.stringify({ Statement: { Effect, Action, NotAction, Resource: "*" } });
-  const reach = compilePolicy(everywhere, { title: "the policy" })[0]?.reach({ kind: "anonymous", rules: [] }, "any");
-  return reach?.actions.some((action) => scopeOf(action) === "bucket") === true;
+  const [compiled] = compilePolicy(everywhere, { title: "the policy" });
+  return compiled?.reach({ kind: "anonymous", rules: [] }, "any")?.actions ?? [];
 }

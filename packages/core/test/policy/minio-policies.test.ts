@@ -26,6 +26,12 @@ test.each(["admin:CreateUser", "admin:Heal", "kms:*"])("a bucket's policy cannot
   expect(() => bucketPolicy(allow(action, "*", { Principal: "*" }))).toThrow("Statement[0].Action");
 });
 
+test("an action covers older versions as in MinIO, in a Deny too", () => {
+  const outcomeOf = (action, ...statements) => ask(userWith(textOf(...statements)), action, "box/a").outcome;
+  expect(outcomeOf("s3:GetObjectVersion", allow("s3:GetObject", arn("box/*")))).toBe("allowed");
+  expect(outcomeOf("s3:DeleteObjectVersion", allow("s3:*", "*"), deny("s3:DeleteObject", arn("box/a")))).toBe("denied");
+});
+
 test("BUCKET/* covers the bucket as in MinIO, in a Deny too, and the policy reads back as it was written", () => {
   const text = textOf(allow("s3:*", [arn("box/*"), arn("cup/a/*"), arn("jar/*")]), deny("s3:List*", arn("jar/*")));
   const outcomes = ["box", "cup", "jar"].map((bucket) => ask(userWith(text), "s3:ListBucket", bucket).outcome);

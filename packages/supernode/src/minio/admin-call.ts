@@ -48,6 +48,13 @@ export function requireAdmin(call: AdminCall, action: AdminAction | "quorumfs:Op
   throw notAllowed(call.caller, `to do this (${action}: ${describeDecision(decision)})`);
 }
 
+/** As in MinIO, the action that enables is enough to disable, too. */
+export function requireMaySwitch(call: AdminCall, kind: "User" | "Group"): void {
+  const disable = `admin:Disable${kind}` as const;
+  const isNamed = decideFor(call.caller, { action: disable }).statement !== undefined;
+  requireAdmin(call, call.request.enabled === false && isNamed ? disable : `admin:Enable${kind}`);
+}
+
 /** Only a user as MinIO has them. Other keys get no right that their operator has not given them. */
 function looksAfterItself({ caller }: AdminCall, owner: AccessKey): boolean {
   const isNamedByAccessKey = owner.pairs.some(({ accessKey }) => owner.name.startsWith(accessKey));

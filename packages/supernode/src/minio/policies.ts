@@ -1,5 +1,12 @@
 /** The tasks of `mc admin policy` and `mc admin group`. */
-import { type AdminTask, type Group, invalidArgument, minioPolicies, parseGroup } from "@quorumfs/core";
+import {
+  type AdminTask,
+  fromMinioPolicy,
+  type Group,
+  invalidArgument,
+  minioPolicies,
+  parseGroup,
+} from "@quorumfs/core";
 import { type AccessKey, SetAccessKeyRequest } from "@quorumfs/proto";
 import {
   type AdminCall,
@@ -10,6 +17,7 @@ import {
   keysWhere,
   type Outcome,
   requireAdmin,
+  requireMaySwitch,
   type Task,
 } from "./admin-call.js";
 
@@ -85,7 +93,7 @@ export const policyTasks = {
   },
   async "enable-group"(call) {
     const { name, enabled = true } = call.request;
-    requireAdmin(call, enabled ? "admin:EnableGroup" : "admin:DisableGroup");
+    requireMaySwitch(call, "Group");
     const group = findGroup(call, name);
     if (!group) return "no-group";
     await saveGroup(call, name, { ...group, disabled: !enabled });
@@ -118,7 +126,8 @@ async function changePolicies(
   if (added.length < add.length) return "no-policy";
   if (add.length + remove.length === 0) return "unchanged";
   for (const policy of added) {
-    if (!call.keys.state.documents.has(`policy/${policy.name}`)) await save(call, policy);
+    if (!call.keys.state.documents.has(`policy/${policy.name}`))
+      await save(call, { ...policy, text: fromMinioPolicy(policy.text) });
   }
   if (user) await changeUser(call, user, { policies: { add, remove } });
   if (group) await saveGroup(call, name, { ...group, policies: after });

@@ -13,6 +13,7 @@ import {
   keysWhere,
   type Outcome,
   requireAdmin,
+  requireMaySwitch,
   type Task,
 } from "./admin-call.js";
 
@@ -31,7 +32,7 @@ export const userTasks = {
   },
   async "enable-user"(call) {
     const { name, enabled = true } = call.request;
-    requireAdmin(call, enabled ? "admin:EnableUser" : "admin:DisableUser");
+    requireMaySwitch(call, "User");
     const user = findUser(call, name);
     if (!user) return "no-user";
     if (user.name === call.caller.name) throw invalidArgument("a user cannot change its own status");
