@@ -538,6 +538,9 @@ importers:
       '@quorumfs/service':
         specifier: workspace:*
         version: link:../service
+      hash-wasm:
+        specifier: 4.13.0
+        version: 4.13.0
     devDependencies:
       '@aws-sdk/client-s3':
         specifier: 3.1194.0

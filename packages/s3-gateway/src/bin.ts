@@ -96,7 +96,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
   const clock = followClusterTime({ time: fs.time, machine: systemClock(), log, signal: closing.signal });
   const random = systemRandom();
   const keys = new CachedAccessKeys({
-    watch: (signal) => fs.keys.watch({ signal }),
+    watch: (signal) => fs.keys.watch({ signal, confirms: true }),
     file: privateFile(join(dataDirectory, "access-keys")),
     clock,
     random,

@@ -73,6 +73,16 @@ const statusOf = {
   TooManyBuckets: 400,
   ValidationError: 400,
   XAmzContentSHA256Mismatch: 400,
+  XMinioAdminGroupNotEmpty: 400,
+  XMinioAdminInvalidArgument: 400,
+  XMinioAdminNoSuchGroup: 404,
+  XMinioAdminNoSuchPolicy: 404,
+  XMinioAdminNoSuchUser: 404,
+  XMinioAdminPolicyChangeAlreadyApplied: 400,
+  XMinioAdminVersionMismatch: 426,
+  XMinioIAMPolicyInUse: 400,
+  XMinioIAMServiceAccountNotAllowed: 400,
+  XMinioInvalidIAMCredentials: 404,
 } as const;
 
 export type S3ErrorCode = keyof typeof statusOf;

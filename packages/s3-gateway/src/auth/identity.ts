@@ -16,6 +16,8 @@ export interface Credentials {
   readonly anonymousRules: readonly AccessRule[];
   /** Without it, keys have only their rules, and there are no sessions. */
   readonly directory?: Directory | undefined;
+  /** Grows with every change of the keys. */
+  readonly revision?: number | undefined;
 }
 
 /** The caller, and what it may do. */

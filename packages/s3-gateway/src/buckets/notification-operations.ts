@@ -31,7 +31,11 @@ export function notificationRulesOfXml(body: Uint8Array): NotificationRule[] {
   const root = parseXml(body, "NotificationConfiguration");
   const unsupportedKinds = ["TopicConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration"];
   if (unsupportedKinds.some((name) => root.first(name))) throw unknownTarget("Only a QueueConfiguration is supported");
-  return requireOnlyChildren(root, ["QueueConfiguration"]).all("QueueConfiguration").map(ruleOf);
+  const queues = requireOnlyChildren(root, ["QueueConfiguration"]).all("QueueConfiguration");
+  const rules = queues.map(ruleOf);
+  // `mc event add` appends its rule without an id each time that a script runs.
+  const contents = rules.map((rule) => JSON.stringify({ ...rule, id: "" }));
+  return rules.filter((_rule, index) => queues[index]?.text("Id") || contents.indexOf(contents[index] ?? "") === index);
 }
 
 function ruleOf(queue: XmlElement, index: number): NotificationRule {

@@ -339,6 +339,7 @@ export function operationOf(
 export const operationNames: readonly string[] = [
   "Health",
   "Preflight",
+  "Admin",
   ...stsOperationNames,
   ...new Set(Object.values(tables).flatMap((rows) => rows.map(([, , name]) => name))),
 ];

@@ -1,16 +1,18 @@
 /** Handles one request: authenticates it, finds its operation, checks the permission, and reports the outcome. */
 import type { ServerResponse } from "node:http";
-import { type ActionRequest, auditNameOf, type IpRange, parseIpRange } from "@quorumfs/core";
+import { type ActionRequest, assert, auditNameOf, type IpRange, parseIpRange } from "@quorumfs/core";
 import type { RefusalAudit, TokenVerifier } from "@quorumfs/security";
 import { isEncrypted, allowsPlaintextDefault } from "@quorumfs/service/http";
+import { adminErrorAnswer, isAdminRequest, quotaAttemptOf } from "../admin/admin-request.js";
 import { actingFor } from "../auth/acting-for.js";
 import { authenticate, checkOperationIsSigned } from "../auth/authenticate.js";
 import { RequestAccess } from "../auth/authorize.js";
-import type { Credentials, Identity } from "../auth/identity.js";
+import { type Credentials, type Identity, withSession } from "../auth/identity.js";
 import { RequestOrigin } from "../auth/origin.js";
 import { checkPostPolicy } from "../auth/post-policy.js";
 import { type Attempt, attemptOf, operationNeeding, type RefusedRequest } from "../auth/attempt.js";
 import { RunningRequests } from "../auth/running-requests.js";
+import { isSignedV4 } from "../auth/signature-v4.js";
 import { discardBody } from "../body/discard-body.js";
 import { readForm } from "../body/form.js";
 import { openBody } from "../body/request-body.js";
@@ -80,13 +82,18 @@ export class RequestHandler {
       if (failure.status === 403 && state.attempt) {
         this.#audit(exchange, { ...state.attempt, reason: failure.code, requestId });
       }
+      if (failure.status === 403 && state.adminCall) {
+        const fields = { ...state.adminCall, address: request.socket.remoteAddress, code: failure.code };
+        this.#failures.warn("s3.admin-refused", { requestId, ...fields });
+      }
       // A client that has disconnected gets no answer.
       if (failure.status >= 500 && !response.destroyed) {
         const { operation } = state;
         this.#failures.warn("s3.request-failed", { requestId, operation, code: failure.code, error: failure });
       }
       const resource = request.url?.split("?")[0] ?? "";
-      answer = state.isSts ? stsErrorAnswer(failure, requestId) : errorAnswer(failure, { resource, requestId });
+      const answerOf = state.operation === "Admin" ? adminErrorAnswer : errorAnswer;
+      answer = state.isSts ? stsErrorAnswer(failure, requestId) : answerOf(failure, { resource, requestId });
     }
     if (exchange.expectsContinue && !state.hasSentContinue) {
       // The client may or may not send the body now, so the start of its next request is unknown.
@@ -158,6 +165,7 @@ export class RequestHandler {
     }
     const address = addressOf(head, config.domains);
     if (address.bucket === undefined && isStsRequest(head)) return this.#answerSts(exchange, head, requestId, state);
+    if (isAdminRequest(head, address, context.buckets)) return this.#answerAdmin(exchange, head, state);
     const { bucket = "", isBucketInHost } = address;
     // The bucket may have CORS rules of its own.
     if (config.corsOrigins.length === 0 && context.buckets.find(bucket)?.settingsRevision)
@@ -254,6 +262,39 @@ export class RequestHandler {
     );
   }
 
+  async #answerAdmin(exchange: Exchange, head: RequestHead, state: RequestState): Promise<Answer> {
+    const { request, response } = exchange;
+    const { context, credentials, config, reports } = this.#options;
+    const { clock } = context;
+    state.operation = "Admin";
+    state.adminCall = { call: head.path.slice(0, 100) };
+    state.attempt = quotaAttemptOf(head);
+    // Version 2 would not cover the query, which names the user or the policy.
+    if (!isSignedV4(head.headers["authorization"] ?? ""))
+      throw new S3Error("AccessDenied", "The request must be signed with Signature Version 4.");
+    const nowMs = clock.wallMs();
+    const authentication = authenticate(head, { credentials, nowMs, domains: config.domains });
+    const { name, accessKey = "", sessionToken } = authentication.identity;
+    const signer = withSession(credentials, sessionToken).find(accessKey, nowMs);
+    assert(signer !== undefined, "a key that has just been verified can be found");
+    reports.keyUsed(name);
+    state.adminCall.key = auditNameOf(authentication.identity);
+    state.attempt &&= { ...state.attempt, key: state.adminCall.key };
+    const { address, isEncrypted: isSecure, userAgent, referer } = new RequestOrigin(request, this.#proxies);
+    const readBody = async (bytesMax: number): Promise<Uint8Array> => {
+      const body = openBody(request, head, authentication, { clock, bytesMax });
+      if (exchange.expectsContinue) response.writeContinue();
+      state.hasSentContinue = true;
+      const content = await body.readAll(bytesMax);
+      body.check();
+      return content;
+    };
+    const { answerAdmin } = await import("../admin/admin-api.js");
+    const caller = { accessKey, sessionToken, address, isEncrypted: isSecure, userAgent, referer };
+    const { secretKey } = signer;
+    return answerAdmin({ context, credentials, head, caller, secretKey, readBody, signal: signalOf(response) });
+  }
+
   #checkRoom(kind: "uploads" | "downloads", running: number): void {
     if (running < this.#options.config.transfersMax) return;
     throw new S3Error("SlowDown", `This gateway is at its limit of ${running} ${kind}. Please try again.`, {
@@ -283,6 +324,8 @@ interface RequestState {
   isReadingBody?: boolean;
   isDownload?: boolean;
   isSts?: boolean;
+  /** Logged if it is refused, since most administrative calls name no bucket whose audit log could have them. */
+  adminCall?: { readonly call: string; key?: string };
   /** Audited if the request is refused. Undefined until the request is parsed, and once its refusal is recorded. */
   attempt?: Attempt | undefined;
 }

@@ -1,0 +1,223 @@
+/** The real `mc` runs one set-up script against MinIO and against a server with TLS inside and a second gateway. */
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { json } from "node:stream/consumers";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { isInstalled } from "../../../../scripts/test-programs.mjs";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+
+jest.setTimeout(400_000);
+
+const host = "127.0.0.1";
+const root = { accessKey: "rootuser", secretKey: "root-secret" };
+const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 180_000, clock: systemClock() });
+
+/** Times, speeds, ids that a store makes up, and the wording of errors. */
+const ownFields =
+  /^(updatedAt|timestamp|\w+Date|lastModified|id|ID|url|RequestID|HostID|BucketName|Region|Resource|Server|Key|[mM]essage|source|versionI[dD]|modTime|duration|speed)$/;
+
+/** Sorts all lists, since MinIO keeps most of them in sets. */
+function comparable(value, ignored = ownFields) {
+  if (Array.isArray(value)) return sorted(value.map((item) => comparable(item, ignored)));
+  if (typeof value !== "object" || value === null) return value;
+  // mc reports a refused read or write by its path. MinIO has that code for the account of a disabled user, too.
+  if ("Path" in value || value.Code === "InvalidAccessKeyId") return { Code: "AccessDenied" };
+  const entries = Object.entries(value).filter(([name]) => !ignored.test(name));
+  return Object.fromEntries(sorted(entries.map(([name, item]) => [name, comparable(item, ignored)])));
+}
+
+const sorted = (items) => items.toSorted((a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b)));
+
+describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
+  const children: { child: ChildProcess; ended: Promise<unknown> }[] = [];
+  const events = { minio: [], ours: [] };
+  const receiver = createServer((request, response) => {
+    const { url, headers } = request;
+    void json(request).then((body) => (events[url.slice(1)].push([headers.authorization, body]), response.end()));
+  });
+  const ports = { minio: 0, ours: 0, second: 0 };
+  const printed = { minio: "", ours: "", second: "" };
+  let directory: string;
+  let fs: QuorumFs;
+
+  async function start(command: string, args: string[], store: keyof typeof ports, variables = {}): Promise<void> {
+    const env = { PATH: process.env["PATH"], HOME: directory, TMPDIR: directory, ...variables };
+    const child = spawn(command, args, { env, cwd: directory, stdio: ["ignore", "pipe", "pipe"] });
+    for (const output of [child.stdout, child.stderr]) output.on("data", (text) => (printed[store] += text));
+    children.push({ child, ended: once(child, "close") });
+    await until(
+      `${store} is ready`,
+      async () => (await fetch(`http://${host}:${ports[store]}/minio/health/cluster`)).ok,
+    );
+  }
+
+  beforeAll(async () => {
+    buildOnce();
+    directory = await mkdtemp(join(tmpdir(), "quorumfs-mc-"));
+    await once(receiver.listen(0, host), "listening");
+    const port = await freePorts({ host, count: 185, random: systemRandom() });
+    Object.assign(ports, { minio: port + 181, ours: port + 182, second: port + 183 });
+    const server = (store) => ["server", join(directory, store), "--address", `${host}:${ports[store]}`];
+    const variables = (store) => ({
+      MINIO_ROOT_USER: root.accessKey,
+      MINIO_ROOT_PASSWORD: root.secretKey,
+      MINIO_UPDATE: "off",
+      MINIO_BROWSER: "off",
+      MINIO_NOTIFY_WEBHOOK_ENABLE_PRIMARY: "on",
+      MINIO_NOTIFY_WEBHOOK_ENDPOINT_PRIMARY: `http://${host}:${receiver.address().port}/${store}`,
+      MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN_PRIMARY: "token",
+      QUORUMFS_PORT: String(port),
+    });
+    const ours = [`${clone}packages/server/bin/quorumfs-server.js`, ...server("ours")];
+    await Promise.all([
+      start("minio", server("minio"), "minio", variables("minio")),
+      start(process.execPath, ours, "ours", variables("ours")),
+    ]);
+    const login = await logIn(`${host}:${port}`, root);
+    fs = await connect({ endpoints: login.endpoints, login });
+    const { token } = await fs.security.createJoinToken();
+    const flags = [
+      "--join",
+      `${token}@${host}:${port}`,
+      "--endpoint",
+      `${host}:${port}`,
+      "--host",
+      host,
+      "--port",
+      String(ports.second),
+    ];
+    const places = ["--metrics-port", "off", "--data-dir", "second", "--log-dir", "second/logs"];
+    await start(process.execPath, [binaryScript("s3"), ...flags, ...places], "second");
+  }, buildTimeoutMs + 400_000);
+
+  afterAll(async () => {
+    await fs?.close();
+    for (const { child } of children) child.kill();
+    await Promise.all(children.map(({ ended }) => ended));
+    receiver.close();
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  /** @returns what each `mc` command printed, and its exit code */
+  async function run(script: string, store: "minio" | "ours" = "ours") {
+    const cwd = join(directory, `home-${store}`);
+    await mkdir(cwd, { recursive: true });
+    const prelude = `as() { export MC_HOST_user="http://$1:$2@${host}:${store === "ours" ? ports.second : ports.minio}"; }
+      mc() { echo "> $*"; command mc --config-dir config --json "$@" 2>&1; echo "< $?"; }`;
+    const MC_HOST_store = `http://${root.accessKey}:${root.secretKey}@${host}:${ports[store]}`;
+    const env = { PATH: process.env["PATH"], HOME: cwd, MC_HOST_store };
+    const { stdout } = await promisify(execFile)("bash", ["-c", `${prelude}\n${script}`], { cwd, env });
+    return [...stdout.matchAll(/^> (.*)\n([^]*?)^< (\d+)$/gm)].map(([, command, text, code]) => ({
+      command,
+      code: Number(code),
+      output: (text.match(/^\{\n[^]*?^\}$|^.+$/gm) ?? []).map((one) => (one.startsWith("{") ? JSON.parse(one) : one)),
+    }));
+  }
+
+  test("a set-up script prints what it does with MinIO, and its users may do the same", async () => {
+    const script = await readFile(`${clone}packages/server/test/processes/mc-set-up.sh`, "utf8");
+    const [minio, ours] = await Promise.all([run(script, "minio"), run(script, "ours")]);
+    expect(minio).toHaveLength(script.match(/^mc /gm).length);
+    expect(minio.filter(({ code }) => code === 0).length).toBeGreaterThan(60);
+    expect(ours.map((step) => comparable(step))).toEqual(minio.map((step) => comparable(step)));
+  });
+
+  test("the webhook gets the event in MinIO's form", async () => {
+    await until("both events have arrived", () => events.minio.length > 0 && events.ours.length > 0);
+    // The change feed does not know who has made a change.
+    const ignored =
+      /^(eventTime|principalId|sourceIPAddress|responseElements|sequencer|versionId|configurationId|host|userAgent)$/;
+    expect(comparable(events.ours[0], ignored)).toEqual(comparable(events.minio[0], ignored));
+  });
+
+  test("changes are recorded under the name of their caller", async () => {
+    const messages = async () => (await fs.events({ limit: 1000 })).events.map(({ message }) => message);
+    const quota = "the settings of bucket logs were changed by access key root through a gateway: quotaBytes (removed)";
+    await until("the events are stored", async () => (await messages()).includes(quota));
+    expect(await messages()).toEqual(
+      expect.arrayContaining([
+        "access key app was enabled by access key desk through a gateway",
+        "policy helpdesk was deleted by access key admin.2 through a gateway",
+      ]),
+    );
+  });
+
+  test("neither a key with all buckets nor a single admin action reaches what belongs to operators", async () => {
+    await fs.keys.create("app", { allow: ["all:*"], pair: { accessKey: "app", secretKey: "app-secret" } });
+    const Action = ["admin:*ServiceAccount", "admin:*User", "admin:ServerInfo"];
+    await fs.access.setPolicy("accounts", JSON.stringify({ Statement: { Effect: "Allow", Action } }));
+    const steps = await run(`mc admin user add store staff staff-secret
+      mc admin policy attach store accounts --user staff
+      mc admin user svcacct add store rootuser --access-key deputy --secret-key deputy-secret
+      as app app-secret
+      mc quota set user/logs --size 1GiB
+      mc admin user add user app other-secret
+      mc admin accesskey create user
+      as staff staff-secret
+      mc admin user svcacct add user app
+      mc admin user svcacct add user rootuser
+      mc admin user svcacct edit user deputy --secret-key other-secret
+      mc admin user add user deputy other-secret
+      mc admin user disable user rootuser
+      as staff wrong-secret
+      mc admin user ls user`);
+    expect(steps.map(({ output }) => output[0].error?.cause.error.Code ?? output[0].status)).toEqual([
+      ...["success", "success", "success"],
+      ...["success", "AccessDenied", "AccessDenied"],
+      ...["success", "AccessDenied", "AccessDenied", "XMinioInvalidIAMCredentials", "XMinioAdminNoSuchUser"],
+      "SignatureDoesNotMatch",
+    ]);
+  });
+
+  test("a refused call is logged, and for a quota it is in the bucket's audit log", async () => {
+    await fs.buckets.create("audited", { audit: "writes" });
+    await fs.keys.create("guest", { allow: ["read:audited"], pair: { accessKey: "guest", secretKey: "guest-secret" } });
+    // This returns once the gateways know the new key.
+    const [, ...steps] = await run(`mc quota set store/audited --size 1GiB
+      as guest guest-secret
+      mc quota clear user/audited
+      mc admin policy attach user consoleAdmin --user guest`);
+    expect(steps.map(({ code }) => code)).toEqual([1, 1]);
+    const entries = () =>
+      Readable.from(fs.audit.entries({ bucket: "audited" }))
+        .filter(({ key }) => key === "guest")
+        .toArray();
+    await until("the refusal is recorded", async () => (await entries()).length > 0);
+    expect(await entries()).toMatchObject([{ operation: "set-settings", outcome: "permission_denied" }]);
+    await until("the refusal is logged", () => /s3\.admin-refused.*policy\/attach.*guest/.test(printed.second));
+  });
+
+  test("info and ready describe the cluster, and other calls name the command that does the job", async () => {
+    const [ready, info, key, keys, ...others] = await run(`mc ready store
+      mc admin info store
+      mc admin accesskey info store deputy
+      mc admin accesskey ls store rootuser
+      mc admin config set store notify_webhook:1 endpoint=http://${host}:1
+      mc admin service restart store
+      mc admin decommission status store
+      mc admin replicate info store
+      mc admin kms key status store`);
+    expect(ready).toMatchObject({ code: 0, output: [{ healthy: true }] });
+    expect(info.output[0].info).toMatchObject({
+      mode: "online",
+      servers: [{ state: "online", drives: [{ state: "ok" }] }],
+    });
+    expect(key.output).toMatchObject([{ accessKey: "deputy", parentUser: root.accessKey }]);
+    expect(keys.output).toMatchObject([{ user: root.accessKey, svcaccs: [{ accessKey: "deputy" }] }]);
+    expect(others.map(({ code, output }) => [code, /`quorumfs \w+/.exec(JSON.stringify(output))?.[0]])).toEqual(
+      ["notify", "wait", "node", "replicate", "doctor"].map((command) => [1, `\`quorumfs ${command}`]),
+    );
+  });
+});
