@@ -6,6 +6,7 @@ export { listSnapshots } from "./backup/repository.js";
 export { restoreSnapshot } from "./backup/restore.js";
 export type { BackupRun } from "./backup/run.js";
 export { type Damage, verifySnapshots } from "./backup/verify.js";
+export { Import, type ImportEvent } from "./import/import.js";
 export { ReplicationFile } from "./replicate/adapters/replication-file.js";
 export { completeUntilMs } from "./replicate/checkpoint.js";
 export type { BucketPrefix } from "./replicate/cluster-bucket.js";

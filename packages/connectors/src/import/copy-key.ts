@@ -1,0 +1,259 @@
+/** Makes the cluster's history of one key equal to the source's. */
+import { isDeepStrictEqual } from "node:util";
+import {
+  inlineBytesMax,
+  numberOfVersionId,
+  QuorumError,
+  reservedIdsMax,
+  s3ClassAttribute,
+  s3EncryptionAttribute,
+  s3TagsAttribute,
+} from "@quorumfs/core";
+import { isOutage } from "../replicate/retries.js";
+import { S3Refusal } from "../s3/adapters/s3-connection.js";
+import type { BucketPass } from "./bucket-pass.js";
+import { ContentCheck } from "./content-check.js";
+import { clientKeyMessage, conflictMessage, passedMessage, unencryptedRemark } from "./messages.js";
+import { needsClientKey, withObject } from "./source-object.js";
+import { type Addition, describedAttributes, type Expected } from "./target-bucket.js";
+import {
+  type Copy,
+  hasForeignVersions,
+  type Histories,
+  isCopyOf,
+  isSameLock,
+  matchesOf,
+  sortedTags,
+  type SourceVersion,
+} from "./version.js";
+
+export interface CopyCounts {
+  /** Versions and markers. */
+  copied: number;
+  bytes: number;
+  /** Versions whose tags, lock or metadata were changed. */
+  updated: number;
+  purged: number;
+}
+
+export interface CopyPass extends BucketPass {
+  readonly counts: CopyCounts;
+  readonly isEncrypted: boolean;
+  /** Whether to ask about each imported version whose tags and lock the listing does not show. */
+  readonly isThorough: boolean;
+  /** Whether to go on with newer versions after one that the source cannot deliver. It can then never be added. */
+  readonly skipsUnreadable: boolean;
+  /** Whether to store content that does not match its ETag or checksum. */
+  readonly acceptsDamage: boolean;
+}
+
+const attemptsMax = 3;
+// A source that numbers its versions goes on counting while it is followed.
+const idsAhead = 1_000_000;
+
+/** After a failure that may be a race with a writer, looks at both sides again. */
+export async function copyKey(pass: CopyPass, listed: Histories, attempt = 1): Promise<void> {
+  try {
+    // A version is skipped only once it has failed every attempt.
+    return await align(
+      attempt < attemptsMax && pass.skipsUnreadable ? { ...pass, skipsUnreadable: false } : pass,
+      listed,
+    );
+  } catch (thrown) {
+    const error = QuorumError.from(thrown);
+    const mayPass = isOutage(error) || error.code === "precondition_failed" || error.code === "corrupt";
+    if (!(mayPass || pass.skipsUnreadable) || attempt === attemptsMax || pass.stopping.aborted) throw error;
+  }
+  const source = await pass.source.history(listed.source.key);
+  try {
+    await withCopies(pass, source, (histories) => copyKey(pass, histories, attempt + 1));
+  } finally {
+    await source.close();
+  }
+}
+
+async function withCopies(pass: CopyPass, source: Histories["source"], use: (both: Histories) => Promise<void>) {
+  const copies = await pass.target.history(source.key);
+  try {
+    await use({ source, copies });
+  } finally {
+    await copies.close();
+  }
+}
+
+async function align(pass: CopyPass, histories: Histories): Promise<void> {
+  if (await hasForeignVersions(histories)) {
+    for await (const match of matchesOf(histories)) {
+      if (!("copy" in match)) await pass.fail(match.version, conflictMessage);
+      else if (match.copy.isImported) pass.remark("no longer followed, because others have written to the same key");
+    }
+    return;
+  }
+  let hasChanged = false;
+  if (histories.copies.newest) {
+    for await (const match of matchesOf(histories)) {
+      pass.stopping.throwIfAborted();
+      if (match.kind === "both" && (await update(pass, match.version, match.copy))) hasChanged = true;
+      if (match.kind === "extra" && (await purge(pass, histories, match.copy))) hasChanged = true;
+    }
+  }
+  if (!hasChanged) return addNew(pass, histories);
+  await withCopies(pass, histories.source, async (fresh) => {
+    if (await hasForeignVersions(fresh)) return align(pass, fresh);
+    await addNew(pass, fresh);
+  });
+}
+
+/** Follows what can change in a version. @returns whether it has changed the copy */
+async function update(pass: CopyPass, version: SourceVersion, copy: Copy): Promise<boolean> {
+  const { extras, storageClass, isMarker } = version;
+  const looksSame = extras
+    ? extras.tags === sortedTags(copy.attributes[s3TagsAttribute]) && isSameLock(extras.lock, copy.lock)
+    : !pass.isThorough;
+  if (isMarker || (looksSame && storageClass === (copy.attributes[s3ClassAttribute] ?? "STANDARD"))) return false;
+  const { attributes, lock } = await withObject(pass.source, version, "HEAD", async (description) => description);
+  const hasSameAttributes = isDeepStrictEqual({ ...attributes }, describedAttributes(copy));
+  const hasSameLock = isSameLock(lock, copy.lock);
+  if (hasSameAttributes && hasSameLock) return false;
+  await reportingRefusal(pass, copy, "it has changed in the source, and the cluster refuses the change", async () => {
+    if (!hasSameLock) await pass.target.setLock(copy, lock);
+    if (!hasSameAttributes) await pass.target.setAttributes(copy, attributes);
+    pass.counts.updated += 1;
+  });
+  return true;
+}
+
+/** Purges an imported version that the source does not list, but only on proof. @returns whether it has tried to */
+async function purge(pass: CopyPass, { source }: Histories, copy: Copy): Promise<boolean> {
+  const keep = (reason: string) => pass.fail(copy, `it is kept in the cluster: ${reason}`).then(() => false);
+  // The next null version replaces this one when it is written.
+  if (copy.id === "null" && (await findById(source, copy))) return false;
+  if (copy.id === String(copy.sequence))
+    return keep("it has a new id, so the source cannot be asked whether it is gone");
+  // An empty store at the old address must not empty the cluster. Some stores round times down to seconds.
+  const { createdMs } = pass.source.facts;
+  if (createdMs === undefined)
+    return keep("the source does not tell when its bucket was created; allow its key s3:ListAllMyBuckets");
+  if (copy.modifiedMs < createdMs - (createdMs % 1000))
+    return keep("the source lacks it, but its bucket there is newer than the version, and may be another one");
+  if (!(await pass.source.provesGone(copy))) {
+    const namesake = await findById(source, copy);
+    if (!namesake || isCopyOf(copy, namesake)) return keep("the source has it, but does not list it in its place");
+    // MinIO can rewrite a version under its id. Ids must be unique, so the old one has to go first, or the key fails.
+    await pass.target.purge(copy);
+    return true;
+  }
+  await reportingRefusal(pass, copy, "it is gone from the source, and the cluster refuses to purge it", async () => {
+    await pass.target.purge(copy);
+    pass.counts.purged += 1;
+  });
+  return true;
+}
+
+async function findById(source: Histories["source"], { id }: Copy): Promise<SourceVersion | undefined> {
+  for await (const version of source.oldestFirst()) if (version.id === id) return version;
+  return undefined;
+}
+
+/** A refused change of an old version must not hold up the newer ones. */
+async function reportingRefusal(pass: CopyPass, copy: Copy, what: string, change: () => Promise<void>): Promise<void> {
+  try {
+    await change();
+  } catch (thrown) {
+    const { code, message } = QuorumError.from(thrown);
+    if (code !== "permission_denied" && code !== "invalid_argument") throw thrown;
+    await pass.fail(copy, `${what}: ${message}`);
+  }
+}
+
+async function addNew(pass: CopyPass, histories: Histories): Promise<void> {
+  const { newest } = histories.copies;
+  let expected: Expected = newest && !newest.isMarker ? { ifVersion: newest.revision } : { ifAbsent: true };
+  const reservedIds = newest ? undefined : reservedIdsOf(histories.source.newest);
+  for await (const match of matchesOf(histories)) {
+    if (match.kind === "both" || match.kind === "extra") continue;
+    pass.stopping.throwIfAborted();
+    const { version } = match;
+    if (version.extras?.encryption === "by the client's key") await pass.fail(version, clientKeyMessage);
+    else if (match.kind === "passed") await pass.fail(version, passedMessage);
+    else expected = await add(pass, { version, expected, reservedIds });
+  }
+}
+
+function reservedIdsOf(newest: SourceVersion | undefined): number | undefined {
+  const id = newest && numberOfVersionId(newest.id);
+  return id === undefined ? undefined : Math.min(reservedIdsMax, id + idsAhead);
+}
+
+/** A failure ends the work on the key, because a version cannot be added after a newer one. */
+async function add(pass: CopyPass, addition: Addition): Promise<Expected> {
+  const { version } = addition;
+  try {
+    const expected = await (version.isMarker ? pass.target.addMarker(addition) : transfer(pass, addition));
+    pass.counts.copied += 1;
+    return expected;
+  } catch (thrown) {
+    const { code, message } = QuorumError.from(thrown);
+    if (needsClientKey(thrown)) await pass.fail(version, clientKeyMessage);
+    else if (pass.skipsUnreadable && (code === "corrupt" || isSourceFailure(thrown))) await pass.fail(version, message);
+    else {
+      const id = version.id === "null" ? "" : `version ${version.id}: `;
+      const rest = version.isLatest ? "" : "; the newer versions wait for it, unless you add --skip-unreadable";
+      throw new QuorumError({ code, message: `${id}${message}${rest}`, cause: thrown });
+    }
+    return addition.expected;
+  }
+}
+
+/** Whether the source has answered with an error, as opposed to being down. */
+function isSourceFailure(thrown: unknown): boolean {
+  return thrown instanceof S3Refusal || (thrown instanceof QuorumError && isSourceFailure(thrown.cause));
+}
+
+function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
+  const { version } = addition;
+  return withObject(pass.source, version, "GET", async (description, content) => {
+    const { attributes, lock, losses } = description;
+    const check = new ContentCheck(version, description);
+    // The SDK reports what its callbacks throw only as a cause, so the original is kept here.
+    let failure: { readonly thrown: unknown } | undefined;
+    async function* counted(): AsyncGenerator<Uint8Array> {
+      try {
+        for await (const bytes of check.through(content)) {
+          pass.counts.bytes += bytes.length;
+          yield bytes;
+        }
+        if (check.verdict() === "damaged" && !pass.acceptsDamage) throw damageError();
+      } catch (thrown) {
+        failure = { thrown };
+        throw thrown;
+      }
+    }
+    const bytes = version.size <= inlineBytesMax ? await whole(counted()) : counted();
+    const expected = await pass.target
+      .addVersion(addition, { bytes, attributes, lock, facts: () => check.facts() })
+      .catch((thrown: unknown) => Promise.reject(QuorumError.from(failure ? failure.thrown : thrown)));
+    const verdict = check.verdict();
+    if (verdict === "damaged") pass.remark("whose content does not match the source's ETag or checksum");
+    if (verdict === "unchecked") pass.remark("with no MD5 or checksum to check the content against; --verify does");
+    if (s3EncryptionAttribute in attributes && !pass.isEncrypted && !version.extras) pass.remark(unencryptedRemark);
+    for (const loss of losses) pass.remark(loss);
+    return expected;
+  });
+}
+
+async function whole(content: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const piece of content) {
+    bytes += piece.length;
+    if (bytes > inlineBytesMax) throw damageError();
+    pieces.push(piece);
+  }
+  return Buffer.concat(pieces);
+}
+
+function damageError(): QuorumError {
+  const message = "the content does not match the source's ETag or checksum (--accept-damaged copies it all the same)";
+  return new QuorumError({ code: "corrupt", message });
+}

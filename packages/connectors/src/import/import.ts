@@ -1,0 +1,194 @@
+/** Moves the buckets of an S3 store into the cluster. See docs/FROM-MINIO.md. */
+import { setMaxListeners } from "node:events";
+import type { QuorumFs } from "@quorumfs/client";
+import { type Clock, countText, QuorumError, type Random } from "@quorumfs/core";
+import { obstacleToOrigins } from "../backup/restore-origins.js";
+import { Retries } from "../replicate/retries.js";
+import type { Reporter } from "../reporter.js";
+import { S3Connection, type S3ConnectionOptions } from "../s3/adapters/s3-connection.js";
+import { unlessMissing } from "../unless-missing.js";
+import { type BucketPass, forEachKey } from "./bucket-pass.js";
+import { type CopyCounts, copyKey } from "./copy-key.js";
+import { hiddenKeysMessage } from "./messages.js";
+import { type Remark, SettingsImport, type SettingsPlan } from "./settings.js";
+import { SourceBucket } from "./source-bucket.js";
+import { listBuckets, type ListedBucket } from "./source-listing.js";
+import { type Survey, surveyBucket } from "./survey.js";
+import { TargetBucket } from "./target-bucket.js";
+import { type VerifyCounts, verifyKey } from "./verify-key.js";
+
+type PlannedBucket = SettingsPlan["buckets"][number];
+
+/** `remark`: something is carried over only in part. `problem`: something is missing, differs, or was not compared. */
+export type ImportEvent =
+  | ({ readonly event: "bucket" } & PlannedBucket & Readonly<Survey>)
+  | ({ readonly event: "accounts" } & NonNullable<SettingsPlan["accounts"]>)
+  | ({ readonly event: "remark" | "problem"; readonly versionId?: string } & Remark);
+
+export interface ImportOptions {
+  readonly source: Omit<S3ConnectionOptions, "bucket">;
+  /** An operator's. */
+  readonly cluster: QuorumFs;
+  /** Empty for all. */
+  readonly buckets: readonly string[];
+  /** Whether to include MinIO's users, groups and policies. */
+  readonly accounts: boolean;
+  readonly skipsUnreadable: boolean;
+  readonly acceptsDamage: boolean;
+  readonly parallel: number;
+  readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
+  readonly stopping: AbortSignal;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly reporter: Reporter;
+  readonly onEvent: (event: ImportEvent) => Promise<void>;
+}
+
+interface Selection {
+  readonly plan: SettingsPlan;
+  readonly listed: readonly ListedBucket[];
+  readonly names: readonly string[];
+}
+
+export class Import {
+  /** Updated as the work goes on. */
+  readonly copyCounts: CopyCounts = { copied: 0, bytes: 0, updated: 0, purged: 0 };
+  readonly verifyCounts: VerifyCounts = { compared: 0, bytes: 0 };
+  readonly #options: ImportOptions;
+  readonly #retries: Retries;
+
+  constructor(options: ImportOptions) {
+    this.#options = { ...options, source: { ...options.source, isReadOnly: true } };
+    setMaxListeners(0, options.call.signal, options.stopping);
+    // A few attempts bridge a closed connection. What still fails is reported, and owed to the next pass.
+    this.#retries = new Retries({ ...options, once: true, signal: options.stopping });
+  }
+
+  /** Reports what an import would do, and what it cannot carry over. Writes nothing. */
+  async plan(): Promise<void> {
+    const { accounts, cluster, call, onEvent } = this.#options;
+    const obstacle = await obstacleToOrigins(cluster, call);
+    if (obstacle !== undefined) {
+      const message = `an import must keep the times and ids of versions, but ${obstacle}`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    const selection = await this.#select(this.#settings(accounts));
+    let isMinio = false;
+    await this.#forEachBucket(selection, async (pass, bucket) => {
+      const survey = await surveyBucket(pass, { isEncrypted: cluster.buckets.areEncrypted() });
+      await onEvent({ event: "bucket", ...bucket, ...survey });
+      await this.#reportUploads(pass);
+      isMinio ||= pass.source.isMinio;
+      if (pass.source.isMinio || survey.missing === 0) return;
+      const message = "the listing does not show encryption and ACLs; what they lose is reported during the copy";
+      await onEvent({ event: "remark", subject: `bucket ${bucket.name}`, message });
+    });
+    if (selection.plan.accounts) await onEvent({ event: "accounts", ...selection.plan.accounts });
+    if (isMinio) await onEvent({ event: "remark", subject: "MinIO", message: hiddenKeysMessage });
+    await this.#report("remark", selection.plan.remarks);
+  }
+
+  /**
+   * Copies what the cluster lacks, and follows what has changed.
+   *
+   * @param pass `first` and `last` include the accounts. `last` also looks for changes that the listing does not show,
+   *   and then turns on the settings that would have disturbed the import, such as lifecycle rules.
+   */
+  async copy(pass: "first" | "later" | "last"): Promise<void> {
+    const { accounts, cluster, skipsUnreadable, acceptsDamage } = this.#options;
+    const settings = this.#settings(accounts && pass !== "later");
+    const selection = await this.#select(settings);
+    await this.#report("remark", [...selection.plan.remarks, ...(await settings.prepare(selection.names))]);
+    const [counts, isEncrypted, isThorough] = [this.copyCounts, cluster.buckets.areEncrypted(), pass === "last"];
+    await this.#forEachBucket(selection, async (bucketPass) => {
+      const copyPass = { ...bucketPass, counts, isEncrypted, isThorough, skipsUnreadable, acceptsDamage };
+      await forEachKey(copyPass, (histories) => copyKey(copyPass, histories));
+      if (pass === "last") await this.#reportUploads(bucketPass);
+    });
+    if (pass === "last") await this.#report("remark", await settings.finish(selection.names));
+  }
+
+  /** Reports every difference as a problem. Writes nothing. */
+  async verify({ readsContent }: { readonly readsContent: boolean }): Promise<void> {
+    const settings = this.#settings(this.#options.accounts);
+    const selection = await this.#select(settings);
+    await this.#report("remark", selection.plan.remarks);
+    await this.#forEachBucket(selection, (bucketPass) => {
+      const verifyPass = { ...bucketPass, counts: this.verifyCounts, readsContent };
+      return forEachKey(verifyPass, (histories) => verifyKey(verifyPass, histories));
+    });
+    await this.#report("problem", await settings.verify(selection.names));
+  }
+
+  #settings(accounts: boolean): SettingsImport {
+    const { source, cluster, call } = this.#options;
+    return new SettingsImport({ source, cluster, call, accounts });
+  }
+
+  async #select(settings: SettingsImport): Promise<Selection> {
+    const { source, buckets: wanted } = this.#options;
+    const connection = new S3Connection({ ...source, bucket: "" });
+    const listed = await listBuckets(connection)
+      .catch((thrown: unknown): readonly ListedBucket[] => {
+        // A key for some buckets need not have the right to list them all.
+        if (wanted.length === 0 || QuorumError.from(thrown).code !== "permission_denied") throw thrown;
+        return wanted.map((name) => ({ name, createdMs: undefined }));
+      })
+      .finally(() => connection.close());
+    const unknown = wanted.find((name) => !listed.some((bucket) => bucket.name === name));
+    if (unknown !== undefined)
+      throw new QuorumError({ code: "not_found", message: `${source.endpoint.origin} has no bucket ${unknown}` });
+    const names = wanted.length > 0 ? [...new Set(wanted)] : listed.map(({ name }) => name);
+    const plan = await settings.plan(names);
+    const leftOut = names.filter((name) => !plan.buckets.some((bucket) => bucket.name === name));
+    const message = "the cluster cannot have this bucket, so it lacks all of its objects";
+    await this.#report(
+      "problem",
+      leftOut.map((name) => ({ subject: `bucket ${name}`, message })),
+    );
+    return { plan, listed, names };
+  }
+
+  async #forEachBucket(
+    { plan, listed }: Selection,
+    walk: (pass: BucketPass, bucket: PlannedBucket) => Promise<void>,
+  ): Promise<void> {
+    const { source: store, cluster, random, call, parallel, stopping, onEvent } = this.#options;
+    for (const bucket of plan.buckets) {
+      const { name, versioning, objectLock: hasObjectLock } = bucket;
+      const info = await unlessMissing(cluster.buckets.info(name, call));
+      const state = info ? (info.versioning ? "versioned" : "unversioned") : "absent";
+      const target = new TargetBucket({ cluster, name, state, sourceUrl: store.endpoint.origin, random, call });
+      const createdMs = listed.find((other) => other.name === name)?.createdMs;
+      const facts = { name, createdMs, isVersioned: versioning !== undefined, hasObjectLock };
+      const source = new SourceBucket(store, facts, this.#retries);
+      const remarks = new Map<string, number>();
+      const remark = (text: string): void => void remarks.set(text, (remarks.get(text) ?? 0) + 1);
+      const fail: BucketPass["fail"] = ({ key, id = "null" }, message) =>
+        onEvent({ event: "problem", subject: `${name}/${key}`, ...(id !== "null" && { versionId: id }), message });
+      try {
+        await walk({ source, target, parallel, stopping, fail, remark }, bucket);
+      } finally {
+        source.close();
+        for (const [text, count] of remarks)
+          await onEvent({
+            event: "remark",
+            subject: `bucket ${name}`,
+            message: `${countText(count, "version")} ${text}`,
+          });
+      }
+    }
+  }
+
+  async #reportUploads({ source }: BucketPass): Promise<void> {
+    const message = await source.unfinishedUpload().then(
+      (key) => key && `unfinished multipart uploads, such as that of ${key}, are not copied`,
+      (thrown: unknown) => `unfinished multipart uploads, if any, are not copied: ${QuorumError.from(thrown).message}`,
+    );
+    if (message) await this.#options.onEvent({ event: "remark", subject: `bucket ${source.facts.name}`, message });
+  }
+
+  async #report(event: "remark" | "problem", remarks: readonly Remark[]): Promise<void> {
+    for (const remark of remarks) await this.#options.onEvent({ event, ...remark });
+  }
+}

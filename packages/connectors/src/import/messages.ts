@@ -1,0 +1,17 @@
+/** What the plan, the copy and the comparison all have to say. */
+
+export const clientKeyMessage =
+  "it is encrypted with its owner's key (SSE-C), and cannot be read; an older version may be current in its place";
+export const conflictMessage =
+  "the cluster has a version of this key that was not imported from this URL, so the key is left alone; " +
+  "to import it, remove it with quorumfs rm --all-versions";
+export const hiddenKeysMessage =
+  "it does not list a key such as a/b while the object a exists, so such keys can be neither copied nor compared";
+export const passedMessage =
+  "it cannot be added, because the cluster has newer versions; " +
+  "to import the key again, remove it with quorumfs rm --all-versions";
+
+// Remarks follow a number of versions.
+export const newIdRemark = "with a new id, because the cluster cannot keep the source's";
+export const unencryptedRemark =
+  "encrypted in the source, but not in this cluster, whose DataNodes lack --encrypt-with";

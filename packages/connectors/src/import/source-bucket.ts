@@ -1,0 +1,152 @@
+/** One bucket of the store that is imported. Its connection can only read. */
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import type { Retries } from "../replicate/retries.js";
+import {
+  childrenOf,
+  S3Connection,
+  type S3ConnectionOptions,
+  S3Refusal,
+  type S3Request,
+  type S3Response,
+  type S3Stream,
+  textOf,
+} from "../s3/adapters/s3-connection.js";
+import { type History, historyOf } from "./history.js";
+import { type ListedBucket, type Page, pageOf } from "./source-listing.js";
+import type { SourceVersion } from "./version.js";
+
+export interface BucketFacts extends ListedBucket {
+  readonly isVersioned: boolean;
+  readonly hasObjectLock: boolean;
+}
+
+type VersionName = Pick<SourceVersion, "key" | "id">;
+
+const pageSize = 1000;
+// Most keys have few versions, and the rest of the page is other keys that begin alike.
+const lookUpPageSize = 50;
+/** The answers that say that a version has no tags or no lock, or that the store has no such thing at all. */
+const absentCodes =
+  /^(NoSuchObjectLockConfiguration|ObjectLockConfigurationNotFoundError|NoSuchTagSet|NotImplemented)$/;
+
+export class SourceBucket {
+  readonly facts: BucketFacts;
+  /** Known once the first page has been listed. */
+  isMinio = false;
+  readonly #connection: S3Connection;
+  readonly #retries: Retries;
+  #hasVersionListing = true;
+  #hasCheckedRights = false;
+
+  constructor(store: Omit<S3ConnectionOptions, "bucket">, facts: BucketFacts, retries: Retries) {
+    this.facts = facts;
+    this.#connection = new S3Connection({ ...store, bucket: facts.name, isReadOnly: true });
+    this.#retries = retries;
+  }
+
+  /** By key, and newest first. Not all stores list their keys in byte order. */
+  async *versions(prefix = ""): AsyncGenerator<SourceVersion> {
+    const query = { prefix, "encoding-type": "url", "max-keys": String(prefix === "" ? pageSize : lookUpPageSize) };
+    for (let position: Page["next"] = {}; position;) {
+      const page: Page = await this.#page({ ...query, ...position });
+      await this.#checkRights(page);
+      yield* page.versions;
+      position = page.next;
+    }
+  }
+
+  history(key: string): Promise<History<SourceVersion>> {
+    return historyOf(key, this.versions(key));
+  }
+
+  open(version: VersionName, request: Omit<S3Request, "key">): Promise<S3Stream> {
+    return this.#retries.retryThroughOutage(() => this.#connection.open(this.#about(version, request)));
+  }
+
+  /** Reads a subresource of a version, such as `tagging`. @returns undefined if it has none */
+  async ask(version: VersionName, subresource: string, headers = {}): Promise<S3Response["document"]> {
+    const request = this.#about(version, { method: "GET", query: { [subresource]: "" }, headers });
+    try {
+      return (await this.#retries.retryThroughOutage(() => this.#connection.call(request))).document;
+    } catch (thrown) {
+      const refusal = S3Refusal.of(thrown);
+      if (refusal && (refusal.status === 501 || absentCodes.test(refusal.code))) return undefined;
+      throw thrown;
+    }
+  }
+
+  /** Whether the store says by name that it has no such version. A listing may leave things out, and so is no proof. */
+  async provesGone(version: VersionName): Promise<boolean> {
+    try {
+      (await this.open(version, { method: "GET", headers: { range: "bytes=0-0" } })).discard();
+      return false;
+    } catch (thrown) {
+      const refusal = S3Refusal.of(thrown);
+      // 405 is the answer for a marker, and 416 for an empty object.
+      if (refusal?.status === 405 || refusal?.status === 416) return false;
+      if (refusal?.code !== "NoSuchKey" && refusal?.code !== "NoSuchVersion") throw thrown;
+      return refusal.headers["x-amz-delete-marker"] !== "true";
+    }
+  }
+
+  /** @returns the key of one multipart upload that has not been completed */
+  async unfinishedUpload(): Promise<string | undefined> {
+    const call = () => this.#connection.call({ method: "GET", query: { uploads: "", "max-uploads": "1" } });
+    const [upload] = childrenOf((await this.#retries.retryThroughOutage(call)).document, "Upload");
+    return upload && textOf(upload, "Key");
+  }
+
+  close(): void {
+    this.#connection.close();
+  }
+
+  #about({ key, id }: VersionName, request: Omit<S3Request, "key">): S3Request {
+    const hasId = id !== "null" || this.facts.isVersioned;
+    return { ...request, key, query: { ...request.query, ...(hasId && { versionId: id }) } };
+  }
+
+  async #page(query: Readonly<Record<string, string>>): Promise<Page> {
+    if (this.#hasVersionListing) {
+      // MinIO adds tags and locks to its listing, which saves a request for each version. Its XML is invalid if a name
+      // in the metadata is no XML name, and other stores may refuse the parameter.
+      const page =
+        (await this.#tryPage({ ...query, versions: "", metadata: "true" }, "ListVersionsResult")) ??
+        (await this.#tryPage({ ...query, versions: "" }, "ListVersionsResult"));
+      if (page) return page;
+      if (this.facts.isVersioned || "key-marker" in query)
+        throw invalidArgument(`the source does not list the versions of ${this.facts.name}`);
+      this.#hasVersionListing = false;
+    }
+    const page = await this.#tryPage({ ...query, "list-type": "2" }, "ListBucketResult");
+    if (!page) throw invalidArgument(`the source does not list ${this.facts.name}`);
+    return page;
+  }
+
+  /** @returns undefined if the store does not understand the request */
+  async #tryPage(query: Readonly<Record<string, string>>, root: string): Promise<Page | undefined> {
+    try {
+      const call = () => this.#connection.call({ method: "GET", query });
+      const { document, header } = await this.#retries.retryThroughOutage(call);
+      this.isMinio ||= header("server").startsWith("MinIO");
+      return document?.name === root ? pageOf(document, this) : undefined;
+    } catch (thrown) {
+      if ([400, 501].includes(S3Refusal.of(thrown)?.status ?? 0)) return undefined;
+      throw thrown;
+    }
+  }
+
+  /** Stores leave tags and locks out of their answers, without an error, if the key may not read them. */
+  async #checkRights({ versions }: Page): Promise<void> {
+    const sample = versions.find(({ isMarker, keyFault }) => !isMarker && keyFault === undefined);
+    if (this.#hasCheckedRights || !sample) return;
+    for (const subresource of this.facts.hasObjectLock ? ["tagging", "retention", "legal-hold"] : ["tagging"]) {
+      await this.ask(sample, subresource).catch((cause: unknown) => {
+        // Any other failure concerns this version alone, and is reported when it is copied.
+        if (QuorumError.from(cause).code !== "permission_denied") return;
+        const message = `the source's key may not read the ${subresource} of objects in ${this.facts.name}; allow it s3:Get* and s3:List*`;
+        throw new QuorumError({ code: "permission_denied", message, cause });
+      });
+    }
+    this.#hasCheckedRights = true;
+  }
+}

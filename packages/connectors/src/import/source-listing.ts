@@ -1,0 +1,123 @@
+/** Reads the listings of an S3 store. */
+import { checkPath, comparePaths, invalidArgument, QuorumError, type VersionLock } from "@quorumfs/core";
+import { XmlElement } from "@rgrove/parse-xml";
+import { dateOf } from "../backup/adapters/host.js";
+import { childrenOf, type S3Connection, textOf } from "../s3/adapters/s3-connection.js";
+import { sortedTags, type SourceVersion } from "./version.js";
+
+export interface ListedBucket {
+  readonly name: string;
+  readonly createdMs: number | undefined;
+}
+
+export interface Page {
+  readonly versions: readonly SourceVersion[];
+  /** The query parameters that continue the listing. */
+  readonly next: Readonly<Record<string, string>> | undefined;
+}
+
+export async function listBuckets(connection: S3Connection): Promise<readonly ListedBucket[]> {
+  const buckets: ListedBucket[] = [];
+  for (let query = {}; ;) {
+    const { document } = await connection.call({ method: "GET", query });
+    if (document?.name !== "ListAllMyBucketsResult")
+      throw invalidArgument("the source does not answer like an S3 store; give the URL of its API, not of its console");
+    for (const bucket of childrenOf(childrenOf(document, "Buckets")[0], "Bucket")) {
+      const createdMs = dateOf(textOf(bucket, "CreationDate")).getTime() || undefined;
+      buckets.push({ name: textOf(bucket, "Name"), createdMs });
+    }
+    const token = textOf(document, "ContinuationToken");
+    if (token === "") return buckets;
+    query = { "continuation-token": token };
+  }
+}
+
+/** Reads an answer to ListObjectVersions or ListObjectsV2. */
+export function pageOf(document: XmlElement, { isMinio }: { readonly isMinio: boolean }): Page {
+  const isEncoded = textOf(document, "EncodingType") === "url";
+  const decoded = (text: string): string => (isEncoded ? decodeURIComponent(text.replaceAll("+", " ")) : text);
+  const listed = document.children
+    .filter((child) => child instanceof XmlElement)
+    .filter(({ name }) => name === "Version" || name === "DeleteMarker" || name === "Contents")
+    .map((element) => versionOf(element, decoded));
+  const versions = isMinio ? listed : interleaved(listed);
+  if (textOf(document, "IsTruncated") !== "true") return { versions, next: undefined };
+  const token = textOf(document, "NextContinuationToken");
+  if (token !== "") return { versions, next: { "continuation-token": token } };
+  const [key, id] = [textOf(document, "NextKeyMarker"), textOf(document, "NextVersionIdMarker")];
+  if (key === "") throw invalidArgument("the source has cut a listing short, and does not say where it continues");
+  return { versions, next: { "key-marker": decoded(key), ...(id && { "version-id-marker": id }) } };
+}
+
+/** @throws QuorumError `invalid_argument` rather than drop a retention that it cannot read */
+export function lockOf({ mode, until, hold }: Readonly<Record<"mode" | "until" | "hold", string>>): VersionLock {
+  const legalHold = hold.toUpperCase() === "ON" || undefined;
+  if (mode === "") return { legalHold };
+  const [known, untilMs] = [mode.toLowerCase(), dateOf(until).getTime()];
+  if ((known !== "governance" && known !== "compliance") || Number.isNaN(untilMs))
+    throw invalidArgument(`the source has a retention that S3 does not define: ${mode} until ${until}`);
+  return { retention: { mode: known, untilMs }, legalHold };
+}
+
+export function unquoted(etag: string): string {
+  return etag.replaceAll('"', "");
+}
+
+function versionOf(element: XmlElement, decoded: (text: string) => string): SourceVersion {
+  const isMarker = element.name === "DeleteMarker";
+  let key = textOf(element, "Key");
+  let keyFault: string | undefined;
+  try {
+    key = decoded(key);
+    checkPath(key);
+  } catch (thrown) {
+    keyFault = thrown instanceof URIError ? "it is not valid UTF-8" : QuorumError.from(thrown).message;
+  }
+  return {
+    key,
+    keyFault,
+    id: textOf(element, "VersionId") || "null",
+    isLatest: element.name === "Contents" || textOf(element, "IsLatest") === "true",
+    isMarker,
+    modifiedMs: dateOf(textOf(element, "LastModified")).getTime(),
+    size: isMarker ? 0 : Number(textOf(element, "Size")),
+    etag: isMarker ? "" : unquoted(textOf(element, "ETag")),
+    storageClass: textOf(element, "StorageClass") || "STANDARD",
+    extras: extrasOf(element),
+  };
+}
+
+function extrasOf(element: XmlElement): SourceVersion["extras"] {
+  const [metadata] = childrenOf(element, "UserMetadata");
+  if (!metadata) return undefined;
+  const entries = metadata.children.filter((child) => child instanceof XmlElement);
+  const value = (name: string): string => entries.find((entry) => entry.name.toLowerCase() === name)?.text ?? "";
+  const byStore = value("x-amz-server-side-encryption") === "" ? "none" : "by the store";
+  return {
+    tags: sortedTags(textOf(element, "UserTags")),
+    lock: lockOf({
+      mode: value("x-amz-object-lock-mode"),
+      until: value("x-amz-object-lock-retain-until-date"),
+      hold: value("x-amz-object-lock-legal-hold"),
+    }),
+    encryption: value("x-amz-server-side-encryption-customer-algorithm") === "" ? byStore : "by the client's key",
+  };
+}
+
+/** Some stores list a page's markers apart from its versions. Then only the times tell their order. */
+function interleaved(listed: readonly SourceVersion[]): readonly SourceVersion[] {
+  const changes = listed.filter(({ isMarker }, index) => index > 0 && isMarker !== listed[index - 1]?.isMarker);
+  if (changes.length !== 1) return listed;
+  const markers = listed.filter(({ isMarker }) => isMarker);
+  const isBefore = (a: SourceVersion, b: SourceVersion): boolean =>
+    (comparePaths(a.key, b.key) ||
+      Number(b.isLatest) - Number(a.isLatest) ||
+      b.modifiedMs - a.modifiedMs ||
+      listed.indexOf(a) - listed.indexOf(b)) < 0;
+  const merged: SourceVersion[] = [];
+  for (const version of listed.filter(({ isMarker }) => !isMarker)) {
+    while (markers[0] && isBefore(markers[0], version)) merged.push(...markers.splice(0, 1));
+    merged.push(version);
+  }
+  return [...merged, ...markers];
+}

@@ -1,0 +1,212 @@
+/**
+ * One bucket of the cluster, as an import sees and changes it.
+ *
+ * An import keeps no state: the cluster's listing tells what has been copied. To tell its own versions from those of
+ * applications, it marks each with an attribute. Copying, restoring and appending keep attributes, so the mark is a
+ * hash of the source's URL, the key and the time, and holds for no other version.
+ */
+import { createHash } from "node:crypto";
+import type { FileLock, FileRetention, QuorumFs, VersionInfo } from "@quorumfs/client";
+import {
+  invalidArgument,
+  type Random,
+  type Retention,
+  s3FactsAttribute,
+  s3FactsOf,
+  type VersionLock,
+  withStorageClass,
+} from "@quorumfs/core";
+import { attributeOfFacts, type ContentFacts } from "@quorumfs/platform";
+import { dateOf } from "../backup/adapters/host.js";
+import { type History, historyOf } from "./history.js";
+import { type Copy, isSameRetention, keepsId, type SourceVersion } from "./version.js";
+
+const markAttribute = "s3:import";
+
+export interface TargetOptions {
+  readonly cluster: QuorumFs;
+  readonly name: string;
+  /** `absent`: the bucket has not been created yet, and counts as empty. */
+  readonly state: "absent" | "unversioned" | "versioned";
+  readonly sourceUrl: string;
+  readonly random: Random;
+  readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
+}
+
+/** The state in which a write expects the file, so that it cannot undo what another writer has done since. */
+export type Expected = { readonly ifVersion: number } | { readonly ifAbsent: true };
+
+export interface Addition {
+  readonly version: SourceVersion;
+  readonly expected: Expected;
+  /** See `VersionOrigin`. */
+  readonly reservedIds: number | undefined;
+}
+
+export interface Content {
+  readonly bytes: Uint8Array | AsyncIterable<Uint8Array>;
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly lock: VersionLock;
+  /** Called once all content has been read. If it throws, nothing is stored. */
+  readonly facts: () => ContentFacts;
+}
+
+export class TargetBucket {
+  readonly #options: TargetOptions;
+
+  constructor(options: TargetOptions) {
+    this.#options = options;
+  }
+
+  async *versions(prefix = ""): AsyncGenerator<Copy> {
+    const { cluster, name, state, call } = this.#options;
+    if (state === "absent") return;
+    for await (const entry of cluster.versions(name, { ...call, prefix, ...(prefix !== "" && { pageSize: 50 }) }))
+      if (entry.kind === "version") yield this.#copyOf(entry);
+  }
+
+  history(key: string): Promise<History<Copy>> {
+    return historyOf(key, this.versions(key));
+  }
+
+  async read(copy: Copy): Promise<AsyncIterable<Uint8Array>> {
+    const { cluster, call } = this.#options;
+    return (await cluster.read(this.#nameOf(copy), { ...call, ...this.#idOf(copy) })).body;
+  }
+
+  /** @returns what the next write has to expect */
+  async addVersion(addition: Addition, { bytes, attributes, lock, facts }: Content): Promise<Expected> {
+    const { cluster, random, call } = this.#options;
+    const { version, expected } = addition;
+    const { storageClass, size } = version;
+    const { file } = await cluster.put(this.#nameOf(version), bytes, {
+      size,
+      keepOnFailure: false,
+      origin: this.#originOf(addition),
+      attributes: ({ etag }) => ({
+        [markAttribute]: this.#markOf(version),
+        ...attributes,
+        ...attributeOfFacts(etag, facts()),
+      }),
+      ...call,
+      ...expected,
+      ...((lock.retention ?? lock.legalHold) && { lock: fileLockOf(lock) }),
+      // DataNodes read the class from the id under which the content is uploaded.
+      ...(storageClass !== "STANDARD" && {
+        requestId: Buffer.from(withStorageClass(random.bytes(16), storageClass)).toString("hex"),
+      }),
+    });
+    return { ifVersion: file.version };
+  }
+
+  async addMarker(addition: Addition): Promise<Expected> {
+    const { cluster, call } = this.#options;
+    const options = { ...call, ...addition.expected, evenIfAbsent: true, origin: this.#originOf(addition) };
+    await cluster.delete(this.#nameOf(addition.version), options);
+    return { ifAbsent: true };
+  }
+
+  /** Replaces what {@link describedAttributes} returns. */
+  async setAttributes(copy: Copy, attributes: Readonly<Record<string, string>>): Promise<void> {
+    const { cluster, call } = this.#options;
+    const kept = Object.entries(copy.attributes).filter(([name]) => isBookkeeping(name));
+    const options = { ...call, ...this.#only(copy), inPlace: true };
+    await cluster.setAttributes(this.#nameOf(copy), { ...attributes, ...Object.fromEntries(kept) }, options);
+  }
+
+  async setLock(copy: Copy, lock: VersionLock): Promise<void> {
+    const { cluster, call } = this.#options;
+    await cluster.lock(this.#nameOf(copy), {
+      ...call,
+      ...this.#idOf(copy),
+      ...(!isSameRetention(copy.lock, lock) && { retention: lock.retention ? retentionOf(lock.retention) : null }),
+      ...(copy.lock.legalHold !== lock.legalHold && { legalHold: lock.legalHold ?? false }),
+      bypassGovernance: isGoverned(copy),
+    });
+  }
+
+  /** Overrides a hold and a governance retention: whoever purged the version in the source has done the same. */
+  async purge(copy: Copy): Promise<void> {
+    const { cluster, call } = this.#options;
+    if (copy.lock.legalHold) await this.setLock(copy, { retention: copy.lock.retention });
+    await cluster.delete(this.#nameOf(copy), {
+      ...call,
+      ...this.#only(copy),
+      ...(isGoverned(copy) && { bypassGovernance: true }),
+    });
+  }
+
+  #nameOf({ key }: { readonly key: string }): string {
+    return `${this.#options.name}/${key}`;
+  }
+
+  /** The sequence number names a version directly, while an id that was kept has to be searched for. */
+  #idOf({ id, sequence }: Copy): { readonly versionId?: string } {
+    return this.#options.state === "versioned" ? { versionId: id === "null" ? id : String(sequence) } : {};
+  }
+
+  /** Selects this version, and never one that has replaced it. */
+  #only(copy: Copy): { readonly versionId?: string; readonly ifVersion?: number } {
+    return this.#options.state === "versioned" ? this.#idOf(copy) : { ifVersion: copy.revision };
+  }
+
+  #originOf({ version, reservedIds }: Addition) {
+    const isVersioned = this.#options.state === "versioned";
+    if (!isVersioned && (version.id !== "null" || version.isMarker))
+      throw invalidArgument("the source has turned versioning on during this pass; the next one copies this key");
+    const versionId = isVersioned && keepsId(version) ? version.id : undefined;
+    return { modifiedAt: dateOf(version.modifiedMs), versionId, reservedIds };
+  }
+
+  #markOf({ key, modifiedMs }: Pick<Copy, "key" | "modifiedMs">): string {
+    const { sourceUrl, name } = this.#options;
+    return createHash("sha256").update(`${sourceUrl} ${modifiedMs} ${name}/${key}`).digest("base64url").slice(0, 12);
+  }
+
+  #copyOf(file: VersionInfo): Copy {
+    const { path: key, versionId: id, isDeleteMarker: isMarker, attributes, lock } = file;
+    const modifiedMs = file.modifiedAt.getTime();
+    return {
+      key,
+      id,
+      isLatest: file.isLatest,
+      isMarker,
+      modifiedMs,
+      size: file.size,
+      etag: isMarker ? "" : s3FactsOf(file).etag,
+      // A marker has no attributes, but one that an application has made has its sequence number as its id.
+      isImported: isMarker
+        ? id !== String(file.sequence)
+        : attributes[markAttribute] === this.#markOf({ key, modifiedMs }),
+      sequence: file.sequence,
+      revision: file.version,
+      hash: file.etag,
+      attributes,
+      lock: {
+        retention: lock?.retention && { mode: lock.retention.mode, untilMs: lock.retention.until.getTime() },
+        legalHold: lock?.legalHold || undefined,
+      },
+    };
+  }
+}
+
+/** The attributes that a `Description` has too. */
+export function describedAttributes({ attributes }: Copy): Record<string, string> {
+  return Object.fromEntries(Object.entries(attributes).filter(([name]) => !isBookkeeping(name)));
+}
+
+function isBookkeeping(name: string): boolean {
+  return name === markAttribute || name === s3FactsAttribute;
+}
+
+function isGoverned({ lock }: Copy): boolean {
+  return lock.retention?.mode === "governance";
+}
+
+function retentionOf({ mode, untilMs }: Retention): FileRetention {
+  return { mode, until: dateOf(untilMs) };
+}
+
+function fileLockOf({ retention, legalHold }: VersionLock): FileLock {
+  return { legalHold: legalHold ?? false, ...(retention && { retention: retentionOf(retention) }) };
+}

@@ -1,0 +1,108 @@
+/** A version as each side lists it, and how the two histories of a key line up. */
+import { canKeepVersionId, parseS3Tags, type VersionLock } from "@quorumfs/core";
+import type { History } from "./history.js";
+
+interface Version {
+  readonly key: string;
+  /** `null` in a bucket without versions. */
+  readonly id: string;
+  readonly isLatest: boolean;
+  readonly isMarker: boolean;
+  readonly modifiedMs: number;
+  readonly size: number;
+  /** S3's ETag without quotes; empty for a marker. */
+  readonly etag: string;
+}
+
+export interface SourceVersion extends Version {
+  readonly storageClass: string;
+  /** Why the cluster cannot store its key. */
+  readonly keyFault?: string | undefined;
+  /** What only MinIO's listing tells. */
+  readonly extras?:
+    | {
+        /** See {@link sortedTags}. */
+        readonly tags: string;
+        readonly lock: VersionLock;
+        readonly encryption: "none" | "by the store" | "by the client's key";
+      }
+    | undefined;
+}
+
+/** A version in the cluster. */
+export interface Copy extends Version {
+  /** Whether an import of this source has written it, and not an application. */
+  readonly isImported: boolean;
+  /** The SDK's `sequence`, `version` and `etag`. */
+  readonly sequence: number;
+  readonly revision: number;
+  readonly hash: string;
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly lock: VersionLock;
+}
+
+export interface Histories {
+  readonly source: History<SourceVersion>;
+  readonly copies: History<Copy>;
+}
+
+export type Match =
+  | { readonly kind: "both"; readonly version: SourceVersion; readonly copy: Copy }
+  /** Only in the source. A `new` one can be added; a `passed` one is older than a version that the cluster has. */
+  | { readonly kind: "new" | "passed"; readonly version: SourceVersion }
+  | { readonly kind: "extra"; readonly copy: Copy };
+
+/** Every version of both histories once, oldest first. */
+export async function* matchesOf({ source, copies }: Histories): AsyncGenerator<Match> {
+  const remaining = copies.oldestFirst();
+  let copy = (await remaining.next()).value;
+  const comesLater = (later: Copy, version: SourceVersion): boolean =>
+    // Times nearly always grow with the versions. Where they do not, the result is a report, never a wrong purge.
+    source.inMemory?.some((other) => isCopyOf(later, other)) ?? later.modifiedMs > version.modifiedMs;
+  for await (const version of source.oldestFirst()) {
+    for (; copy && !isCopyOf(copy, version) && !comesLater(copy, version); copy = (await remaining.next()).value)
+      yield { kind: "extra", copy };
+    if (copy && isCopyOf(copy, version)) {
+      yield { kind: "both", version, copy };
+      copy = (await remaining.next()).value;
+    } else yield { kind: copy ? "passed" : "new", version };
+  }
+  for (; copy; copy = (await remaining.next()).value) yield { kind: "extra", copy };
+}
+
+export function isCopyOf(copy: Copy, version: SourceVersion): boolean {
+  return (
+    copy.modifiedMs === version.modifiedMs &&
+    copy.isMarker === version.isMarker &&
+    copy.size === version.size &&
+    copy.etag === version.etag &&
+    (copy.id === version.id || !keepsId(version))
+  );
+}
+
+export function keepsId({ id }: SourceVersion): boolean {
+  return id === "null" || canKeepVersionId(id);
+}
+
+/** In the format of `x-amz-tagging`, sorted because stores return tags in any order. */
+export function sortedTags(text: string | undefined): string {
+  if (!text) return "";
+  const tags = new URLSearchParams(parseS3Tags(text).map(([...pair]) => pair));
+  tags.sort();
+  return tags.toString();
+}
+
+export function isSameRetention({ retention: a }: VersionLock, { retention: b }: VersionLock): boolean {
+  return a?.mode === b?.mode && a?.untilMs === b?.untilMs;
+}
+
+export function isSameLock(a: VersionLock, b: VersionLock): boolean {
+  return isSameRetention(a, b) && a.legalHold === b.legalHold;
+}
+
+/** Whether somebody else has written to the key in the cluster. An import then leaves all of it alone. */
+export async function hasForeignVersions(histories: Histories): Promise<boolean> {
+  if (!histories.copies.newest) return false;
+  for await (const match of matchesOf(histories)) if (match.kind === "extra" && !match.copy.isImported) return true;
+  return false;
+}
