@@ -1,10 +1,11 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale`:
+ * `npm run bench -- small|peers|large|cores|s3|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import`:
  * measures the performance and resource use of a cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";
 import { benchCoding } from "./coding.js";
+import { benchImport } from "./import.js";
 import { benchLarge } from "./large/large.js";
 import { benchMount } from "./mount.js";
 import { benchObserve } from "./observe/observe.js";
@@ -69,10 +70,13 @@ switch (what) {
   case "scale":
     await benchScale(args);
     break;
+  case "import":
+    await benchImport(args);
+    break;
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }
