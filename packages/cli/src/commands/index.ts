@@ -18,6 +18,7 @@ import { find } from "./find.js";
 import { gateway } from "./gateway.js";
 import { get } from "./get.js";
 import { groupCommand } from "./group.js";
+import { importCommand } from "./import.js";
 import { jobs } from "./jobs.js";
 import { key } from "./key.js";
 import { layout } from "./layout.js";
@@ -64,6 +65,7 @@ export const commands: readonly Command[] = [
   sync,
   mount,
   replicate,
+  importCommand,
   backup,
   diff,
   ls,

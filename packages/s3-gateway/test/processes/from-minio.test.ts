@@ -2,105 +2,239 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import {
-  CreateBucketCommand,
-  DeleteObjectCommand,
-  GetObjectCommand,
-  GetObjectTaggingCommand,
-  HeadObjectCommand,
-  PutObjectCommand,
-} from "@aws-sdk/client-s3";
+import { GetObjectCommand, S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import type { KeyPair } from "@quorumfs/core";
 import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { binary, clone } from "../../../local-cluster/test/support/built.js";
+import { allowedRequests, fillSettings, mc, statement } from "../../../connectors/test/support/minio-settings.js";
 import { type OtherStore, startOtherStore } from "../../../connectors/test/support/other-stores.js";
+import { startProxy } from "../../../connectors/test/support/store-proxy.js";
+import { binary, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { objectsOf, putInParts } from "../support/bucket-contents.js";
 import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
 import { describeProgram, S3Program } from "../support/s3-program.js";
 
-jest.setTimeout(180_000);
+jest.setTimeout(300_000);
 
 const page = readFileSync(join(clone, "docs/FROM-MINIO.md"), "utf8");
-const [createKey = "", copy = "", syncAndCheck = "", importKey = "", ...untested] = [
+const [plan = "", follow = "", end = "", verify = "", importKey = "", ...untested] = [
   ...page.matchAll(/^```sh\n(.*?)\n```$/gms),
 ].map(([, block]) => block);
 
-describeProgram(isInstalled("minio") ? "rclone" : "minio")("docs/FROM-MINIO.md", () => {
+const reader = { accessKey: "mover", secretKey: "may-only-read" };
+const inDays = (days: number) => new Date(Math.floor(Date.now() / 1000) * 1000 + days * 86_400_000);
+
+describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () => {
   let cluster: S3Cluster;
   let minio: OtherStore;
+  let source: S3;
+  let target: S3;
 
   beforeAll(async () => {
-    cluster = await S3Cluster.start({ nodes: 1 });
-    minio = await startOtherStore("minio");
+    [cluster, minio] = await Promise.all([S3Cluster.start({ nodes: 1 }), startOtherStore("minio")]);
+    const { AWS_ACCESS_KEY_ID: accessKey = "", AWS_SECRET_ACCESS_KEY: secretKey = "" } = minio.environment;
+    source = clientOf(minio.url, { accessKey, secretKey });
+    target = clientOf(cluster.url, { accessKey, secretKey });
   }, startTimeoutMs);
 
   afterAll(async () => {
+    source?.destroy();
+    target?.destroy();
     await minio?.[Symbol.asyncDispose]();
     await cluster?.[Symbol.asyncDispose]();
+  });
+
+  const environmentOfSteps = () => ({
+    QUORUMFS_ENDPOINT: cluster.processes.endpoints.join(","),
+    MINIO_UPDATE: "off",
+    XDG_STATE_HOME: cluster.directory,
+    XDG_CONFIG_HOME: cluster.directory,
+    AWS_ACCESS_KEY_ID: reader.accessKey,
+    AWS_SECRET_ACCESS_KEY: reader.secretKey,
+    AWS_SESSION_TOKEN: "",
   });
 
   /** Runs a block in bash, with values in place of the placeholders. */
   function run(block: string, values: Readonly<Record<string, string | undefined>> = {}): Promise<string> {
     const script = block.replaceAll(/\b[A-Z]+_[A-Z]+\b/g, (placeholder) => values[placeholder] ?? placeholder);
     const setUp = `cd; quorumfs() { '${process.execPath}' '${binary("client")}' "$@"; }`;
-    const environment = { QUORUMFS_ENDPOINT: cluster.processes.endpoints.join(","), MINIO_UPDATE: "off" };
-    return new S3Program(cluster, "bash", { environment }).run("-ec", `${setUp}\n${script}`);
+    return new S3Program(cluster, "bash", { environment: environmentOfSteps() }).run("-ec", `${setUp}\n${script}`);
+  }
+
+  /** Starts the step that runs until it is stopped, with a short time between its passes. */
+  function startFollowing(url: string): Program {
+    const [, ...args] = follow.replace("MINIO_URL", url).split(" ");
+    return new Program(binary("client"), [...args, "--interval", "200ms"], environmentOfSteps());
+  }
+
+  const put = async (Bucket: string, Key: string, more: Partial<Parameters<S3["putObject"]>[0]> = {}) => {
+    const { VersionId } = await source.putObject({ Bucket, Key, Body: Key, ...more });
+    return { Bucket, Key, VersionId };
+  };
+  const setVersioning = (Bucket: string, Status: "Enabled" | "Suspended") =>
+    source.putBucketVersioning({ Bucket, VersioningConfiguration: { Status } });
+
+  async function fill() {
+    await fillSettings(minio);
+    const rights = [statement("Allow", "Get*", "*"), statement("Allow", "List*", "*")];
+    const admin = { Effect: "Allow", Action: ["admin:ExportIAM", "admin:GetBucketQuota"] };
+    await mc(minio, "admin", "policy", "create", "m", "read-all", [...rights, admin]);
+    await mc(minio, "admin", "user", "add", "m", reader.accessKey, reader.secretKey);
+    await mc(minio, "admin", "policy", "attach", "m", "read-all", "--user", reader.accessKey);
+
+    await source.createBucket({ Bucket: "photos" });
+    await put("photos", "report", { Body: "before versioning" });
+    await setVersioning("photos", "Enabled");
+    const older = await put("photos", "report", { Body: "first" });
+    const purged = await put("photos", "report", { Body: "second" });
+    await source.deleteObject({ Bucket: "photos", Key: "report" });
+    await put("photos", "report", { Body: "third" });
+    const tagged = await put("photos", "2026/große Katze +1&?#%20.jpg", {
+      Body: randomBytes(300_000),
+      ContentType: "image/jpeg",
+      CacheControl: "max-age=60",
+      ContentDisposition: "inline",
+      ContentEncoding: "gzip",
+      ContentLanguage: "de",
+      Expires: inDays(9),
+      Metadata: { owner: "zoe", "content-type": "not the header" },
+      Tagging: "b=1&a=x%20y",
+      StorageClass: "REDUCED_REDUNDANCY",
+      ChecksumAlgorithm: "SHA256",
+    });
+    await put("photos", "folder/", { Body: "" });
+    await put("photos", "empty", { Body: "", ChecksumAlgorithm: "CRC32C" });
+    await put("photos", "deleted");
+    const { VersionId: marker } = await source.deleteObject({ Bucket: "photos", Key: "deleted" });
+    await putInParts(source, { Bucket: "photos", Key: "film", ChecksumAlgorithm: "SHA256", Tagging: "long=yes" });
+    await put("paused", "a");
+    await put("site", "public/index.html");
+    for (let number = 0; number < 40; number += 1) await put("site", `page-${number}`);
+    const complies = { ObjectLockMode: "COMPLIANCE", ObjectLockRetainUntilDate: inDays(2) } as const;
+    const sealed = await put("sealed", "contract", complies);
+    await source.deleteObject({ Bucket: "sealed", Key: "contract" });
+    const held = await put("sealed", "evidence", { ObjectLockLegalHoldStatus: "ON" });
+    const released = await put("sealed", "released", { ObjectLockLegalHoldStatus: "ON" });
+    const governed = await put("sealed", "by default");
+    const bypassed = await put("sealed", "bypassed");
+    return { older, purged, tagged, marker, sealed, held, released, governed, bypassed };
+  }
+
+  /** Writes, overwrites and deletes until it is disposed of. */
+  function startWriter(): AsyncDisposable {
+    let isStopped = false;
+    const write = async (): Promise<void> => {
+      for (let number = 0; !isStopped; number += 1) {
+        await put("site", `page-${number % 40}`, { Body: `${number}` });
+        await source.deleteObject({ Bucket: "site", Key: `page-${(number * 7) % 40}` });
+        const version = await put("reports", `log-${number % 3}`, { Body: `${number}` });
+        // This bounds the history, however long the import takes.
+        if (number % 4 === 0 || number > 200) await source.deleteObject(version);
+      }
+    };
+    const writing = write();
+    return { [Symbol.asyncDispose]: () => ((isStopped = true), writing) };
   }
 
   test("every shell block of the guide has a test", () => {
     expect(untested).toEqual([]);
   });
 
-  test("rclone copies buckets, objects and metadata, and a second run copies the changes", async () => {
-    const object = { Bucket: "photos", Key: "2026/große Katze +1.jpg" };
-    const headers = { ContentType: "image/jpeg", CacheControl: "max-age=60", Metadata: { owner: "zoe" } };
-    const content = randomBytes(300_000);
-    for (const Bucket of ["photos", "empty"]) await minio.s3.send(new CreateBucketCommand({ Bucket }));
-    await minio.s3.send(new PutObjectCommand({ ...object, ...headers, Body: content, Tagging: "a=b" }));
-    for (const Key of ["changed", "deleted"]) {
-      await minio.s3.send(new PutObjectCommand({ Bucket: "photos", Key, Body: "before" }));
+  test("after an import with writes and a kill, the same keys see the same objects and are refused the same", async () => {
+    const { older, purged, tagged, marker, sealed, held, released, governed, bypassed } = await fill();
+    // The first run cannot get this object, so it is certain to be killed before it has copied everything.
+    let isWithheld = true;
+    await using proxy = await startProxy(minio.url, {
+      refuse: ({ url = "" }) => (isWithheld && url.startsWith("/sealed/evidence?versionId") ? 503 : undefined),
+    });
+    const values = { MINIO_URL: proxy.url, MINIO_KEY: reader.accessKey, MINIO_SECRET: reader.secretKey };
+    const has = (name: string) =>
+      cluster.fs.stat(name).then(
+        () => true,
+        () => false,
+      );
+    const lifecycle = async () => (await cluster.fs.buckets.settings("reports")).settings.lifecycle;
+
+    const planned = await run(plan, values);
+    expect(planned).toMatch(/^bucket photos \(new\): 9 versions .*2 delete markers[^]*^plan: /m);
+    expect(planned).toMatch(/^remark: .*root-job/m);
+    {
+      await using _writer = startWriter();
+      await using first = startFollowing(proxy.url);
+      await cluster.until("the import has begun", () => has("photos/report"), 120_000);
+      first.signal("SIGKILL");
+      await first.ended;
+      expect(await has("sealed/evidence")).toBe(false);
+      isWithheld = false;
+
+      await using second = startFollowing(proxy.url);
+      await second.said(/^following: /m);
+      await source.deleteObject(purged);
+      await source.deleteObject({ Bucket: "photos", Key: "deleted", VersionId: marker });
+      await source.putObjectTagging({ ...tagged, Tagging: { TagSet: [{ Key: "c", Value: "2" }] } });
+      await source.putObjectRetention({ ...sealed, Retention: { Mode: "COMPLIANCE", RetainUntilDate: inDays(3) } });
+      await source.putObjectLegalHold({ ...released, LegalHold: { Status: "OFF" } });
+      await source.deleteObject({ ...bypassed, BypassGovernanceRetention: true });
+      await source.deleteObject({ Bucket: "paused", Key: "a" });
+      await source.createBucket({ Bucket: "late" });
+      await put("late", "a");
+      await cluster.until("the changes have arrived", () => has("late/a"), 120_000);
+      await second.said(/^following: .*, 3 updated/m);
+      expect(await lifecycle()).toBeUndefined();
+      second.signal("SIGINT");
+      await second.ended;
+      expect(second.stderr).toContain("has not ended");
     }
-    await cluster.fs.put("files/unrelated", "stays");
+    await put("paused", "a", { Body: "again" });
+    await expect(run(verify, values)).rejects.toThrow(/problem: paused\/a: only the source/);
+    // So far the key could only read. The root user and its service accounts need the root user's own.
+    const { AWS_ACCESS_KEY_ID: rootKey, AWS_SECRET_ACCESS_KEY: rootSecret } = minio.environment;
+    const [exportKey] = plan.split("\n");
+    const runAsRoot = (block: string) =>
+      run(`${exportKey}\n${block}`, { ...values, MINIO_KEY: rootKey, MINIO_SECRET: rootSecret });
+    expect(await runAsRoot(end)).toMatch(/^ended: .* 0 problems/m);
+    expect(await runAsRoot(verify)).toMatch(/^compared .*: no differences/m);
 
-    const [, accessKey, secretKey] = /access key +(\S+)[^]*?secret[ a-z]* +(\S+)/i.exec(await run(createKey)) ?? [];
-    await run(copy, {
-      MINIO_URL: minio.url,
-      MINIO_KEY: minio.environment["AWS_ACCESS_KEY_ID"],
-      MINIO_SECRET: minio.environment["AWS_SECRET_ACCESS_KEY"],
-      GATEWAY_URL: cluster.url,
-      MOVE_KEY: accessKey,
-      MOVE_SECRET: secretKey,
-    });
-    expect(await run("rclone lsf quorumfs:")).toContain("empty/");
-    await minio.s3.send(new PutObjectCommand({ Bucket: "photos", Key: "changed", Body: "afterwards" }));
-    await minio.s3.send(new DeleteObjectCommand({ Bucket: "photos", Key: "deleted" }));
-    await run(syncAndCheck);
+    expect(await lifecycle()).toHaveLength(1);
+    const { Buckets = [] } = await source.listBuckets();
+    for (const { Name = "" } of Buckets) expect(await objectsOf(target, Name)).toEqual(await objectsOf(source, Name));
+    expect(await allowedRequests(cluster.url)).toEqual(await allowedRequests(minio.url));
+    for (const s3 of [source, target]) {
+      for (const version of [sealed, held, governed])
+        await expect(s3.deleteObject(version)).rejects.toThrow(/WORM|lock|hold|retain|retention/i);
+      await expect(s3.deleteObject({ ...sealed, BypassGovernanceRetention: true })).rejects.toThrow();
 
-    const s3 = cluster.client();
-    expect(await s3.send(new HeadObjectCommand(object))).toMatchObject({
-      ...headers,
-      Metadata: { ...headers.Metadata, mtime: expect.any(String) },
-    });
-    expect((await s3.send(new GetObjectTaggingCommand(object))).TagSet ?? []).toEqual([]);
-    expect(content.equals((await cluster.fs.get(`photos/${object.Key}`)).content)).toBe(true);
-    expect(await run("rclone cat quorumfs:photos/changed")).toBe("afterwards");
-    await expect(cluster.fs.stat("photos/deleted")).rejects.toMatchObject({ code: "not_found" });
-    await cluster.fs.stat("files/unrelated");
+      expect(await s3.headObject(older)).toMatchObject({ VersionId: older.VersionId, ContentLength: 5 });
+      const restored = { Bucket: "photos", Key: "restored" };
+      const copied = await s3.copyObject({ ...restored, CopySource: `photos/report?versionId=${older.VersionId}` });
+      expect(copied.CopySourceVersionId).toBe(older.VersionId);
+      expect(await (await s3.getObject(restored)).Body?.transformToString()).toBe("first");
+      const rest = { Bucket: "photos", Prefix: "report", KeyMarker: "report", VersionIdMarker: older.VersionId };
+      expect((await s3.listObjectVersions(rest)).Versions).toMatchObject([{ VersionId: "null" }]);
+      expect(await s3.deleteObject(older)).toMatchObject({ VersionId: older.VersionId });
+      await expect(s3.getObject(older)).rejects.toMatchObject({ name: "NoSuchVersion" });
+    }
   });
 
   test("an application keeps its access key", async () => {
     const credentials = { accessKeyId: "photo-app", secretAccessKey: "secret-from-minio" };
     await run(`echo ${credentials.secretAccessKey} > app.secret\n${importKey}`, { APP_KEY: credentials.accessKeyId });
 
-    const read = new GetObjectCommand({ Bucket: "photos", Key: "changed" });
+    const read = new GetObjectCommand({ Bucket: "photos", Key: "report" });
     const { Body } = await cluster.client({ credentials }).send(read);
-    expect(await Body?.transformToString()).toBe("afterwards");
+    expect(await Body?.transformToString()).toBe("third");
   });
 
   (isInstalled("mc") ? test : test.skip)("mc works with buckets and objects", async () => {
     const listed = await run(`mc alias set q ${cluster.url} ${cluster.key.accessKey} ${cluster.key.secretKey} >&2
       mkdir site; echo hello > site/index.html
-      { mc mb q/site; mc mirror site q/site; mc cp q/site/index.html q/site/copy.html; mc rm q/site/index.html; } >&2
-      mc ls q/site`);
+      { mc mb q/web; mc mirror site q/web; mc cp q/web/index.html q/web/copy.html; mc rm q/web/index.html; } >&2
+      mc ls q/web`);
     expect(listed).toMatch(/^.* 6B .*copy\.html\n$/);
   });
 });
+
+function clientOf(endpoint: string, { accessKey: accessKeyId, secretKey: secretAccessKey }: KeyPair): S3 {
+  return new S3({ endpoint, region: "us-east-1", forcePathStyle: true, credentials: { accessKeyId, secretAccessKey } });
+}

@@ -1,0 +1,301 @@
+/** `quorumfs import` from a real MinIO and a real gateway, in the cases that the steps of the manual do not meet. */
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { createServer, type IncomingMessage, request } from "node:http";
+import type { AddressInfo } from "node:net";
+import { S3 } from "@aws-sdk/client-s3";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { type OtherStore, startOtherStore } from "../../../connectors/test/support/other-stores.js";
+import { binary } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { objectsOf, putInParts } from "../support/bucket-contents.js";
+import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { describeProgram } from "../support/s3-program.js";
+
+jest.setTimeout(180_000);
+
+describeProgram("minio")("quorumfs import", () => {
+  let cluster: S3Cluster;
+  let minio: OtherStore;
+  let source: S3;
+  let target: S3;
+  let proxy: Awaited<ReturnType<typeof startProxy>>;
+  let Bucket: string;
+  let buckets = 0;
+
+  beforeAll(async () => {
+    [cluster, minio] = await Promise.all([S3Cluster.start({ nodes: 1 }), startOtherStore("minio")]);
+    source = clientOf(minio.url, minio.environment);
+    target = clientOf(cluster.url, environmentOf(cluster));
+    proxy = await startProxy(minio.url);
+  }, startTimeoutMs);
+
+  afterAll(async () => {
+    source?.destroy();
+    target?.destroy();
+    proxy?.close();
+    await minio?.[Symbol.asyncDispose]();
+    await cluster?.[Symbol.asyncDispose]();
+  });
+
+  async function newBucket(kind: "plain" | "versioned" | "locked", s3 = source): Promise<void> {
+    Bucket = `bucket-${(buckets += 1)}`;
+    proxy.alter = undefined;
+    await s3.createBucket({ Bucket, ...(kind === "locked" && { ObjectLockEnabledForBucket: true }) });
+    if (kind === "versioned") await s3.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: "Enabled" } });
+  }
+
+  async function runFrom(url: string, environment: Readonly<Record<string, string>>, ...flags: string[]) {
+    const program = new Program(binary("client"), ["import", url, Bucket, "-o", "json", ...flags], {
+      ...environment,
+      XDG_STATE_HOME: cluster.directory,
+      XDG_CONFIG_HOME: cluster.directory,
+      QUORUMFS_ENDPOINT: cluster.processes.endpoints.join(),
+    });
+    const { code } = await program.ended;
+    const events = program.stdout.split("\n").flatMap((line) => (line === "" ? [] : [JSON.parse(line)]));
+    const problems: string[] = events
+      .filter(({ event }) => event === "problem")
+      .map(({ subject, message }) => `${subject.replace(`${Bucket}/`, "")}: ${message}`);
+    return { code, problems: problems.sort(), events, last: events.at(-1), stderr: program.stderr };
+  }
+
+  const run = (...flags: string[]) => runFrom(proxy.url, minio.environment, ...flags);
+  const put = (Key: string, Body: string | Buffer = Key, s3 = source) => s3.putObject({ Bucket, Key, Body });
+  const textOf = async (Key: string) => (await target.getObject({ Bucket, Key })).Body?.transformToString();
+  const succeeds = { code: 0, problems: [], stderr: "" };
+  const expectEqual = async (from = source) =>
+    expect(await objectsOf(target, Bucket)).toEqual(await objectsOf(from, Bucket));
+
+  test("a dry run counts the work and writes nothing, and no run sends the source anything but reads", async () => {
+    await newBucket("versioned");
+    await put("a");
+    await source.deleteObject({ Bucket, Key: "a" });
+    await source.createMultipartUpload({ Bucket, Key: "begun" });
+
+    const { events, code } = await run("--dry-run");
+    expect(code).toBe(0);
+    expect(events[0]).toMatchObject({ event: "bucket", exists: false, versions: 1, markers: 1, missing: 2 });
+    expect(events[1]).toMatchObject({ event: "remark", message: expect.stringMatching(/^unfinished .* begun/) });
+    await expect(cluster.fs.buckets.info(Bucket)).rejects.toMatchObject({ code: "not_found" });
+
+    expect(await run()).toMatchObject({ ...succeeds, last: { copied: 2 } });
+    expect([...proxy.methods].filter((method) => method !== "HEAD")).toEqual(["GET"]);
+  });
+
+  test("a history that is too long for memory arrives in order, and follows purges", async () => {
+    await newBucket("versioned");
+    const ids = [];
+    for (let number = 0; number < 210; number += 1) ids.push((await put("log", `${number}`)).VersionId);
+    expect(await run()).toMatchObject({ ...succeeds, last: { copied: 210 } });
+
+    for (const index of [0, 100, 209]) await source.deleteObject({ Bucket, Key: "log", VersionId: ids[index] });
+    ids.push((await put("log", "last")).VersionId);
+    expect(await run()).toMatchObject({ ...succeeds, last: { copied: 1, purged: 3 } });
+    const { Versions = [] } = await target.listObjectVersions({ Bucket });
+    expect(Versions.map(({ VersionId }) => VersionId)).toEqual(
+      ids.filter((_, index) => ![0, 100, 209].includes(index)).reverse(),
+    );
+  });
+
+  test("what applications have written to the cluster is neither replaced nor deleted", async () => {
+    await newBucket("plain");
+    for (const key of ["changed", "deleted", "original"]) await put(key);
+    expect(await run()).toMatchObject(succeeds);
+    for (const key of ["changed", "deleted", "own"]) await put(key, "by the application", target);
+    await cluster.fs.copy(`${Bucket}/original`, `${Bucket}/duplicate`);
+    await put("changed", "in the source");
+    for (const Key of ["deleted", "original"]) await source.deleteObject({ Bucket, Key });
+
+    expect(await run()).toMatchObject({ code: 9, problems: [expect.stringMatching(/^changed: .*left alone/)] });
+    for (const key of ["changed", "deleted", "own"]) expect(await textOf(key)).toBe("by the application");
+    expect(await textOf("duplicate")).toBe("original");
+    await expect(textOf("original")).rejects.toMatchObject({ name: "NoSuchKey" });
+  });
+
+  test("a key that the listing leaves out is kept, and so is all of a bucket that the source may have made anew", async () => {
+    await newBucket("versioned");
+    const { VersionId } = await put("a/b");
+    expect(await run()).toMatchObject(succeeds);
+    // From now on, MinIO does not list a/b.
+    const hiding = await put("a");
+    expect(await run()).toMatchObject({ code: 9, problems: [expect.stringMatching(/^a\/b: it is kept/)] });
+
+    await source.deleteObject({ Bucket, Key: "a", VersionId: hiding.VersionId });
+    await source.deleteObject({ Bucket, Key: "a/b", VersionId });
+    proxy.alter = ({ url }, answer) => {
+      if (url === "/") answer.body = replaced(answer.body, /<CreationDate>\d{4}/g, "<CreationDate>2999");
+    };
+    expect(await run()).toMatchObject({ code: 9, last: { purged: 0 } });
+    proxy.alter = ({ url }, answer) => {
+      if (url === "/") Object.assign(answer, { status: 403, body: Buffer.alloc(0) });
+    };
+    expect(await run()).toMatchObject({ code: 9, last: { purged: 0 } });
+    expect(await textOf("a/b")).toBe("a/b");
+  });
+
+  test("damaged content is refused, holds up newer versions unless it is skipped, and stays a problem", async () => {
+    await newBucket("versioned");
+    const { VersionId = "" } = await put("small", "first");
+    await put("small", "second");
+    await putInParts(source, { Bucket, Key: "parts" });
+    proxy.alter = ({ url = "", method }, answer) => {
+      const isContent = method === "GET" && answer.headers.etag !== undefined;
+      if (isContent && (url.includes(VersionId) || url.includes("/parts?"))) answer.body.fill("x", 0, 4);
+    };
+    const damage = [expect.stringMatching(/^parts: .*not match/), expect.stringMatching(/^small: .*not match/)];
+
+    expect(await run()).toMatchObject({ code: 9, problems: damage, last: { copied: 0 } });
+    expect(await run("--skip-unreadable")).toMatchObject({ code: 9, problems: damage, last: { copied: 1 } });
+    expect(await textOf("small")).toBe("second");
+    proxy.alter = undefined;
+    expect(await run()).toMatchObject({ code: 9, problems: [expect.stringMatching(/^small: .*newer versions/)] });
+  });
+
+  test("a broken download continues where it stopped", async () => {
+    await newBucket("plain");
+    await put("large", randomBytes(1_000_000));
+    proxy.alter = ({ method }, answer) => {
+      if (method === "GET" && answer.body.length > 400_000) answer.breaksAfter = 400_000;
+    };
+    expect(await run()).toMatchObject({ ...succeeds, last: { bytes: 1_000_000 } });
+    await expectEqual();
+  });
+
+  test("the plan names keys that cannot be stored, and objects that only their owner can decrypt", async () => {
+    await newBucket("plain");
+    for (const key of ["fine", "not-utf8", "secret"]) await put(key);
+    const sseC = "X-Amz-Server-Side-Encryption-Customer-Algorithm";
+    proxy.alter = ({ url = "" }, answer) => {
+      if (!url.includes("versions")) return;
+      answer.body = replaced(answer.body, /not-utf8/, "not-utf8%FF");
+      answer.body = replaced(answer.body, /<Key>secret<.*?<UserMetadata>/, `$&<${sseC}>AES256</${sseC}>`);
+    };
+    const problems = [expect.stringMatching(/^not-utf8%FF: .*UTF-8/), expect.stringMatching(/^secret: .*SSE-C/)];
+
+    expect(await run("--dry-run")).toMatchObject({ code: 9, problems });
+    expect(await run()).toMatchObject({ code: 9, problems, last: { copied: 1, problems: 2 } });
+    expect(await run("--verify")).toMatchObject({ code: 9, last: { compared: 1, problems: 2 } });
+  });
+
+  test("a key that may not read locks is refused, instead of losing them", async () => {
+    await newBucket("locked");
+    await put("a");
+    proxy.alter = ({ url = "" }, answer) => {
+      if (url.includes("legal-hold")) Object.assign(answer, { status: 403, body: Buffer.alloc(0) });
+    };
+    expect(await run()).toMatchObject({ events: [], stderr: expect.stringContaining("may not read the legal-hold") });
+  });
+
+  test("--verify finds each kind of difference, and what it could not compare", async () => {
+    await newBucket("locked");
+    for (const key of ["content", "hold", "metadata", "purged", "retention", "same", "tags", "unreadable"])
+      await put(key);
+    expect(await run()).toMatchObject(succeeds);
+    await put("extra", "", target);
+    await cluster.fs.lock(`${Bucket}/hold`, { legalHold: true });
+    const retention = { mode: "governance", until: new Date(Date.now() + 86_400_000) } as const;
+    await cluster.fs.lock(`${Bucket}/retention`, { retention });
+    await target.putObjectTagging({ Bucket, Key: "tags", Tagging: { TagSet: [{ Key: "a", Value: "b" }] } });
+    const { versionId = "" } = (await cluster.fs.stat(`${Bucket}/purged`)).file;
+    await cluster.fs.delete(`${Bucket}/purged`, { versionId });
+    proxy.alter = ({ url = "" }, answer) => {
+      if (url.includes("/content?versionId")) answer.body.fill("x");
+      if (url.includes("/metadata?")) answer.headers["x-amz-meta-owner"] = "zoe";
+      if (url.includes("/unreadable?")) Object.assign(answer, { status: 403, body: Buffer.alloc(0) });
+    };
+
+    const { code, problems } = await run("--verify");
+    expect(code).toBe(9);
+    expect(problems).toEqual([
+      "content: it differs in: content",
+      expect.stringMatching(/^extra: only the cluster/),
+      "hold: it differs in: legal hold",
+      "metadata: it differs in: metadata owner",
+      expect.stringMatching(/^purged: only the source/),
+      "retention: it differs in: retention",
+      "tags: it differs in: tags",
+      expect.stringMatching(/^unreadable: it could not be compared/),
+    ]);
+    expect((await run("--verify", "--no-content")).last.notCompared).toContain("content");
+  });
+
+  test("a store without MinIO's extensions is imported with its ids, ACLs, locks and parts, and followed", async () => {
+    await using other = await S3Cluster.start({ nodes: 1 });
+    const s3 = clientOf(other.url, environmentOf(other));
+    await newBucket("locked", s3);
+    const first = await put("a", "first", s3);
+    await s3.deleteObject({ Bucket, Key: "a" });
+    await s3.putObject({ Bucket, Key: "a", Body: "x", ACL: "public-read", ObjectLockLegalHoldStatus: "ON" });
+    await putInParts(s3, { Bucket, Key: "parts", ChecksumAlgorithm: "CRC32", ChecksumType: "FULL_OBJECT" });
+    const runOther = (...flags: string[]) => runFrom(other.url, environmentOf(other), ...flags);
+    expect(await runOther()).toMatchObject(succeeds);
+    const { Grants } = await target.getObjectAcl({ Bucket, Key: "a" });
+    expect(Grants).toContainEqual(expect.objectContaining({ Permission: "READ" }));
+    // The attribute with the ETag, the parts and their checksums is the one that the gateway has written.
+    const factsIn = async ({ fs }: S3Cluster) => {
+      const { etag, sum, parts, partSums } = JSON.parse(
+        (await fs.stat(`${Bucket}/parts`)).file.attributes["s3:content"],
+      );
+      return { etag, sum, parts, partSums };
+    };
+    expect(await factsIn(cluster)).toEqual(await factsIn(other));
+
+    await s3.putObjectLegalHold({ Bucket, Key: "a", LegalHold: { Status: "OFF" } });
+    await s3.putObjectTagging({ Bucket, Key: "a", Tagging: { TagSet: [{ Key: "a", Value: "b" }] } });
+    await s3.deleteObject({ Bucket, Key: "a", VersionId: first.VersionId });
+    await put("a", "newest", s3);
+    expect(await runOther()).toMatchObject({ ...succeeds, last: { copied: 1, updated: 1, purged: 1 } });
+    expect(await runOther("--verify")).toMatchObject(succeeds);
+    await expectEqual(s3);
+    s3.destroy();
+  });
+});
+
+function environmentOf({ key }: S3Cluster) {
+  return { AWS_ACCESS_KEY_ID: key.accessKey, AWS_SECRET_ACCESS_KEY: key.secretKey, AWS_SESSION_TOKEN: "" };
+}
+
+function clientOf(endpoint: string, environment: Readonly<Record<string, string>>): S3 {
+  const { AWS_ACCESS_KEY_ID: accessKeyId = "", AWS_SECRET_ACCESS_KEY: secretAccessKey = "" } = environment;
+  return new S3({ endpoint, region: "us-east-1", forcePathStyle: true, credentials: { accessKeyId, secretAccessKey } });
+}
+
+function replaced(body: Buffer, pattern: RegExp, text: string): Buffer {
+  return Buffer.from(body.toString().replace(pattern, text));
+}
+
+interface Answer {
+  status: number;
+  headers: IncomingMessage["headers"];
+  body: Buffer;
+  breaksAfter?: number;
+}
+
+/** Lets a test change the store's answers, as a damaged disk, a missing right or a bad network would. */
+async function startProxy(storeUrl: string) {
+  const server = createServer((incoming, outgoing) => {
+    const { method = "", url: path, headers } = incoming;
+    proxy.methods.add(method);
+    const forward = async (response: IncomingMessage): Promise<void> => {
+      const { "transfer-encoding": _, ...kept } = response.headers;
+      const body = Buffer.concat(await response.toArray());
+      const answer: Answer = { status: response.statusCode ?? 502, headers: kept, body };
+      proxy.alter?.(incoming, answer);
+      if (method !== "HEAD") answer.headers["content-length"] = String(answer.body.length);
+      outgoing.writeHead(answer.status, answer.headers);
+      if (answer.breaksAfter === undefined) outgoing.end(answer.body);
+      else outgoing.write(answer.body.subarray(0, answer.breaksAfter), () => outgoing.socket?.end());
+    };
+    const forwarded = request(storeUrl, { method, path, headers, agent: false }, (response) => void forward(response));
+    incoming.pipe(forwarded.on("error", () => outgoing.destroy()));
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const proxy = {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    methods: new Set<string>(),
+    alter: undefined as ((request: IncomingMessage, answer: Answer) => void) | undefined,
+    close: () => server.close().closeAllConnections(),
+  };
+  return proxy;
+}
