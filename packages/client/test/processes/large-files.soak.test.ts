@@ -136,7 +136,7 @@ describe("kill -9 in the middle of an upload", () => {
 
 describe("200 uploads at the same time", () => {
   test("all arrive intact, and no process buffers them in memory", async () => {
-    const [files, bytes] = [200, mebibyte];
+    const [files, bytes] = [200, 4 * mebibyte];
     // Warm up first, so that baseline memory is not attributed to the uploads.
     for (let round = 0; round < 4; round += 1) await client.put("files/warm", sample(4 * mebibyte, round));
     const before = cluster.dataNodes.map(({ pid }) => peakBytes(pid));
@@ -159,8 +159,10 @@ describe("200 uploads at the same time", () => {
     console.log(
       `peak memory over idle, MiB: DataNodes ${inMebibytes.slice(0, 3).join(", ")}, client ${inMebibytes[3]}`,
     );
-    // Without backpressure each would hold 200 MiB. The margin above 64 MiB allows for uncollected garbage.
-    for (const one of inMebibytes) expect(one).toBeLessThan(128);
+    // Without backpressure each would hold 800 MiB. Each has 64 MiB for transfers, and as much may be uncollected garbage.
+    for (const one of inMebibytes.slice(0, 3)) expect(one).toBeLessThan(128);
+    // The client has another 64 MiB for incomplete chunks, and reads the first 192 KiB of every stream at once.
+    expect(inMebibytes[3]).toBeLessThan(256);
   }, 300_000);
 });
 
