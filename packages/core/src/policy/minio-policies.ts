@@ -1,6 +1,6 @@
 /** Policies as MinIO's users write them. They are in the same language as ours, but some words reach further. */
 import { isRecord } from "../access/document-checks.js";
-import { type Action, actionOnVersion, scopeOf } from "./actions.js";
+import { type Action, actionOnVersion, actions, scopeOf } from "./actions.js";
 import { compilePolicy } from "./policy.js";
 
 type Statement = Readonly<Record<string, unknown>>;
@@ -37,13 +37,15 @@ export function fromMinioPolicy(given: string): string {
   // MinIO spells this element in capitals.
   const text = given.replace(/^(\s*\{\s*)"ID"/, '$1"Id"');
   compilePolicy(text, { title: "the policy" });
-  const { document, statements } = parse(text);
+  const { document, statements: written } = parse(text);
+  const statements = written.map(withVersionsExcepted);
   const known = new Set(statements.map((statement) => JSON.stringify(statement)));
   const twins = statements.flatMap(twinsOf).filter((twin) => !known.has(JSON.stringify(twin)));
-  return twins.length === 0 ? text : JSON.stringify({ ...document, Statement: [...statements, ...twins] });
+  const isSame = twins.length === 0 && statements.every((statement, index) => statement === written[index]);
+  return isSame ? text : JSON.stringify({ ...document, Statement: [...statements, ...twins] });
 }
 
-/** Undoes {@link fromMinioPolicy}, for MinIO's clients, which also insist on a list of statements. */
+/** Drops the twins of {@link fromMinioPolicy}, for MinIO's clients, which also insist on a list of statements. */
 export function toMinioPolicy(text: string): { readonly Statement: readonly object[] } {
   const { document, statements } = parse(text);
   const twins = new Set(statements.flatMap(twinsOf).map((twin) => JSON.stringify(twin)));
@@ -54,6 +56,15 @@ function parse(text: string) {
   const parsed: unknown = JSON.parse(text.trim());
   const document = isRecord(parsed) ? parsed : {};
   return { document, statements: [document["Statement"]].flat().filter(isRecord) };
+}
+
+/** An Allow of all but an action must not allow that on older versions. No twin could take that away. */
+function withVersionsExcepted(statement: Statement): Statement {
+  if (statement["Effect"] !== "Allow" || statement["NotAction"] === undefined) return statement;
+  const allowed = actionsOf(statement);
+  const excepted = actions.filter((action) => !allowed.includes(action));
+  const added = excepted.map((action) => actionOnVersion(action, "any")).filter((action) => allowed.includes(action));
+  return added.length === 0 ? statement : { ...statement, NotAction: [statement["NotAction"], added].flat() };
 }
 
 function twinsOf(statement: Statement): readonly Statement[] {

@@ -32,6 +32,13 @@ test("an action covers older versions as in MinIO, in a Deny too", () => {
   expect(outcomeOf("s3:DeleteObjectVersion", allow("s3:*", "*"), deny("s3:DeleteObject", arn("box/a")))).toBe("denied");
 });
 
+test("an Allow of all but an action leaves out older versions too, and can be converted twice", () => {
+  const text = textOf({ Effect: "Allow", NotAction: "s3:DeleteObject", Resource: arn("box/*") });
+  const outcomes = ["Get", "Delete"].map((verb) => ask(userWith(text), `s3:${verb}ObjectVersion`, "box/a").outcome);
+  expect(outcomes).toEqual(["allowed", "not allowed"]);
+  expect(fromMinioPolicy(fromMinioPolicy(text))).toBe(fromMinioPolicy(text));
+});
+
 test("BUCKET/* covers the bucket as in MinIO, in a Deny too, and the policy reads back as it was written", () => {
   const text = textOf(allow("s3:*", [arn("box/*"), arn("cup/a/*"), arn("jar/*")]), deny("s3:List*", arn("jar/*")));
   const outcomes = ["box", "cup", "jar"].map((bucket) => ask(userWith(text), "s3:ListBucket", bucket).outcome);
