@@ -14,6 +14,7 @@ export interface DeclaredGroup {
   readonly name: string;
   readonly allow: readonly string[] | undefined;
   readonly policies: readonly string[] | undefined;
+  readonly disabled: boolean | undefined;
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -53,13 +54,14 @@ export function readTexts(entry: Entry | undefined): string[] | undefined {
 
 /** @throws QuorumError `invalid_argument` */
 export function readGroup(entry: Entry): DeclaredGroup {
-  const { name, allow, policies } = entry.fields(["name", "allow", "policies"]);
+  const { name, allow, policies, disabled } = entry.fields(["name", "allow", "policies", "disabled"]);
   if (!name) throw entry.error("a group needs a name");
   return {
     entry,
     name: name.check(() => checkKeyName(name.text(), "group")),
     allow: allow?.items().map((rule) => rule.check(() => formatAccessRule(parseAccessRule(rule.text())))),
     policies: readTexts(policies),
+    disabled: disabled?.flag(),
   };
 }
 
@@ -79,7 +81,7 @@ export async function planPolicy(
 export function resultingGroup(declared: DeclaredGroup, existing: GroupInfo | undefined, prune: boolean): GroupInfo {
   const kept = prune ? undefined : existing;
   const { name, allow = kept?.allow ?? [], policies = kept?.policies ?? [] } = declared;
-  return { name, allow, policies };
+  return { name, allow, policies, disabled: declared.disabled ?? existing?.disabled ?? false };
 }
 
 export function planGroup(
@@ -91,6 +93,9 @@ export function planGroup(
   const group = resultingGroup(declared, existing, prune);
   const run = async (): Promise<void> => void (await fs.access.setGroup(name, group, options));
   if (!existing) return [{ action: "create", kind: "group", name, entry, run }];
-  const fields = (["allow", "policies"] as const).filter((field) => !isSameSet(group[field], existing[field]));
+  const fields = [
+    ...(["allow", "policies"] as const).filter((field) => !isSameSet(group[field], existing[field])),
+    ...(group.disabled === (existing.disabled ?? false) ? [] : ["disabled"]),
+  ];
   return fields.length === 0 ? [] : [{ action: "change", kind: "group", name, fields, entry, run }];
 }

@@ -58,6 +58,15 @@ test("the manual's example is applied in a working order, and its export changes
   });
 });
 
+test("a disabled group is exported as such, and only a file that says so enables it", async () => {
+  await run("group set staff --disabled");
+  const exported = await run("export");
+  expect(await apply(exported, " --prune")).toBe("nothing to change");
+  expect(await apply("groups: [{name: staff}]")).toBe("nothing to change");
+  expect(await apply(exported.replace("disabled: true", "disabled: false"))).toBe("changed group staff: disabled");
+  expect(await run("export")).not.toContain("disabled");
+});
+
 test.each([
   ["groups: [{name: new}]\nkeys:\n- {name: alice, groups: [typo]}", "", /^exit 3: .*:3: alice needs the group typo/],
   ["groups: [{name: new}]\nkeys:\n- {name: alice, parent: idle}", "", /^exit [34]: .*alice/],

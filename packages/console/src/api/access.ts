@@ -22,6 +22,8 @@ export interface AccessDocuments {
 
 export interface GroupView {
   readonly name: string;
+  /** Its members are refused everything. */
+  readonly disabled?: boolean | undefined;
   readonly rules: readonly AccessRule[];
   readonly policies: readonly string[];
 }

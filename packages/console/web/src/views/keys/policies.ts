@@ -61,7 +61,7 @@ export function groupColumns(all: Identities): readonly Column<GroupView>[] {
   const membersOf = ({ name }: GroupView) =>
     all.keys.filter(({ groups, trust }) => [...groups, ...Object.values(trust?.groupByClaim ?? {})].includes(name));
   return [
-    { title: "Name", cell: ({ name }) => name },
+    { title: "Name", cell: ({ name, disabled }) => (disabled ? `${name} (disabled)` : name) },
     { title: "Rights", class: "whole", cell: (group) => ruleList(group.rules, group) },
     { title: "Members", class: "whole", cell: (group) => nameList(membersOf(group)) },
     actionColumn<GroupView>("group", all, editGroup),
