@@ -181,6 +181,31 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
     ]);
   });
 
+  test("a service account gets no more than its user has, and cannot lift its own limit", async () => {
+    const policy = (...actions) =>
+      JSON.stringify({
+        Version: "2012-10-17",
+        Statement: actions.map((Action) => ({ Effect: "Allow", Action, Resource: "arn:aws:s3:::*" })),
+      });
+    const steps = await run(`echo '${policy("s3:*", "admin:*")}' > wide.json
+      echo '${policy("s3:GetObject")}' > narrow.json
+      mc admin user add store plain plain-secret
+      mc admin accesskey create store --access-key narrow --secret-key narrow-secret --policy narrow.json
+      as plain plain-secret
+      mc admin accesskey create user --access-key wide --secret-key wide-secret --policy wide.json
+      as wide wide-secret
+      mc admin info user
+      mc quota clear user/logs
+      mc mb user/mine
+      as narrow narrow-secret
+      mc admin accesskey edit user narrow --policy wide.json
+      mc admin accesskey create user`);
+    expect(steps.slice(0, 3).map(({ code }) => code)).toEqual([0, 0, 0]);
+    expect(steps.slice(3).map(({ output }) => /Access ?Denied/.test(JSON.stringify(output)))).toEqual(
+      Array(5).fill(true),
+    );
+  });
+
   test("a refused call is logged, and for a quota it is in the bucket's audit log", async () => {
     await fs.buckets.create("audited", { audit: "writes" });
     await fs.keys.create("guest", { allow: ["read:audited"], pair: { accessKey: "guest", secretKey: "guest-secret" } });
@@ -215,7 +240,9 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
       servers: [{ state: "online", drives: [{ state: "ok" }] }],
     });
     expect(key.output).toMatchObject([{ accessKey: "deputy", parentUser: root.accessKey }]);
-    expect(keys.output).toMatchObject([{ user: root.accessKey, svcaccs: [{ accessKey: "deputy" }] }]);
+    expect(keys.output).toMatchObject([
+      { user: root.accessKey, svcaccs: [{ accessKey: "deputy" }, { accessKey: "narrow" }] },
+    ]);
     expect(others.map(({ code, output }) => [code, /`quorumfs \w+/.exec(JSON.stringify(output))?.[0]])).toEqual(
       ["notify", "wait", "node", "replicate", "doctor"].map((command) => [1, `\`quorumfs ${command}`]),
     );

@@ -25,7 +25,7 @@ export function argon2Key(password: string, salt: Uint8Array, signal: AbortSigna
     const workerData = { library, password, salt: Uint8Array.from(salt) };
     const worker = new Worker(script, { eval: true, execArgv: [], workerData });
     try {
-      const [key]: unknown[] = await once(worker, "message");
+      const key: unknown = (await once(worker, "message"))[0];
       assert(key instanceof Uint8Array, "the thread answers with the key");
       return key;
     } finally {
