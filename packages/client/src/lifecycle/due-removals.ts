@@ -1,5 +1,5 @@
 /** Finds what is due for removal under a bucket's lifecycle rules. Only the rules' prefixes are listed. */
-import { type Expiry, type LifecyclePolicy, type LifecycleRule, QuorumError } from "@quorumfs/core";
+import { type Expiry, type LifecyclePolicy, type LifecycleRule, QuorumError, removesAllVersions } from "@quorumfs/core";
 import type { LifecycleAction } from "../model/lifecycle.js";
 import type { VersionInfo } from "../model/version.js";
 import type { OperationOptions } from "../options.js";
@@ -101,7 +101,8 @@ async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal>
       const rule = dueRule(scan, addOlder(scan, history, version));
       const isLocked = hasLock(version, nowMs);
       history.hasLock ||= isLocked;
-      const remove = () => purgeOlder(scan, history, { version, hasTagFilter: rule?.tags !== undefined });
+      const needsRecheck = rule !== undefined && (rule.tags !== undefined || removesAllVersions(rule));
+      const remove = () => purgeOlder(scan, history, { version, needsRecheck });
       if (rule) yield { kind: "version", name, id, size, rule, isLocked, remove };
     }
   }
@@ -167,16 +168,16 @@ function dueCurrent(scan: Scan, current: VersionInfo): Removal | undefined {
 /**
  * Purges an older version, on condition that the current one is unchanged: otherwise this version may have become
  * current meanwhile. If the condition fails, a new listing decides whether the version is still due, since a file that
- * is written constantly must lose its old versions too. The condition does not cover the tags of an older version, so a
- * purge that depends on tags starts with a new listing.
+ * is written constantly must lose its old versions too. The condition does not cover the tags of an older version, the
+ * lock of the current one, or which delete marker is current, so a purge that depends on those starts with a new listing.
  */
 async function purgeOlder(
   scan: Scan,
   history: FileHistory,
-  { version, hasTagFilter }: { readonly version: VersionInfo; readonly hasTagFilter: boolean },
+  { version, needsRecheck }: { readonly version: VersionInfo; readonly needsRecheck: boolean },
 ): Promise<unknown> {
   for (let attempt = 1; ; attempt += 1) {
-    const current = hasTagFilter || attempt > 1 ? await confirmDue(scan, history, version) : history.current;
+    const current = needsRecheck || attempt > 1 ? await confirmDue(scan, history, version) : history.current;
     try {
       return await purge(scan, version, current);
     } catch (thrown) {

@@ -219,6 +219,25 @@ describe("in a versioned bucket, a lifecycle pass", () => {
     expect(await leaves(untouched)).toMatchObject({ files: 0, versions: 0, markers: 0, locked: 0 });
   }, 120_000);
 
+  test("keeps the history of a file that is deleted anew, or gets a hold, during the pass", async () => {
+    const bucket = await versioned("z", { objectLock: {} });
+    const longAgo = { origin: { modifiedAt: new Date("2020-01-01") } };
+    // These files fill the first batch.
+    await Promise.all(numbered(64).map((path) => fs.put(`${bucket}/${path}`, "", longAgo)));
+    for (const path of ["deleted", "held", "held"]) await fs.put(`${bucket}/${path}`, "", longAgo);
+    const { versionId } = await fs.delete(`${bucket}/deleted`, longAgo);
+    const onAction = async ({ name }) => {
+      if (!name.endsWith("/000")) return;
+      await fs.delete(`${bucket}/deleted`, { versionId });
+      await fs.delete(`${bucket}/deleted`);
+      await fs.lock(`${bucket}/held`, { legalHold: true });
+    };
+    const lifecycle = [{ id: "all", expireDays: 30, expireAllVersions: true, expireDeletedDays: 30 }];
+    await fs.buckets.setSettings(bucket, { lifecycle });
+    await fs.lifecycle.run(bucket, { onAction });
+    expect(await historyOf(bucket)).toEqual(["-deleted", "deleted0", "held0", "held0", "null4", "z0"]);
+  });
+
   test("expires a file by adding a delete marker, which stays while it hides versions", async () => {
     const bucket = await versioned("a", { lifecycle: [expired] });
     for (const files of [2, 0]) expect(await fs.lifecycle.run(bucket)).toMatchObject({ files, markers: 0 });
