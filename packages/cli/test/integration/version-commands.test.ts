@@ -20,8 +20,8 @@ afterAll(async () => {
   await cluster.close();
 });
 
-function attempt(line: string) {
-  const clock = Object.assign(new VirtualClock({ wallMs: 0 }), { wallMs: () => Date.now() });
+function attempt(line: string, wallMs = () => Date.now()) {
+  const clock = Object.assign(new VirtualClock({ wallMs: 0 }), { wallMs });
   return bench.run(line.split(" "), { clock, connectTo: () => cluster.client() });
 }
 
@@ -175,6 +175,28 @@ test("a restore keeps times and ids, also when it continues, unless a lifecycle 
   expect((await namesOf("expiring")).slice(0, -1)).toEqual(names.slice(0, -1));
   expect(oldId).toBe(names.at(-1)[0]);
   expect(oldMs).toBeGreaterThanOrEqual(names[0][1]);
+});
+
+test("a restore gives new times to a history that a rule could remove at any step, whatever its own clock says", async () => {
+  await run("bucket create aged --versioning on");
+  const longAgo = { origin: { modifiedAt: new Date("2020-01-01") } };
+  for (const path of ["deleted", "rewritten", "expired"]) await fs.put(`aged/${path}`, "old", longAgo);
+  await fs.delete("aged/deleted", longAgo);
+  await fs.put("aged/rewritten", "new");
+  const place = bench.path("aged-backup");
+  await run(`backup create ${place} aged`);
+  const lifecycle = [
+    { id: "deleted", prefix: "deleted", expireDeletedDays: 30 },
+    ...["rewritten", "expired"].map((prefix) => ({ id: prefix, prefix, expireDays: 30 })),
+  ];
+  for (const [bucket, wallMs] of Object.entries({ "aged-a": Date.now(), "aged-b": Date.UTC(2020, 0, 2) })) {
+    await run(`bucket create ${bucket} --versioning on`);
+    await fs.buckets.setSettings(bucket, { lifecycle });
+    expect(await attempt(`backup restore ${place} aged --to ${bucket}`, () => wallMs)).toMatchObject({ code: 0 });
+    const versions = JSON.parse(await run(`ls ${bucket} --versions -o json`));
+    expect(versions).toHaveLength(5);
+    expect(versions.filter(({ modifiedAt }) => modifiedAt < "2021").map(({ name }) => name)).toEqual([]);
+  }
 });
 
 test("a backup needs --overwrite to replace a file that was uploaded again and equals its oldest version", async () => {

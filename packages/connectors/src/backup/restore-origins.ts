@@ -1,6 +1,14 @@
 /** Decides which restored versions keep their times and ids. */
 import type { BucketInfo, BucketSettings, QuorumFs, VersionOrigin } from "@quorumfs/client";
-import { canKeepVersionId, LifecyclePolicy, numberOfVersionId, parseAccessRule, reservedIdsMax } from "@quorumfs/core";
+import {
+  canKeepVersionId,
+  type Expiry,
+  LifecyclePolicy,
+  noop,
+  numberOfVersionId,
+  parseAccessRule,
+  reservedIdsMax,
+} from "@quorumfs/core";
 import { dateOf } from "./adapters/host.js";
 import type { Entry } from "./format.js";
 import type { ListedFile } from "./listing.js";
@@ -36,7 +44,12 @@ export async function restoredOrigins(
     ? "its default retention applies to them"
     : await obstacleToOrigins(cluster, call);
   if (obstacle) return () => noteOnce(`the files of ${bucket} get new times and version ids, because ${obstacle}`);
-  const policy = new LifecyclePolicy((await cluster.buckets.settings(bucket, call)).settings.lifecycle ?? rules);
+  const { lifecycle: activeRules } = (await cluster.buckets.settings(bucket, call)).settings;
+  const policy = new LifecyclePolicy(activeRules ?? rules);
+  // Rules go by the cluster's time. While it has none, this machine's is the best guess.
+  const agreed = policy.rules.length > 0 ? await cluster.time.now({ signal: call.signal }).catch(noop) : undefined;
+  const behindMs = agreed ? agreed.getTime() - clock.wallMs() : 0;
+  const wallMs = () => clock.wallMs() + behindMs;
   return (history) => {
     const { saved, isVersioned } = history;
     const reservedIds = reservedIdsOf(saved);
@@ -47,13 +60,13 @@ export async function restoredOrigins(
         history,
         (entry, { versionId, sequence = 0 }) => entry.versionId === versionId && sequence > reservedIds,
       );
-    const isExpired = hasExpiredVersion(saved, policy, clock.wallMs());
+    const isExpired = hasExpiredVersion(saved, policy, { nowMs: wallMs(), isActive: activeRules !== undefined });
     if (isExpired) noteOnce(`files of ${bucket} that its lifecycle rules would remove at once get new times`);
     const keepsTimes =
       !isExpired && hasOnlyCopies(history, (entry, file) => entry.modifiedAt === file.modifiedAt.toISOString());
     if (!keepsIds && !keepsTimes) return undefined;
     return ({ modifiedAt, versionId }) => ({
-      modifiedAt: dateOf(keepsTimes ? modifiedAt : clock.wallMs()),
+      modifiedAt: dateOf(keepsTimes ? modifiedAt : wallMs()),
       ...(keepsIds && { versionId, reservedIds }),
     });
   };
@@ -77,15 +90,26 @@ function hasOnlyCopies(
   return existing.length < saved.length && existing.every((file, index) => saved[index] && isCopy(saved[index], file));
 }
 
-/** Whether a lifecycle rule would remove one of the versions as soon as it is back with its old time. */
-function hasExpiredVersion(saved: readonly Entry[], policy: LifecyclePolicy, nowMs: number): boolean {
+/**
+ * Whether a lifecycle rule would remove one of the versions as soon as it is back with its old time.
+ *
+ * @param options.isActive the rules apply during the restore, when each version is current until the next is written
+ */
+function hasExpiredVersion(
+  saved: readonly Entry[],
+  policy: LifecyclePolicy,
+  { nowMs, isActive }: { readonly nowMs: number; readonly isActive: boolean },
+): boolean {
+  const isDue = (expiry: Expiry | undefined) => expiry !== undefined && expiry.atMs <= nowMs;
+  const timeOf = ({ modifiedAt }: Entry) => dateOf(modifiedAt).getTime();
   return saved.some((entry, index) => {
-    if (entry.deleteMarker) return false;
     const successor = saved[index + 1];
-    const expiry = successor
-      ? policy.older(entry, { sinceMs: dateOf(successor.modifiedAt).getTime(), newer: saved.length - index - 2 })
-      : policy.current(entry, dateOf(entry.modifiedAt).getTime());
-    return expiry !== undefined && expiry.atMs <= nowMs;
+    const asCurrent = entry.deleteMarker
+      ? policy.allVersions({ ...entry, isDeleteMarker: true }, timeOf(entry))
+      : policy.current(entry, timeOf(entry));
+    if ((isActive || !successor) && isDue(asCurrent)) return true;
+    if (!successor || entry.deleteMarker) return false;
+    return isDue(policy.older(entry, { sinceMs: timeOf(successor), newer: saved.length - index - 2 }));
   });
 }
 
