@@ -21,7 +21,8 @@ interface Source {
  */
 export async function copySourceOf(call: Call): Promise<ObjectVersion & Source> {
   const header = Buffer.from(call.header("x-amz-copy-source") ?? "", "latin1").toString("utf8");
-  const [encoded = "", version] = header.split("?versionId=");
+  const [encoded = "", encodedVersion] = header.split("?versionId=");
+  const version = encodedVersion && decodePercent(encodedVersion);
   const withSpaces = sourceOf(encoded.replaceAll("+", " "));
   const literal = sourceOf(encoded);
   const { access } = call;

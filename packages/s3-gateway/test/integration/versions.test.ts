@@ -122,6 +122,16 @@ describe("in a versioned bucket", () => {
     expect(await text(object)).toBe("one");
   });
 
+  test("the id that a version had in another store names the source of a copy, encoded or not", async () => {
+    const versionId = "from+another/store=";
+    await fs.put("docs/imported", "old", { origin: { versionId, modifiedAt: new Date(0) } });
+    await fs.put("docs/imported", "new");
+    for (const id of [versionId, encodeURIComponent(versionId)]) {
+      const copy = { Bucket: "docs", Key: "copied", CopySource: `docs/imported?versionId=${id}` };
+      expect(await s3("CopyObject", copy)).toMatchObject({ CopySourceVersionId: versionId });
+    }
+  });
+
   test("a repeated CompleteMultipartUpload names the same version, even after an overwrite", async () => {
     const object = { Bucket: "docs", Key: "completed" };
     const completion = await startUpload(object);
