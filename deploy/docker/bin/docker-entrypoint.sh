@@ -26,8 +26,9 @@ case "${1:-} ${2:-}" in
     set -- quorumfs-server "$@"
     ;;
   "quorumfs-server ")
-    # Bitnami's image of MinIO takes no command, only variables.
-    if env | grep -Eq '^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|DEFAULT_BUCKETS|VOLUMES)(_FILE)?=.'; then
+    # Bitnami's image of MinIO takes no command, only variables. A container that has a store keeps it.
+    if [ ! -e "${QUORUMFS_DATA_DIR:-/var/lib/quorumfs}/cluster-id" ] &&
+      env | grep -Eq '^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|DEFAULT_BUCKETS|VOLUMES)(_FILE)?=.'; then
       drive=/data
       [ ! -d /bitnami ] || drive=/bitnami/minio/data
       export MINIO_VOLUMES="${MINIO_VOLUMES:-${MINIO_DATA_DIR:-$drive}}"

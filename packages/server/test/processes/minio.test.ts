@@ -1,7 +1,7 @@
 /** The image's entrypoint with what Compose files for MinIO give it, run as processes without a container. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { networkInterfaces, tmpdir } from "node:os";
@@ -254,6 +254,19 @@ test.each(["docker-entrypoint.sh minio server old", "quorumfs-server --data-dir 
   },
   60_000,
 );
+
+test("MinIO's variables do not turn a container that has a store into a new, empty one", async () => {
+  // The entrypoint may change to a user who cannot read the real program, so a script shows what it would get.
+  await chmod(directory, 0o755);
+  await mkdir(`${directory}/echo`);
+  await writeFile(`${directory}/echo/quorumfs-server`, '#!/bin/sh\necho "[$*]"\n', { mode: 0o755 });
+  const argumentsWith = async (QUORUMFS_DATA_DIR: string) => {
+    const command = `PATH=${directory}/echo:$PATH docker-entrypoint.sh quorumfs-server`;
+    return (await inImage(command, { MINIO_ROOT_USER: "admin", QUORUMFS_DATA_DIR })).stdout;
+  };
+  expect(await argumentsWith(`${directory}/empty`)).toBe("[server]\n");
+  expect(await argumentsWith(`${directory}/data/_quorumfs`)).toBe("[]\n");
+});
 
 test("a command that is not MinIO's does not run as root", async () => {
   const own = process.getuid?.();
