@@ -94,6 +94,7 @@ test.each([
   ["SERVER_URL=https://s3.example.com", "--public-url=https://s3.example.com"],
   ["API_STALE_UPLOADS_EXPIRY=24h", "--abandon-uploads=24h"],
   ["BROWSER=off", "--console-port=off"],
+  ["BROWSER=F", "--console-port=off"],
   ["CONSOLE_ADDRESS=localhost:9001 BROWSER_REDIRECT_URL=https://ui.example.com", "--console-name=ui.example.com"],
 ])("%s becomes %s", async (variables, flag) => {
   const { s3, supernode, minio } = await configOf("server ~/data", `${user} ${variables}`);
@@ -135,6 +136,8 @@ test.each([
   ["server ~/data", "ROOT_USER=ab ROOT_PASSWORD=password", "3 to 128"],
   ["server ~/data", "ROOT_USER=admin ROOT_PASSWORD=7letter", "8 to 512"],
   ["server ~/data", "ROOT_USER=admin ROOT_PASSWORD_FILE=~/missing", "does not exist"],
+  ["server ~/data", "API_ROOT_ACCESS=none", "MINIO_API_ROOT_ACCESS must be on or off"],
+  ["server ~/data", "BROWSER=disable", "MINIO_BROWSER must be on or off"],
   ["server ~/data", "DEFAULT_BUCKETS=site:open", "none, download, upload or public"],
   ["server ~/data", "NOTIFY_WEBHOOK_ENABLE_A=on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_A must be"],
   ["server ~/data", "IDENTITY_OPENID_CONFIG_URL=https://id.example.com", "must end with"],

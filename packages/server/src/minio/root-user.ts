@@ -2,7 +2,7 @@
 import type { QuorumFs } from "@quorumfs/client";
 import { checkKeyPair, invalidArgument, type Log, QuorumError } from "@quorumfs/core";
 import { Secret } from "@quorumfs/service/settings";
-import { isOff, type Variables } from "./variables.js";
+import type { Variables } from "./variables.js";
 
 export interface RootUser {
   readonly accessKey: string;
@@ -37,7 +37,7 @@ export function rootUserOf(variables: Variables): RootUser {
   return {
     accessKey: pair.accessKey,
     secretKey: new Secret(pair.secretKey),
-    isEnabled: !isOff(variables.take("API_ROOT_ACCESS")),
+    isEnabled: variables.takeSwitch("API_ROOT_ACCESS"),
     isDefault: pair.accessKey === byDefault && pair.secretKey === byDefault,
   };
 }

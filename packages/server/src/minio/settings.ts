@@ -9,7 +9,7 @@ import type { LocalFiles } from "./local-files.js";
 import { openIdNotices, type OpenIdRole, openIdRolesOf } from "./openid.js";
 import { type RootUser, rootUserOf } from "./root-user.js";
 import { checkUnsupported } from "./unsupported.js";
-import { type Environment, isOff, Variables } from "./variables.js";
+import { type Environment, Variables } from "./variables.js";
 import { type WebhookTarget, webhookTargetsOf } from "./webhooks.js";
 
 export interface MinioSettings {
@@ -87,7 +87,7 @@ export function translateMinio(
   };
   const [root, roles, webhooks] = [rootUserOf(variables), openIdRolesOf(variables), webhookTargetsOf(variables)];
   const buckets = parseDefaultBuckets([...drives.buckets, variables.take("DEFAULT_BUCKETS") ?? ""].join(","));
-  const consolePort = isOff(variables.take("BROWSER")) ? "off" : page?.port;
+  const consolePort = variables.takeSwitch("BROWSER") ? page?.port : "off";
   const notices = [
     ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
     ...drives.notices,

@@ -12,7 +12,7 @@ const secretsDirectory = "/run/secrets";
 const optionalFiles = ["access_key", "secret_key", "kms_master_key", "config.env"];
 
 export function isOff(value: string | undefined): boolean {
-  return /^(off|false|no|0|disabled)$/i.test(value ?? "");
+  return /^(off|f|false|no|0|disabled)$/i.test(value ?? "");
 }
 
 /** All names are without `MINIO_`. An empty variable counts as not set. */
@@ -48,6 +48,14 @@ export class Variables {
   take(...names: readonly string[]): string | undefined {
     for (const name of names) this.#taken.add(name);
     return names.map((name) => this.peek(name)).find((value) => value !== undefined);
+  }
+
+  /** A switch that is on unless it is set. A mistyped value must not leave it on. @throws QuorumError `invalid_argument` */
+  takeSwitch(name: string): boolean {
+    const value = this.take(name) ?? "on";
+    if (isOff(value)) return false;
+    if (/^(on|t|true|yes|1|enabled)$/i.test(value)) return true;
+    throw invalidArgument(`${prefix}${name} must be on or off`);
   }
 
   /** The text of the file that a variable names. @throws QuorumError `invalid_argument` */
