@@ -10,6 +10,8 @@ export interface RootUser {
   readonly isEnabled: boolean;
   /** Whether it has MinIO's default name and password. */
   readonly isDefault: boolean;
+  /** One machine of several that lacks the variables must not give the whole cluster the default password. */
+  readonly keepsExisting?: boolean;
 }
 
 const keyName = "root";
@@ -17,7 +19,7 @@ const allow = ["all,bypass,observe,operate:*"];
 const byDefault = "minioadmin";
 
 /** @throws QuorumError `invalid_argument` */
-export function rootUserOf(variables: Variables): RootUser {
+export function rootUserOf(variables: Variables, { hasPeers }: { readonly hasPeers: boolean }): RootUser {
   const read = (name: string) => {
     const value = variables.take(name);
     return variables.takeFile(`${name}_FILE`) ?? value;
@@ -39,6 +41,7 @@ export function rootUserOf(variables: Variables): RootUser {
     secretKey: new Secret(pair.secretKey),
     isEnabled: variables.takeSwitch("API_ROOT_ACCESS"),
     isDefault: pair.accessKey === byDefault && pair.secretKey === byDefault,
+    keepsExisting: hasPeers && user === undefined,
   };
 }
 
@@ -47,6 +50,9 @@ export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log):
   const pair = { accessKey: root.accessKey, secretKey: root.secretKey.reveal() };
   const all = await keys.list();
   const existing = all.find(({ name }) => name === keyName);
+  if (existing && root.keepsExisting && root.isEnabled) {
+    return log.info("server.key-not-set", { key: keyName, reason: "this machine has no MINIO_ROOT_USER" });
+  }
   const refuse = async (reason: string) => {
     log.error("server.key-not-set", { key: keyName, reason });
     if (existing?.enabled) await keys.disable(keyName);

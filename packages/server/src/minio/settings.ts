@@ -85,7 +85,8 @@ export function translateMinio(
     "log-level": flags.quiet === "true" ? "warn" : undefined,
     "log-format": flags.json === "true" ? "json" : undefined,
   };
-  const [root, roles, webhooks] = [rootUserOf(variables), openIdRolesOf(variables), webhookTargetsOf(variables)];
+  const root = rootUserOf(variables, { hasPeers: drives.peers.length > 0 });
+  const [roles, webhooks] = [openIdRolesOf(variables), webhookTargetsOf(variables)];
   const buckets = parseDefaultBuckets([...drives.buckets, variables.take("DEFAULT_BUCKETS") ?? ""].join(","));
   const consolePort = variables.takeSwitch("BROWSER") ? page?.port : "off";
   const notices = [

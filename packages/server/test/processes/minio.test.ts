@@ -19,7 +19,9 @@ import { Secret } from "@quorumfs/service/settings";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
-import { setRootUser } from "../../src/minio/root-user.js";
+import { systemFiles } from "../../src/minio/adapters/system-files.js";
+import { rootUserOf, setRootUser } from "../../src/minio/root-user.js";
+import { Variables } from "../../src/minio/variables.js";
 
 const imageBin = `${clone}deploy/docker/bin`;
 const root = { accessKey: "admin", secretKey: "first password" };
@@ -217,6 +219,13 @@ test(
   },
   2 * startMs,
 );
+
+test("one machine of several that has no root user in its settings leaves the cluster's alone", async () => {
+  await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+  await setRootUser(cluster, rootUserOf(new Variables({}, systemFiles), { hasPeers: true }), silentLog);
+  const key = (await cluster.keys.list()).find(({ name }) => name === "root");
+  expect(key?.pairs.map(({ accessKey }) => accessKey)).toEqual([root.accessKey]);
+});
 
 test("the root user is disabled if the settings say so, or if the cluster refuses its name or password", async () => {
   await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
