@@ -15,7 +15,7 @@ import {
  * linearizable. The simulator covers far more histories of the protocol; this test covers the code around it.
  */
 const seed = Number(process.env["SEED"] ?? 1);
-const durationMs = 10_000;
+const durationMs = { min: 10_000, max: 90_000 };
 const workers = 16;
 const files = 6;
 
@@ -64,8 +64,8 @@ class Worker {
     this.#draw = seededIntegers(options.seed);
   }
 
-  async runUntil(endMs: number): Promise<void> {
-    while (performance.now() < endMs) await this.#step(`files/${this.#draw(files)}`);
+  async runUntil(isOver: () => boolean): Promise<void> {
+    while (!isOver()) await this.#step(`files/${this.#draw(files)}`);
   }
 
   #step(file: string): Promise<void> {
@@ -162,11 +162,15 @@ class Worker {
   }
 }
 
-/** Injects faults until `endMs`. At most a minority of the nodes is down at once, but network faults are unlimited. */
-async function injectFaults(cluster: LocalCluster, draw: (bound: number) => number, endMs: number): Promise<void> {
+/** Injects faults until the run is over. At most a minority of the nodes is down at once, but network faults are unlimited. */
+async function injectFaults(
+  cluster: LocalCluster,
+  draw: (bound: number) => number,
+  isOver: () => boolean,
+): Promise<void> {
   const ids = cluster.nodes.map(({ id }) => id);
   const anyNode = () => ids[draw(ids.length)] ?? 1;
-  while (performance.now() < endMs) {
+  while (!isOver()) {
     const node = anyNode();
     const others = ids.filter((id) => id !== node);
     switch (draw(9)) {
@@ -247,27 +251,36 @@ describe("real cluster", () => {
         if (!client) throw new Error("the test has no clients");
         return new Worker({ client, name: `w${index}`, seed: seed + index, large });
       });
-      const endMs = performance.now() + durationMs;
+      const completedMin = large ? 20 : 100;
+      const completed = () =>
+        running
+          .flatMap((worker) => worker.history)
+          .filter(({ outcome }) => ["done", "found", "absent"].includes(outcome.kind)).length;
+      // A busy machine needs longer for a history that is worth checking.
+      const startMs = performance.now();
+      const isOver = () => {
+        const ms = performance.now() - startMs;
+        return ms >= durationMs.max || (ms >= durationMs.min && completed() > completedMin);
+      };
       await Promise.all([
-        ...running.map((worker) => worker.runUntil(endMs)),
-        injectFaults(cluster, seededIntegers(seed), endMs),
+        ...running.map((worker) => worker.runUntil(isOver)),
+        injectFaults(cluster, seededIntegers(seed), isOver),
       ]);
 
       await cluster.ready();
       const finalReader = running[0];
       for (let index = 0; index < files; index += 1) await finalReader?.read(`files/${index}`, 20_000);
       const history = running.flatMap((worker) => worker.history);
-      const completedCount = history.filter(({ outcome }) => ["done", "found", "absent"].includes(outcome.kind)).length;
       const verdict = checkLinearizable(history);
-      console.log(`${nodes} DataNodes: ${completedCount} of ${history.length} operations done`);
+      console.log(`${nodes} DataNodes: ${completed()} of ${history.length} operations done`);
       if (!verdict.ok) throw new Error(`seed ${seed}, ${verdict.file}:\n${formatTimeline(verdict.minimal)}`);
-      expect(completedCount).toBeGreaterThan(large ? 20 : 100);
+      expect(completed()).toBeGreaterThan(completedMin);
       // A healthy cluster can read every file, even after interrupted writes.
       const finalReads = finalReader?.history.slice(-files) ?? [];
       for (const { outcome } of finalReads) expect(["found", "absent"]).toContain(outcome.kind);
       expect(running.flatMap((worker) => worker.faults)).toEqual([]);
       if (large) await expectSwept(cluster);
     },
-    180_000,
+    300_000,
   );
 });
