@@ -19,7 +19,7 @@ const usage = `npm run bench -- import [options]
 
 Fills a MinIO, and copies it into a new cluster with quorumfs import and with rclone copy. Needs minio and rclone.
 
-  --objects N          objects of 4 KiB (default 4,000); the import also runs with ten times as many
+  --objects N          objects of 4 KiB (default 2,000); both also run with ten times as many
   --large N            objects of 32 MiB (default 16)
   --name NAME          write bench/results/NAME.json (default: import)
 `;
@@ -29,19 +29,19 @@ const parallel = 16;
 const mib = 2 ** 20;
 const minioKey = { accessKey: "bench", secretKey: randomBytes(16).toString("hex") };
 
-type Tool = "quorumfs import" | "rclone copy";
+const tools = ["quorumfs import", "rclone copy"] as const;
+type Tool = (typeof tools)[number];
 
 interface Load {
   readonly objects: number;
   readonly kib: number;
-  readonly tools: readonly Tool[];
 }
 
 export async function benchImport(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      objects: { type: "string", default: "4000" },
+      objects: { type: "string", default: "2000" },
       large: { type: "string", default: "16" },
       name: { type: "string", default: "import" },
       help: { type: "boolean", default: false },
@@ -56,14 +56,14 @@ export async function benchImport(args: readonly string[]): Promise<void> {
   }
   const about = { benchmark: "import", startedAt: new Date().toISOString(), machine: describeMachine(), versions };
   const loads: readonly Load[] = [
-    { objects, kib: 4, tools: ["quorumfs import", "rclone copy"] },
-    { objects: 10 * objects, kib: 4, tools: ["quorumfs import"] },
-    { objects: large, kib: 32 * 1024, tools: ["quorumfs import", "rclone copy"] },
+    { objects, kib: 4 },
+    { objects: 10 * objects, kib: 4 },
+    { objects: large, kib: 32 * 1024 },
   ];
   const rows = [];
   for (const load of loads) {
     await using minio = await startMinio(load);
-    for (const tool of load.tools) rows.push(await measure(tool, load, minio.address));
+    for (const tool of tools) rows.push(await measure(tool, load, minio.address));
   }
   console.table(rows);
   await writeResults(values.name, { ...about, rows });
@@ -116,7 +116,7 @@ async function measure(tool: Tool, { objects, kib }: Load, minio: string) {
       ...[...endpoint, "--port", "0", "--metrics-port", "off", "--log-format", "none"],
       ...["--data-dir", join(cluster.directory, "gateway"), "--log-dir", join(cluster.directory, "logs")],
     ]);
-    const args = ["copy", "--metadata", `--transfers=${parallel}`, `--checkers=${parallel}`];
+    const args = ["copy", "--metadata", "--quiet", `--transfers=${parallel}`, `--checkers=${parallel}`];
     const remotes = { ...remote("FROM", minio, minioKey), ...remote("TO", gateway.address, key) };
     try {
       result = await timed("rclone", [...args, `from:${bucket}`, `to:${bucket}`], { ...home, ...remotes });

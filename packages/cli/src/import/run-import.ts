@@ -2,6 +2,7 @@
 import { Import, s3CredentialsOf, s3StoreOf } from "@quorumfs/connectors";
 import { countText, formatBytes, invalidArgument, pause, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
+import { tuneHeap } from "../adapters/heap.js";
 import type { Context } from "../context.js";
 import { parseInterval } from "../options/moment.js";
 import { progressLine } from "../output/progress-line.js";
@@ -9,6 +10,9 @@ import { reporterOf } from "../output/reporter.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { TransferMeter } from "../transfer/transfer-meter.js";
 import { ImportReport } from "./import-report.js";
+
+/** From this average size on, content costs more than requests. */
+const largeVersionBytes = 2 ** 20;
 
 type Arguments = Readonly<
   Record<"url" | "interval", string> &
@@ -38,6 +42,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
   const call = { timeoutMs: config.timeoutMs, signal };
   const store = s3StoreOf(environment, { endpoint: url, region: values["s3-region"] });
   const accounts = values.accounts ?? buckets.length === 0;
+  tuneHeap("small requests");
   const report = new ImportReport(printer);
   const work = new Import({
     source: { ...store, credentials: s3CredentialsOf(environment), ...call },
@@ -59,6 +64,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
     if (verify) await compare(run, { readsContent: values.content, accounts });
     else {
       await plan(run);
+      if (report.planned.bytes > report.planned.versions * largeVersionBytes) tuneHeap("large transfers");
       if (!isDryRun) await (follow ? followChanges(run) : copyAndEnd(run));
     }
   } finally {
