@@ -3,6 +3,7 @@ import {
   QuorumError,
   s3AclAttribute,
   s3ClassAttribute,
+  s3ClassPattern,
   s3EncryptionAttribute,
   s3TagsAttribute,
   type VersionLock,
@@ -93,6 +94,8 @@ async function describe(source: SourceBucket, version: SourceVersion, headers: H
   const tags = await tagsOf(source, version, headers);
   if (tags !== "") attributes[s3TagsAttribute] = tags;
   if (version.storageClass !== "STANDARD") attributes[s3ClassAttribute] = version.storageClass;
+  if (!s3ClassPattern.test(version.storageClass))
+    losses.push(`of the class ${version.storageClass}, which S3 clients see as STANDARD`);
   if (headers["x-amz-server-side-encryption"]) attributes[s3EncryptionAttribute] = "AES256";
   // MinIO has no ACLs for objects.
   const acl = source.isMinio || version.extras ? undefined : await aclOf(source, version);

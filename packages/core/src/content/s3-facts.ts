@@ -12,6 +12,8 @@ export const s3AclAttribute = "s3:acl";
 
 /** The attributes with an object's storage class, and with the encryption that its writer asked for. */
 export const s3ClassAttribute = "s3:class";
+/** The gateway shows a class with any other name as STANDARD. */
+export const s3ClassPattern = /^[A-Z][A-Z0-9_]{0,31}$/;
 export const s3EncryptionAttribute = "s3:encryption";
 
 /**

@@ -3,12 +3,10 @@
  * also encoded in the upload id, which is part of each chunk's name.
  */
 import type { BucketInfo, FileInfo } from "@quorumfs/client";
-import { s3ClassAttribute as classAttribute, withStorageClass } from "@quorumfs/core";
+import { s3ClassAttribute as classAttribute, s3ClassPattern as classPattern, withStorageClass } from "@quorumfs/core";
 import { S3Error } from "../s3-error.js";
 
 type HasAttributes = Pick<FileInfo, "attributes">;
-
-const classPattern = /^[A-Z][A-Z0-9_]{0,31}$/;
 
 /**
  * The classes that a bucket accepts unless it defines its own. They only ask for cheaper storage, so `STANDARD`

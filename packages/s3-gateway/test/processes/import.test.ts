@@ -98,6 +98,41 @@ describeProgram("minio")("quorumfs import", () => {
     );
   });
 
+  test("an expired retention, metadata beyond ASCII and a rewritten version arrive, and an odd class is named", async () => {
+    await newBucket("locked");
+    const { VersionId } = await put("rewritten");
+    await put("tiered");
+    await put("expired");
+    proxy.alter = ({ url = "" }, answer) => {
+      answer.body = replaced(answer.body, /(?<=<Key>tiered<.*?<StorageClass>)STANDARD/, "WARM-TIER");
+      if (!url.includes("/expired?versionId")) return;
+      answer.headers["x-amz-object-lock-mode"] = "COMPLIANCE";
+      answer.headers["x-amz-object-lock-retain-until-date"] = "2020-01-01T00:00:00.000Z";
+      answer.headers["x-amz-meta-city"] = Buffer.from("Köln").toString("latin1");
+    };
+    const first = await run();
+    expect(first).toMatchObject({ ...succeeds, last: { copied: 3 } });
+    expect(first.events).toContainEqual(
+      expect.objectContaining({ message: expect.stringContaining("class WARM-TIER") }),
+    );
+    const { attributes, lock } = (await cluster.fs.stat(`${Bucket}/expired`)).file;
+    expect(attributes).toMatchObject({ city: "Köln" });
+    expect(lock?.retention?.until.getTime()).toBe(Date.UTC(2020, 0));
+
+    const CopySource = `${Bucket}/rewritten?versionId=${VersionId}`;
+    await source.copyObject({
+      Bucket,
+      Key: "rewritten",
+      CopySource,
+      MetadataDirective: "REPLACE",
+      Metadata: { a: "b" },
+    });
+    expect(await run()).toMatchObject(succeeds);
+    const rewrittenIn = async (s3: S3) =>
+      (await objectsOf(s3, Bucket)).versions.filter(({ Key }) => Key === "rewritten");
+    expect(await rewrittenIn(target)).toEqual(await rewrittenIn(source));
+  });
+
   test("what applications have written to the cluster is neither replaced nor deleted", async () => {
     await newBucket("plain");
     for (const key of ["changed", "deleted", "original"]) await put(key);
