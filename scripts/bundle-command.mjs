@@ -14,6 +14,16 @@ const wrapAtWords = {
   },
 };
 
+// Our use of OpenTelemetry is optional. prom-client has its own copy of the API, which is bundled with it.
+const optionalTracing = {
+  name: "optional-tracing",
+  setup({ onResolve }) {
+    onResolve({ filter: /^@opentelemetry\// }, ({ importer }) =>
+      /[\\/]prom-client[\\/]lib[\\/]/.test(importer) ? undefined : { external: true },
+    );
+  },
+};
+
 /** `forks`: the modules that a command starts as processes. It looks for them beside its own code. */
 const commands = [
   { name: "quorumfs", home: "packages/cli" },
@@ -44,24 +54,15 @@ async function bundleCommand(root, { name, home, forks = {} }) {
     platform: "node",
     target: "node20",
     format: "esm",
-    // Native, optional, or loaded only on demand; and prom-client has to find its own copy of @opentelemetry/api.
-    external: [
-      "@node-rs/crc32",
-      "@opentelemetry/*",
-      "@grpc/proto-loader",
-      "@grpc/reflection",
-      "grpc-health-check",
-      "hash-wasm",
-      "lmdb",
-      "prom-client",
-    ],
+    // Native, or loaded only on demand.
+    external: ["@node-rs/crc32", "@grpc/proto-loader", "@grpc/reflection", "grpc-health-check", "hash-wasm", "lmdb"],
     // The CommonJS libraries require Node's own modules.
     banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     // Identifiers are not minified, to keep stack traces readable.
     minifyWhitespace: true,
     minifySyntax: true,
     lineLimit: 200,
-    plugins: [wrapAtWords],
+    plugins: [wrapAtWords, optionalTracing],
     legalComments: "none",
     logLevel: "warning",
     metafile: true,
