@@ -29,7 +29,7 @@ await runBinary({
     ["$0 -e s1:7000 --host 0.0.0.0 --processes 4", "Serve other machines, on four cores"],
   ],
   configOf: binaryConfigOf,
-  start: async (config) => {
+  start: async (config, mayServe) => {
     const log = createLog({
       component: "s3",
       id: isWorker ? `${config.gateway.port}-${process.pid}` : config.gateway.port,
@@ -37,11 +37,11 @@ await runBinary({
       level: config.logLevel,
       console: config.logFormat,
     });
-    return config.processes > 1 && !isWorker ? serveWithWorkers(config, log) : serve(config, log);
+    return config.processes > 1 && !isWorker ? serveWithWorkers(config, log, mayServe) : serve(config, log, mayServe);
   },
 });
 
-async function serveWithWorkers(config: BinaryConfig, log: ProcessLog): Promise<Running> {
+async function serveWithWorkers(config: BinaryConfig, log: ProcessLog, mayServe: Promise<void>): Promise<Running> {
   // Do this before starting the workers, or each would request its own certificate.
   const tls = await openGatewayTls(config, log);
   // The metrics page opens first, and reports `starting` until the workers are there.
@@ -51,6 +51,7 @@ async function serveWithWorkers(config: BinaryConfig, log: ProcessLog): Promise<
     text: async () => (await started.workers?.metricsText()) ?? "",
     status: () => (started.workers?.areServing === true ? "serving" : "starting"),
   });
+  await mayServe;
   const workers = await startWorkers({ count: config.processes, log });
   started.workers = workers;
   return {
@@ -64,7 +65,7 @@ async function serveWithWorkers(config: BinaryConfig, log: ProcessLog): Promise<
   };
 }
 
-async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
+async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<void>): Promise<Running> {
   const { dataDirectory, endpoints, pinWrites, chunkCache } = config;
   mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
   const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-s3", version, log });
@@ -92,6 +93,8 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     spillDirectory: dataDirectory,
   });
   tls.renewAt(() => fs.superNodes.known());
+  // The keys are fetched after this, so they include those that the parent has created.
+  await mayServe;
   const closing = new AbortController();
   const clock = followClusterTime({ time: fs.time, machine: systemClock(), log, signal: closing.signal });
   const random = systemRandom();

@@ -4,14 +4,16 @@
  * A machine that has been part of the cluster starts its processes whether or not a SuperNode answers, so files are
  * served as soon as enough DataNodes are up. Only a process with an empty directory has to wait, for a join token.
  */
+import { once } from "node:events";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, type Log, noop, pause, QuorumError, type Random } from "@quorumfs/core";
+import { BackOff, type Clock, type Log, noop, pause, QuorumError, type Random } from "@quorumfs/core";
 import type { ClusterSecret } from "@quorumfs/security";
 import { type Supervised, Supervisor } from "@quorumfs/service/process";
 import { redirectToConsole } from "./adapters/console-redirect.js";
 import type { DataDirectory } from "./adapters/data-directory.js";
 import { askPeer } from "./adapters/handshake.js";
 import { spawnRole } from "./adapters/role-process.js";
+import { Changes } from "./changes.js";
 import { ClusterAccess } from "./cluster-access.js";
 import { addressAt, endpointsOf, type ServerConfig } from "./config.js";
 import { createKeyAndBuckets } from "./bootstrap.js";
@@ -36,8 +38,11 @@ export interface ServerOptions {
 const roleNames = { supernode: "SuperNode", datanode: "DataNode", s3: "S3 gateway" } as const;
 
 const retryMs = 500;
+/** Once all processes serve, the machine is usually ready within moments. */
+const lastChecks = { firstMs: 50, longestMs: retryMs };
 /**
  * Readiness is checked twice: a restarted DataNode shows its old state until its next heartbeat, half a second later.
+ * A new cluster has no old state.
  */
 const confirmAfterMs = 1000;
 const remindEveryMs = 30_000;
@@ -49,11 +54,13 @@ export class Server {
   readonly #options: ServerOptions;
   readonly #access: ClusterAccess;
   readonly #closing = new AbortController();
+  readonly #changes = new Changes();
   /** In the order in which they were started. */
   readonly #supervisors: Supervisor<Supervised>[] = [];
   readonly #states = new Map<Role, ProcessState>();
-  /** Whether the access key and the buckets in the settings have been created. */
-  #isBootstrapped = false;
+  /** Aborted when the access key and the buckets in the settings have been created. */
+  readonly #bootstrap = new AbortController();
+  readonly #bootstrapped = once(this.#bootstrap.signal, "abort").then(noop);
   #waitingFor: string | undefined = "its start";
   #loggedAtMs = 0;
   #deliveries: Promise<unknown> | undefined;
@@ -80,15 +87,16 @@ export class Server {
 
   /** Runs until {@link close}. @throws QuorumError `invalid_argument` if a process rejects its settings */
   async run(): Promise<void> {
-    const { config, directory, clock, onReady } = this.#options;
+    const { config, directory, onReady } = this.#options;
     const { signal } = this.#closing;
     if (directory.isEmpty) await this.#findCluster();
     if (signal.aborted) return;
+    const isNewCluster = directory.isFounding;
     // A SuperNode that is no longer among the first peers may still be a voter, so it runs until it is removed.
     if (config.superNodes.includes(config.self) || directory.has("supernode", "control")) this.#start("supernode");
     this.#start("datanode");
     this.#start("s3");
-    await this.#becomeReady();
+    await this.#becomeReady({ isNewCluster });
     if (signal.aborted) return;
     if (!this.#states.has("supernode"))
       void redirectToConsole(await this.#access.client(), { ...this.#options, signal });
@@ -97,14 +105,15 @@ export class Server {
     this.#deliveries = this.#deliverEvents(await this.#access.client());
     void rebalanceIfNew(await this.#access.client(), { ...this.#options, signal });
     while (!signal.aborted) {
-      if (this.#waitingFor !== undefined) await this.#becomeReady();
-      await pause(clock, retryMs, signal);
+      if (this.#waitingFor === undefined) await once(this.#changes.next, "abort");
+      else await this.#becomeReady({ isNewCluster: false });
     }
   }
 
   /** Stops the gateway, then the DataNodes, then the SuperNode. */
   async close(): Promise<void> {
     this.#closing.abort();
+    this.#changes.announce();
     await this.#deliveries;
     for (const supervisor of [...this.#supervisors].reverse()) await supervisor.close();
     await this.#access.close();
@@ -153,6 +162,7 @@ export class Server {
         log.error("server.process-exited", { process: role, reason: error.message });
         this.#states.set(role, error);
         this.#waitingFor = this.#processFailure();
+        this.#changes.announce();
       },
     });
     this.#supervisors.push(supervisor);
@@ -161,7 +171,7 @@ export class Server {
       const child = spawnRole(role, (signal) =>
         prepareLaunch(
           role,
-          { ...this.#options, access: this.#access, isBootstrapped: () => this.#isBootstrapped },
+          { ...this.#options, access: this.#access, bootstrapped: this.#bootstrapped, changes: this.#changes },
           signal,
         ),
       );
@@ -173,6 +183,7 @@ export class Server {
 
   #onServing(role: Role): void {
     this.#states.set(role, "serving");
+    this.#changes.announce();
     // If this fails, the next start passes --join again, which does no harm.
     if (role === "supernode") this.#options.directory.setSuperNodeJoining(false).catch(noop);
   }
@@ -189,21 +200,24 @@ export class Server {
     });
   }
 
-  async #becomeReady(): Promise<void> {
-    const { clock, log } = this.#options;
+  async #becomeReady({ isNewCluster }: { readonly isNewCluster: boolean }): Promise<void> {
+    const { clock, random, log } = this.#options;
     const { signal } = this.#closing;
+    const backOff = new BackOff(lastChecks, random);
     for (let wasReady = false; !signal.aborted;) {
+      const changed = this.#changes.next;
       for (const state of this.#states.values()) {
         if (state instanceof QuorumError && state.code === "invalid_argument") throw state;
       }
       const obstacle = await this.#obstacle();
-      if (obstacle === undefined && wasReady) {
+      if (obstacle === undefined && (wasReady || isNewCluster)) {
         this.#waitingFor = undefined;
         return log.info("server.ready");
       }
       if (obstacle !== undefined) this.#reportWaitingFor(this.#processFailure() ?? obstacle);
       wasReady = obstacle === undefined;
-      await pause(clock, wasReady ? confirmAfterMs : retryMs, signal);
+      if (wasReady) await pause(clock, confirmAfterMs, signal);
+      else await pause(clock, this.#processObstacle() === undefined ? backOff.nextMs() : retryMs, changed);
     }
   }
 
@@ -227,8 +241,8 @@ export class Server {
       const status = await cluster.status(shortTimeout);
       if (status.outdated) return `an operator: ${status.condition}`;
       if (status.layout === undefined) return `the first DataNodes: ${status.condition}`;
-      if (!this.#isBootstrapped) await createKeyAndBuckets(cluster, config, log);
-      this.#isBootstrapped = true;
+      if (!this.#bootstrap.signal.aborted) await createKeyAndBuckets(cluster, config, log);
+      this.#bootstrap.abort();
       const localProcesses = { self: config.self, hasSuperNode: runs("supernode"), hasDataNode: runs("datanode") };
       const obstacle = this.#processObstacle() ?? (await readinessObstacle(cluster, status, localProcesses));
       if (obstacle !== undefined) return obstacle;

@@ -1,4 +1,4 @@
-/** Starts a SuperNode, DataNode or gateway as a child process, once its arguments and join token are ready. */
+/** Starts a SuperNode, DataNode or gateway as a child process, which loads its code while its join token is on the way. */
 import { noop, QuorumError } from "@quorumfs/core";
 import { commandScript } from "@quorumfs/platform";
 import { type Child, errorOfExit, startChild, type Supervised } from "@quorumfs/service/process";
@@ -9,20 +9,24 @@ export const stopGraceMs = 16_000;
 
 export interface Launch {
   readonly args: readonly string[];
-  /** The value of `--join`, which may contain a token. Empty: none. */
-  readonly join: string;
+  /** The value of `--join`, which may contain a token. Empty: none. Never rejects. */
+  readonly join: Promise<string>;
+  /** A gateway opens its port only after this. Never rejects. */
+  readonly mayServe: Promise<void>;
 }
 
-/** @param prepare must end soon after its signal is aborted */
+/** @param prepare gets a signal that is aborted when the process is stopped or has exited */
 export function spawnRole(role: Role, prepare: (signal: AbortSignal) => Promise<Launch>): Supervised {
   const stopping = new AbortController();
   let child: Child | undefined;
-  const spawned = prepare(stopping.signal).then(({ args, join }) => {
+  const spawned = prepare(stopping.signal).then(({ args, join, mayServe }) => {
     stopping.signal.throwIfAborted();
-    return (child = startChild(commandScript(`quorumfs-${role}`), args, {
-      environment: { QUORUMFS_JOIN: join },
+    child = startChild(commandScript(`quorumfs-${role}`), args, {
+      later: join.then((value) => ({ environment: { QUORUMFS_JOIN: value }, mayServe })),
       onLine: (line) => process.stderr.write(`${line}\n`),
-    }));
+    });
+    void child.exited.then(() => stopping.abort());
+    return child;
   });
   const ready = spawned.then((runningChild) => runningChild.ready).then(() => role);
   ready.catch(noop);

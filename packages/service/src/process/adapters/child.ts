@@ -9,6 +9,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { type ErrorCode, errorCodes, exitCodeOf, QuorumError } from "@quorumfs/core";
 import { serverRuntime } from "@quorumfs/platform";
+import { exitWithParentVariable, waitForParentVariable } from "./parent.js";
 
 export interface Exit {
   readonly code: number | null;
@@ -35,12 +36,14 @@ export interface Child {
 export interface ChildOptions {
   /** Settings that must not appear on its command line. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** Makes the child wait, once it has loaded its code, for further variables, and then for leave to serve. */
+  readonly later?: Promise<{
+    readonly environment: Readonly<Record<string, string>>;
+    readonly mayServe: Promise<void>;
+  }>;
   /** Called with each line that the child writes to stderr. */
   readonly onLine?: (line: string) => void;
 }
-
-/** Makes the child exit with its parent; see `runBinary`. */
-const exitWithParent = { QUORUMFS_EXIT_WITH_PARENT: "1" };
 
 /** What a SuperNode prints before `ready`. */
 const consolePrefix = "console ";
@@ -56,10 +59,21 @@ export function startChild(script: string, args: readonly string[], options: Chi
   const child = spawn(process.execPath, [...serverRuntime.nodeOptions, script, ...args], {
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
-    env: { ...serverRuntime.environment, ...inheritedEnvironment(), ...options.environment, ...exitWithParent },
+    env: {
+      ...serverRuntime.environment,
+      ...inheritedEnvironment(),
+      ...options.environment,
+      [exitWithParentVariable]: "1",
+      ...(options.later && { [waitForParentVariable]: "1" }),
+    },
   });
   // The pipe breaks when the child exits.
   child.stdin.on("error", () => undefined);
+  void options.later?.then(async ({ environment, mayServe }) => {
+    child.stdin.write(`${JSON.stringify(environment)}\n`);
+    await mayServe;
+    child.stdin.write("\n");
+  });
   if (liveChildren.size === 0) process.prependListener("exit", killAll);
   liveChildren.add(child);
   let running = true;

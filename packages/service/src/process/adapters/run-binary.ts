@@ -1,10 +1,8 @@
 import { exitCodeOf, QuorumError } from "@quorumfs/core";
 import type { InferredOptionTypes } from "yargs";
 import { type ParseOptions, parseSettings } from "../../settings/adapters/parse-settings.js";
-import type { Settings } from "../../settings/settings.js";
-
-/** Set by a parent that holds the other end of our stdin. Not meant for users, so it has no flag. */
-const exitWithParentVariable = "QUORUMFS_EXIT_WITH_PARENT";
+import { type Settings, settingsFromEnvironment } from "../../settings/settings.js";
+import { followParent, hasParent } from "./parent.js";
 
 /** A handle to the service that a binary has started. */
 export interface Running {
@@ -28,7 +26,8 @@ export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
   readonly translate?: (given: Invocation) => Invocation;
   /** Validates the settings once; `--print-config` prints the result. May throw a QuorumError. */
   readonly configOf: (values: InferredOptionTypes<S>) => Config;
-  readonly start: (config: Config) => Promise<Running>;
+  /** @param mayServe resolves when the parent process, if there is one, has prepared the cluster for clients */
+  readonly start: (config: Config, mayServe: Promise<void>) => Promise<Running>;
 }
 
 /** Longer than any server's own grace period; a process that is still running by then is stuck. */
@@ -43,18 +42,19 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
   // The reader of our output may have gone, which is no reason to stop serving.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
   try {
-    exitWithParent();
+    const parent = followParent();
     const given = { args: process.argv.slice(2), environment: process.env };
     const { args, environment } = binary.translate?.(given) ?? given;
     const parsed = await parseSettings(binary, args, environment);
     if (parsed.kind === "text") return print(parsed.text);
-    const config = binary.configOf(parsed.values);
+    const lateValues = settingsFromEnvironment(binary.settings, await parent.environment);
+    const config = binary.configOf({ ...parsed.values, ...lateValues });
     if (parsed.printConfig) return print(JSON.stringify(config, undefined, 2));
     // Until the service is up there is nothing to shut down gracefully, so a signal exits at once.
     const signalWatch = new SignalWatch();
     // Keep the process alive: the clock's timers do not, and a binary may be waiting only for a retry or a signal.
     setInterval(() => undefined, 2 ** 30);
-    await serve(await binary.start(config), signalWatch);
+    await serve(await binary.start(config, parent.mayServe), signalWatch);
     // Exit explicitly, since timers and sockets in libraries could keep the process alive.
     process.exit(0);
   } catch (thrown) {
@@ -136,18 +136,4 @@ async function closeInTime(running: Running): Promise<void> {
 
 function print(text: string): void {
   process.stdout.write(text.endsWith("\n") ? text : `${text}\n`);
-}
-
-function hasParent(): boolean {
-  return process.env[exitWithParentVariable] === "1";
-}
-
-/**
- * Exits with the parent process, if the parent asked for that. When the parent dies, even by kill -9, our stdin pipe
- * closes, which is treated as SIGTERM.
- */
-function exitWithParent(): void {
-  if (!hasParent()) return;
-  const end = () => process.kill(process.pid, "SIGTERM");
-  process.stdin.once("end", end).once("error", end).resume();
 }
