@@ -4,7 +4,8 @@
  * individually.
  */
 import { readdirSync, readFileSync } from "node:fs";
-import { constants, monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
+import { constants, PerformanceObserver } from "node:perf_hooks";
+import { EventLoopDelays } from "../../process/adapters/event-loop-delays.js";
 import { exponentialBounds } from "../histogram.js";
 import type { Metrics } from "../metrics.js";
 
@@ -93,32 +94,25 @@ function orUndefined<Value>(read: () => Value): Value | undefined {
   }
 }
 
-/** The event loop's sampling interval. Finer sampling is not worth its cost. */
-const resolutionMs = 20;
-
 function declareEventLoop(metrics: Metrics): void {
-  const delays = monitorEventLoopDelay({ resolution: resolutionMs });
-  delays.enable();
-  // The histogram records the time between samples, so the delay is the excess over the interval. An empty histogram
-  // returns NaN or garbage.
-  const seconds = (nanoseconds: number): number =>
-    delays.count === 0 ? 0 : Math.max(0, nanoseconds / 1e9 - resolutionMs / 1000);
+  const delays = new EventLoopDelays();
+  const seconds = (percentile: number): number => delays.percentileMs(percentile) / 1000;
   metrics.gauge({
     name: "nodejs_eventloop_lag_p50_seconds",
     help: "Median event loop delay since the previous scrape.",
-    read: () => seconds(delays.percentile(50)),
+    read: () => seconds(50),
   });
   metrics.gauge({
     name: "nodejs_eventloop_lag_p99_seconds",
     help: "99th percentile of the event loop delay since the previous scrape.",
-    read: () => seconds(delays.percentile(99)),
+    read: () => seconds(99),
   });
   metrics.gauge({
     name: "nodejs_eventloop_lag_max_seconds",
     help: "Longest event loop delay since the previous scrape.",
     read: () => {
       // Reset the histogram here: this metric is declared last, so it is also read last.
-      const worst = seconds(delays.max);
+      const worst = seconds(100);
       delays.reset();
       return worst;
     },

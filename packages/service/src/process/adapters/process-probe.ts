@@ -1,4 +1,4 @@
-import { monitorEventLoopDelay } from "node:perf_hooks";
+import { EventLoopDelays } from "./event-loop-delays.js";
 
 /** This process's load since the previous sample. */
 export interface ProcessSample {
@@ -14,12 +14,8 @@ export interface ProcessProbe {
   close(): void;
 }
 
-/** The event loop's sampling interval. Finer sampling is not worth its cost. */
-const resolutionMs = 20;
-
 export function processProbe(): ProcessProbe {
-  const delays = monitorEventLoopDelay({ resolution: resolutionMs });
-  delays.enable();
+  const delays = new EventLoopDelays();
   let cpu = process.cpuUsage();
   let atMs = performance.now();
   return {
@@ -27,11 +23,8 @@ export function processProbe(): ProcessProbe {
       const nowMs = performance.now();
       const used = process.cpuUsage(cpu);
       const elapsedMs = Math.max(1, nowMs - atMs);
-      // The histogram records the time between samples, so the delay is the excess over the interval. An empty
-      // histogram returns NaN.
-      const delayMs = delays.percentile(99) / 1e6 - resolutionMs;
       const sample = {
-        eventLoopDelayMs: delayMs > 0 ? delayMs : 0,
+        eventLoopDelayMs: delays.percentileMs(99),
         cpuFraction: (used.user + used.system) / 1000 / elapsedMs,
         residentBytes: process.memoryUsage.rss(),
       };
@@ -40,6 +33,6 @@ export function processProbe(): ProcessProbe {
       delays.reset();
       return sample;
     },
-    close: () => void delays.disable(),
+    close: () => delays.close(),
   };
 }

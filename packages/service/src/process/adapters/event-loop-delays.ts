@@ -1,0 +1,67 @@
+/**
+ * Measures how late the event loop runs. `monitorEventLoopDelay` would wake an idle process 50 times a second. This samples
+ * as often while the process has work, and twice a second while it has none. So it may miss a single short stall of an
+ * idle process.
+ */
+import { createHistogram, performance, type RecordableHistogram } from "node:perf_hooks";
+import type { CancelTimer, Clock } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
+
+/** Finer sampling is not worth its cost. */
+const busyEveryMs = 20;
+/** Each heartbeat of a DataNode still gets a sample. */
+const idleEveryMs = 500;
+/** A process is idle below this utilization. Sampling at the finer interval stays well below it. */
+const busyUtilizationMin = 0.05;
+
+export interface EventLoop {
+  readonly clock: Pick<Clock, "nowMs" | "after">;
+  /** How long the loop has not been waiting for events, since it began. */
+  readonly activeMs: () => number;
+}
+
+export class EventLoopDelays {
+  readonly #loop: EventLoop;
+  /** Each is one too high, since a histogram cannot record 0. */
+  readonly #microseconds: RecordableHistogram = createHistogram();
+  #window: { readonly sinceMs: number; readonly activeMs: number };
+  #cancelTimer: CancelTimer;
+
+  constructor(loop: EventLoop = { clock: systemClock(), activeMs: () => performance.eventLoopUtilization().active }) {
+    this.#loop = loop;
+    this.#window = { sinceMs: loop.clock.nowMs(), activeMs: loop.activeMs() };
+    this.#cancelTimer = this.#sampleAfter(busyEveryMs);
+  }
+
+  /** Of the delays since the last {@link reset}; 0 if there were none. */
+  percentileMs(percentile: number): number {
+    return this.#microseconds.count === 0 ? 0 : (this.#microseconds.percentile(percentile) - 1) / 1000;
+  }
+
+  reset(): void {
+    this.#microseconds.reset();
+  }
+
+  close(): void {
+    this.#cancelTimer();
+  }
+
+  #sampleAfter(intervalMs: number): CancelTimer {
+    const { clock } = this.#loop;
+    const dueMs = clock.nowMs() + intervalMs;
+    return clock.after(intervalMs, () => {
+      const delayMs = Math.max(0, clock.nowMs() - dueMs);
+      this.#microseconds.record(1 + Math.round(1000 * delayMs));
+      const mayRest = intervalMs === idleEveryMs || clock.nowMs() - this.#window.sinceMs >= idleEveryMs;
+      const isIdle = mayRest && this.#endWindow() < busyUtilizationMin && delayMs < busyEveryMs;
+      this.#cancelTimer = this.#sampleAfter(isIdle ? idleEveryMs : busyEveryMs);
+    });
+  }
+
+  /** @returns the loop's utilization since the previous call */
+  #endWindow(): number {
+    const before = this.#window;
+    this.#window = { sinceMs: this.#loop.clock.nowMs(), activeMs: this.#loop.activeMs() };
+    return (this.#window.activeMs - before.activeMs) / (this.#window.sinceMs - before.sinceMs);
+  }
+}
