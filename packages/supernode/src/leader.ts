@@ -144,7 +144,13 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   });
   const events = new EventLog({ disk, clock, log });
   const notice: Notice = (kind, message, details) => events.notice(kind, message, details);
-  const history = new ActivityHistory({ nodes: () => state.nodes, disk, clock, log });
+  const history = new ActivityHistory({
+    nodes: () => state.nodes,
+    isAlone: () => term.group === undefined,
+    disk,
+    clock,
+    log,
+  });
   const heartbeats = new Heartbeats({ state, history, events, clock, log, times: config });
   const commitRecords = new CommitRecords({ state, changes, clock, log });
   const layoutChanges = new LayoutChanges({ state, changes, initialNodes, notice, instruments, clock, log });

@@ -10,8 +10,9 @@ import {
   type Log,
   type NodeId,
   pathBytesMax,
+  type TableWrite,
 } from "@quorumfs/core";
-import { type Activity, ActivitySample, type Load, type Node, type NodeSample } from "@quorumfs/proto";
+import { type Activity, ActivitySample, type Load, type Node, NodeState, type NodeSample } from "@quorumfs/proto";
 import { RowQueue } from "../cluster/row-queue.js";
 import { Notifier } from "../notifier.js";
 import { addActivity } from "./add-activity.js";
@@ -19,6 +20,12 @@ import { addActivity } from "./add-activity.js";
 export const historySecondsMax = 900;
 
 const sampleMs = 1000;
+
+/**
+ * A lone SuperNode writes samples in which nothing has happened together, this many at a time. A crash loses the unwritten
+ * ones. A group writes each sample, because only a write shows that the leader's disk hangs.
+ */
+const quietSamplesMax = 60;
 
 /**
  * The encoded history must fit into one message of a watch. A busy DataNode takes about 240 bytes a second, so this
@@ -35,6 +42,8 @@ const nameLengthMax = 64;
 export interface ActivityHistoryOptions {
   /** All members with their current loads. */
   readonly nodes: () => readonly Node[];
+  /** Whether this SuperNode has never been part of a group. */
+  readonly isAlone: () => boolean;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly log: Log;
@@ -50,6 +59,7 @@ export class ActivityHistory {
   readonly #history: RowQueue;
   /** Samples that are being written to disk. */
   #pendingWrites = 0;
+  readonly #unwritten: TableWrite[][] = [];
   #latest: ActivitySample | undefined;
   #count = 0;
   #dueMs: number;
@@ -99,6 +109,7 @@ export class ActivityHistory {
   /** Idempotent. */
   close(): void {
     this.#cancelTimer?.();
+    this.#write();
     this.sampled.announce();
   }
 
@@ -113,7 +124,7 @@ export class ActivityHistory {
   }
 
   #sample(): void {
-    const { nodes, clock } = this.#options;
+    const { nodes, isAlone, clock } = this.#options;
     const reports = this.#reports;
     this.#reports = new Map();
     const sample: ActivitySample = {
@@ -126,19 +137,32 @@ export class ActivityHistory {
     this.#latest = sample;
     this.#count += 1;
     this.#store(ActivitySample.encode({ ...sample, nodes: sample.nodes.map(forHistory) }).finish());
+    const mayWait = isAlone() && sample.nodes.every(isQuiet);
+    if (!mayWait || this.#unwritten.length >= quietSamplesMax) this.#write();
     this.sampled.announce();
   }
 
   #store(bytes: Uint8Array): void {
     // Drop samples while commits are stalled, so that waiting writes do not pile up.
     if (this.#pendingWrites >= historySecondsMax) return;
-    this.#pendingWrites += 1;
-    this.#history.push(bytes).then(
-      () => (this.#pendingWrites -= 1),
+    this.#unwritten.push(this.#history.add(bytes));
+  }
+
+  #write(): void {
+    const samples = this.#unwritten.splice(0);
+    if (samples.length === 0) return;
+    this.#pendingWrites += samples.length;
+    this.#options.disk.commit(samples.flat()).then(
+      () => (this.#pendingWrites -= samples.length),
       // A failed commit ends the term or the process, and is reported there.
       () => undefined,
     );
   }
+}
+
+function isQuiet({ state, activity }: NodeSample): boolean {
+  if (state !== NodeState.NODE_STATE_UP || !activity) return false;
+  return activity.operations.length === 0 && activity.chunkBytesRead + activity.chunkBytesWritten === 0;
 }
 
 function forHistory({ load, activity, ...rest }: NodeSample): NodeSample {

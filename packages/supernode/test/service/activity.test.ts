@@ -98,6 +98,36 @@ describe("activity", () => {
     await watching.end();
   });
 
+  test("a lone SuperNode commits at most twice a minute while idle, and each second while a node works", async () => {
+    const commitsIn = async (durationMs: number): Promise<number> => {
+      fixture.disk.commitsLeft = 1000;
+      await fixture.clock.advance(durationMs);
+      return 1000 - fixture.disk.commitsLeft;
+    };
+    for (const node of fixture.nodes) node.activity = Activity.fromPartial({ spanMs: 500 });
+    await fixture.clock.advance(5000);
+    expect(await commitsIn(120_000)).toBeLessThanOrEqual(4);
+
+    fixture.node(1).activity = activityWith(10);
+    await fixture.clock.advance(1000);
+    expect(await commitsIn(5000)).toBeGreaterThanOrEqual(5);
+  });
+
+  test("the samples of an idle cluster survive a restart", async () => {
+    for (const node of fixture.nodes) node.activity = Activity.fromPartial({ spanMs: 500 });
+    await fixture.clock.advance(10_000);
+    const before = watch(900);
+    await settle();
+    await before.end();
+
+    await fixture.restart();
+    const after = watch(900);
+    await settle();
+    expect(before.messages[0]?.length).toBeGreaterThanOrEqual(10);
+    expect(after.messages[0]).toEqual(before.messages[0]);
+    await after.end();
+  });
+
   test("the history is bounded", async () => {
     await fixture.clock.advance(910_000);
     const watching = watch(2000);
