@@ -1,10 +1,11 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import`:
+ * `npm run bench -- small|peers|large|cores|s3|idle|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import`:
  * measures the performance and resource use of a cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";
 import { benchCoding } from "./coding.js";
+import { benchIdle } from "./idle.js";
 import { benchImport } from "./import.js";
 import { benchLarge } from "./large/large.js";
 import { benchMount } from "./mount.js";
@@ -36,6 +37,9 @@ switch (what) {
     break;
   case "s3":
     await benchS3(args);
+    break;
+  case "idle":
+    await benchIdle(args);
     break;
   case "slow":
     await benchSlow(args);
@@ -76,7 +80,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|idle|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

@@ -5,6 +5,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { sleep } from "./load.js";
+import { treeOf } from "./proc.js";
 
 const readyTimeoutMs = 60_000;
 const retryMs = 100;
@@ -33,13 +34,18 @@ export class PeerProcesses {
     setUp: (processes: PeerProcesses) => Promise<T>,
   ): Promise<T & Servers> {
     const processes = new PeerProcesses(program, await mkdtemp(join(parent, "quorumfs-bench-")));
-    const kill = (): void => processes.#children.forEach((child) => child.kill("SIGKILL"));
+    const kill = (): void => {
+      const running = processes.#children.filter((child) => child.exitCode === null && child.signalCode === null);
+      // `quorumfs-server` has children, which would go on writing to the directory for a while.
+      for (const pid of running.flatMap((child) => (child.pid === undefined ? [] : treeOf(child.pid))))
+        process.kill(pid, "SIGKILL");
+    };
     process.once("exit", kill);
     const stop = async (): Promise<void> => {
       process.off("exit", kill);
       kill();
       await Promise.all(processes.#exits);
-      await rm(processes.directory, { recursive: true, force: true });
+      await rm(processes.directory, { recursive: true, force: true, maxRetries: 5 });
     };
     try {
       const result = await setUp(processes);
@@ -50,13 +56,14 @@ export class PeerProcesses {
     }
   }
 
-  /** Starts a server. */
-  spawn(args: readonly string[], environment: NodeJS.ProcessEnv = {}): void {
+  /** Starts a server. @returns its process id */
+  spawn(args: readonly string[], environment: NodeJS.ProcessEnv = {}): number {
     const env = { ...process.env, ...environment };
     const child = spawn(this.#program, args, { cwd: this.directory, env, stdio: ["ignore", "ignore", "pipe"] });
     child.stderr.setEncoding("utf8").on("data", (text: string) => (this.#output = (this.#output + text).slice(-2_000)));
     this.#children.push(child);
     this.#exits.push(once(child, "exit"));
+    return child.pid ?? 0;
   }
 
   /** Runs the program as a command, and returns what it prints. */
@@ -68,8 +75,8 @@ export class PeerProcesses {
 }
 
 /** Repeats an attempt until the servers are ready for it. */
-export async function retry<T>(attempt: () => Promise<T>): Promise<T> {
-  for (const deadline = Date.now() + readyTimeoutMs; ; await sleep(retryMs)) {
+export async function retry<T>(attempt: () => Promise<T>, everyMs = retryMs): Promise<T> {
+  for (const deadline = Date.now() + readyTimeoutMs; ; await sleep(everyMs)) {
     try {
       return await attempt();
     } catch (error) {

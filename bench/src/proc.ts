@@ -1,5 +1,5 @@
 /** Reads process statistics from Linux's /proc. On other systems these figures are omitted. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 
 /** `getconf CLK_TCK` is 100 on every Linux that Node.js runs on. */
 const microsecondsPerTick = 10_000;
@@ -20,6 +20,22 @@ export function cpuMicroseconds(pids: readonly number[]): number | undefined {
 /** The processes that a process's main thread has started. */
 export function childrenOf(pid: number): readonly number[] {
   return (read(`/proc/${pid}/task/${pid}/children`)?.match(/\d+/g) ?? []).map(Number);
+}
+
+/** A process and its descendants. */
+export function treeOf(pid: number): readonly number[] {
+  return [pid, ...childrenOf(pid).flatMap(treeOf)];
+}
+
+/** The CPU time of the processes' living threads. It is exact, while {@link cpuMicroseconds} counts in steps of 10 ms. */
+export function threadMicroseconds(pids: readonly number[]): number {
+  const threads = pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
+  return threads.reduce((sum, thread) => sum + Number.parseInt(read(`${thread}/schedstat`) ?? "0", 10) / 1000, 0);
+}
+
+/** What the processes have caused to be written to disks. */
+export function writtenBytes(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + Number(/^write_bytes: (\d+)/m.exec(read(`/proc/${pid}/io`) ?? "")?.[1]), 0);
 }
 
 export interface ResidentMemory {

@@ -1,0 +1,139 @@
+/** What an empty server costs a CI job, beside MinIO: the time until it is usable, and its work while nobody uses it. */
+import { randomBytes } from "node:crypto";
+import { tmpdir } from "node:os";
+import { resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { commandScript } from "@quorumfs/platform";
+import { median } from "./comparison.js";
+import { sleep } from "./load.js";
+import { describeMachine } from "./machine.js";
+import { PeerProcesses, retry, versionOf } from "./peer-processes.js";
+import { proportionalMemoryBytes, threadMicroseconds, treeOf, writtenBytes } from "./proc.js";
+import { writeResults } from "./results-file.js";
+import { S3Client } from "./s3/client.js";
+import { isInNamespace, rerunInNamespace } from "./s3/namespace.js";
+
+const usage = `npm run bench -- idle [options]
+
+Starts \`quorumfs-server server DIR\` and \`minio server DIR\` in turns, on empty directories, and times each until it has
+created a bucket, stored an object and returned it. Then leaves them alone. Needs Linux, unshare and ip.
+
+  --rounds N       starts of each (default 5)
+  --settle N       seconds between the last start and the idle measurement (default 30)
+  --seconds N      how long that lasts (default 60)
+  --baseline DIR   also measure the built clone there
+  --directory DIR  where the data goes meanwhile (default: the system's temporary directory)
+  --name NAME      write bench/results/NAME.json (default: idle)
+`;
+
+const credentials = { accessKey: "benchmark", secretKey: randomBytes(16).toString("hex") };
+const content = randomBytes(1024);
+const pollMs = 20;
+
+interface Contender {
+  readonly name: string;
+  readonly program: string;
+  /** The first of a thousand. */
+  readonly port: number;
+}
+
+export async function benchIdle(args: readonly string[]): Promise<void> {
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      rounds: { type: "string", default: "5" },
+      settle: { type: "string", default: "30" },
+      seconds: { type: "string", default: "60" },
+      baseline: { type: "string" },
+      directory: { type: "string", default: tmpdir() },
+      name: { type: "string", default: "idle" },
+      help: { type: "boolean", default: false },
+    },
+  });
+  const plan = { rounds: Number(values.rounds), settle: Number(values.settle), seconds: Number(values.seconds) };
+  if (values.help || !Object.values(plan).every((value) => Number.isInteger(value) && value > 0)) {
+    process.stderr.write(usage);
+    process.exitCode = values.help ? 0 : 2;
+    return;
+  }
+  if (!isInNamespace) {
+    process.exitCode = await rerunInNamespace();
+    return;
+  }
+  const minio = versionOf("minio");
+  const contenders = Object.entries({
+    QuorumFS: commandScript("quorumfs-server"),
+    ...(values.baseline && { Baseline: resolve(values.baseline, "packages/server/bin/quorumfs-server.js") }),
+    ...(minio && { MinIO: "minio" }),
+  }).map(([name, program], index) => ({ name, program, port: 20_000 + 1000 * index }));
+
+  const starts: Start[] = [];
+  for (let round = 1; round < plan.rounds; round++) {
+    for (const contender of contenders) {
+      await using server = await start(contender, values.directory);
+      starts.push(server.start);
+    }
+  }
+  // The servers of the last round stay, and idle side by side.
+  const servers: Awaited<ReturnType<typeof start>>[] = [];
+  try {
+    for (const contender of contenders) servers.push(await start(contender, values.directory));
+    starts.push(...servers.map((server) => server.start));
+    await sleep(plan.settle * 1000);
+    const rows = await Promise.all(
+      servers.map(async ({ start: { name }, tree }) => {
+        const own = starts.filter((one) => one.name === name);
+        const usableMs = median(own.map((one) => one.usableMs));
+        return { name, usableMs, cpuMs: median(own.map((one) => one.cpuMs)), ...(await idle(tree, plan.seconds)) };
+      }),
+    );
+    for (const row of rows) {
+      process.stdout.write(
+        `${row.name}: usable after ${row.usableMs.toFixed(0)} ms and ${row.cpuMs.toFixed(0)} ms of CPU time; ` +
+          `idle: ${row.idlePercent.toFixed(2)} % of a core, ${(row.writtenBytesPerSecond / 1024).toFixed(1)} KiB/s written, ` +
+          `${(row.memoryBytes / 2 ** 20).toFixed(0)} MiB\n`,
+      );
+    }
+    await writeResults(values.name, { machine: describeMachine(), minio, ...plan, rows, starts });
+  } finally {
+    for (const server of servers) await server[Symbol.asyncDispose]();
+  }
+}
+
+interface Start {
+  readonly name: string;
+  readonly usableMs: number;
+  readonly cpuMs: number;
+}
+
+function start({ name, program, port }: Contender, parent: string) {
+  const address = `127.0.0.1:${port + 900}`;
+  const args = ["server", "data", "--address", address, "--console-address", `127.0.0.1:${port + 901}`];
+  return PeerProcesses.start(program, parent, async (processes) => {
+    const sinceMs = performance.now();
+    const pid = processes.spawn(program === "minio" ? args : [...args, `--port=${port}`], {
+      MINIO_ROOT_USER: credentials.accessKey,
+      MINIO_ROOT_PASSWORD: credentials.secretKey,
+      MINIO_UPDATE: "off",
+      // With this, each Node.js process would first parse all the certificates that it trusts.
+      NODE_EXTRA_CA_CERTS: undefined,
+    });
+    using client = new S3Client({ address }, credentials);
+    await retry(() => client.createBucket(), pollMs);
+    await retry(() => client.put("first", content), pollMs);
+    await client.verify("first", content);
+    const usableMs = performance.now() - sinceMs;
+    const tree = treeOf(pid);
+    return { tree, start: { name, usableMs, cpuMs: threadMicroseconds(tree) / 1000 } };
+  });
+}
+
+async function idle(pids: readonly number[], seconds: number) {
+  const before = { microseconds: threadMicroseconds(pids), bytes: writtenBytes(pids) };
+  await sleep(seconds * 1000);
+  return {
+    idlePercent: (threadMicroseconds(pids) - before.microseconds) / seconds / 10_000,
+    writtenBytesPerSecond: (writtenBytes(pids) - before.bytes) / seconds,
+    memoryBytes: proportionalMemoryBytes(pids),
+  };
+}

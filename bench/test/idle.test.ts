@@ -1,0 +1,17 @@
+import { expect, test } from "@jest/globals";
+import { isInstalled, runBench, timeoutMs } from "./run-bench.js";
+
+test(
+  "idle: QuorumFS, and MinIO if it is installed, start and are measured",
+  async () => {
+    const args = ["idle", "--rounds", "1", "--settle", "1", "--seconds", "1"];
+    const { results } = await runBench<{ rows: Record<string, unknown>[] }>(args);
+
+    expect(results.rows.map((row) => row["name"])).toEqual(["QuorumFS", ...(isInstalled("minio") ? ["MinIO"] : [])]);
+    for (const row of results.rows) {
+      for (const figure of ["usableMs", "cpuMs", "memoryBytes"]) expect(row[figure]).toBeGreaterThan(0);
+      for (const figure of ["idlePercent", "writtenBytesPerSecond"]) expect(row[figure]).toEqual(expect.any(Number));
+    }
+  },
+  timeoutMs,
+);
