@@ -19,8 +19,8 @@ Starts \`quorumfs-server server DIR\` and \`minio server DIR\` in turns, on empt
 created a bucket, stored an object and returned it. Then leaves them alone. Needs Linux, unshare and ip.
 
   --rounds N       starts of each (default 5)
-  --settle N       seconds between the last start and the idle measurement (default 30)
-  --seconds N      how long that lasts (default 60)
+  --settle N       seconds between the last start and the idle measurement (default 60)
+  --seconds N      how long that lasts (default 40)
   --baseline DIR   also measure the built clone there
   --directory DIR  where the data goes meanwhile (default: the system's temporary directory)
   --name NAME      write bench/results/NAME.json (default: idle)
@@ -42,8 +42,8 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
     args: [...args],
     options: {
       rounds: { type: "string", default: "5" },
-      settle: { type: "string", default: "30" },
-      seconds: { type: "string", default: "60" },
+      settle: { type: "string", default: "60" },
+      seconds: { type: "string", default: "40" },
       baseline: { type: "string" },
       directory: { type: "string", default: tmpdir() },
       name: { type: "string", default: "idle" },
