@@ -8,6 +8,7 @@ import {
   S3Refusal,
   type S3Request,
 } from "../s3/adapters/s3-connection.js";
+import { bucketsOf } from "./source-listing.js";
 
 /** The largest is the export of the accounts, which is compressed. */
 const answerBytesMax = 16 * 1024 * 1024;
@@ -40,6 +41,13 @@ export class SettingsStore {
     const header = (name: string) => String(headers[name] ?? "");
     // A proxy may put its own name into `Server`. MinIO's host id is a SHA-256, where that of AWS is in base64.
     return new SettingsStore(options, /^minio/i.test(header("server")) || /^[\da-f]{64}$/.test(header("x-amz-id-2")));
+  }
+
+  /** @returns when its oldest bucket was created; Infinity if it shows none @throws QuorumError `unavailable` */
+  async oldestBucketMs(): Promise<number> {
+    const answer = await this.#ask("", {});
+    const buckets = answer.outcome === "found" ? bucketsOf(answer.document) : [];
+    return buckets.reduce((oldestMs, { createdMs = Infinity }) => Math.min(oldestMs, createdMs), Infinity);
   }
 
   /** @param resource such as `versioning` @throws QuorumError `unavailable` */

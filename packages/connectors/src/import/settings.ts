@@ -129,7 +129,7 @@ export class SettingsImport {
     if (!accounts && this.#options.accounts && reading.store.isMinio) {
       differences.push({ subject: "accounts", message: "not compared, because the source does not give them out" });
     }
-    for (const item of accounts?.items ?? []) {
+    for (const item of accounts ? [...accounts.items, ...accounts.withheld] : []) {
       if (reading.ledger.verdict(item) !== "same") differences.push({ subject: item.subject, message: describe(item) });
     }
     return differences;
@@ -219,6 +219,7 @@ export class SettingsImport {
       sourcePair,
       isSession,
       otherBuckets,
+      oldestBucketMs: await store.oldestBucketMs(),
       remarks,
       nowMs,
     });

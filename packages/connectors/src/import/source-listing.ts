@@ -22,14 +22,19 @@ export async function listBuckets(connection: S3Connection): Promise<readonly Li
     const { document } = await connection.call({ method: "GET", query });
     if (document?.name !== "ListAllMyBucketsResult")
       throw invalidArgument("the source does not answer like an S3 store; give the URL of its API, not of its console");
-    for (const bucket of childrenOf(childrenOf(document, "Buckets")[0], "Bucket")) {
-      const createdMs = dateOf(textOf(bucket, "CreationDate")).getTime() || undefined;
-      buckets.push({ name: textOf(bucket, "Name"), createdMs });
-    }
+    buckets.push(...bucketsOf(document));
     const token = textOf(document, "ContinuationToken");
     if (token === "") return buckets;
     query = { "continuation-token": token };
   }
+}
+
+/** Reads an answer to ListBuckets. */
+export function bucketsOf(document: XmlElement | undefined): readonly ListedBucket[] {
+  return childrenOf(childrenOf(document, "Buckets")[0], "Bucket").map((bucket) => ({
+    name: textOf(bucket, "Name"),
+    createdMs: dateOf(textOf(bucket, "CreationDate")).getTime() || undefined,
+  }));
 }
 
 /** Reads an answer to ListObjectVersions or ListObjectsV2. */

@@ -1,4 +1,5 @@
 /** Imports bucket settings and accounts into a cluster with TLS: from a real MinIO, and from a gateway as any S3 store. */
+import { ListBucketsCommand } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { AccessKeys, type KeyPair, publicAccessBlock, silentLog } from "@quorumfs/core";
@@ -180,6 +181,18 @@ describeProgram("minio")("from MinIO", () => {
     expect(lines).toMatch(/^accounts: .* admin:ExportIAM/m);
     expect(await fs.keys.export()).toEqual(before);
     expect((await settingsOf("reports")).quotaBytes).toBe(2 ** 30);
+  });
+
+  test("a MinIO that has lost its data removes no account", async () => {
+    const accounts = () => Promise.all([fs.keys.export(), fs.access.groups(), fs.access.policies()]);
+    const before = await accounts();
+    await run("admin user remove m writer");
+    for (const { Name } of (await store.s3.send(new ListBucketsCommand())).Buckets) await run(`rb --force m/${Name}`);
+    await run("mb m/anew");
+
+    expect(linesOf(await fromMinio().finish([]))).toMatch(/^key writer: .* it stays/m);
+    expect(await accounts()).toEqual(before);
+    expect(await fromMinio().verify([])).toContainEqual({ subject: "key writer", message: "not in the source" });
   });
 });
 
