@@ -11,6 +11,10 @@ import { isRecord, QuorumError } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
 
 const bucket = ".imports";
+// A save fails only because that of another import has succeeded, and each import saves a few times in a pass.
+const saveAttemptsMax = 100;
+
+type Digests = Map<string, readonly string[]>;
 
 export interface Destination {
   readonly cluster: QuorumFs;
@@ -29,21 +33,20 @@ export interface Item {
 export class Ledger {
   readonly #destination: Destination;
   readonly #name: string;
-  readonly #digestsById: Map<string, readonly string[]>;
-  #savedText: string;
+  readonly #digestsById: Digests;
+  /** As they were when they were last read or saved. */
+  #saved: Digests;
 
-  private constructor(destination: Destination, name: string, text: string) {
+  private constructor(destination: Destination, name: string, saved: Digests) {
     this.#destination = destination;
     this.#name = name;
-    this.#savedText = text;
-    this.#digestsById = new Map(JSON.parse(text) as [string, string[]][]);
+    this.#saved = saved;
+    this.#digestsById = new Map(saved);
   }
 
   static async open(destination: Destination, source: URL): Promise<Ledger> {
-    const { cluster, call } = destination;
     const name = `${bucket}/settings/${encodeURIComponent(source.host)}.json`;
-    const file = await unlessMissing(cluster.get(name, call));
-    return new Ledger(destination, name, file ? Buffer.from(file.content).toString() : "[]");
+    return new Ledger(destination, name, (await read(destination, name)).digestsById);
   }
 
   /** Whether an import has written it, even if somebody has changed it since. */
@@ -81,19 +84,41 @@ export class Ledger {
     await this.#save();
   }
 
+  /** Saves only what this import has changed, since imports of other buckets share the file. */
   async #save(): Promise<void> {
     const { cluster, call } = this.#destination;
-    const text = JSON.stringify([...this.#digestsById]);
-    if (text === this.#savedText) return;
+    const ids = new Set([...this.#saved.keys(), ...this.#digestsById.keys()]);
+    const changed = [...ids].filter((id) => this.#saved.get(id)?.join() !== this.#digestsById.get(id)?.join());
+    if (changed.length === 0) return;
     if (!(await unlessMissing(cluster.buckets.info(bucket, call)))) {
       await cluster.buckets.create(bucket, call).catch((thrown: unknown) => {
         // Another import has just created it.
         if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
       });
     }
-    await cluster.put(this.#name, Buffer.from(text), call);
-    this.#savedText = text;
+    for (let attempt = 1; ; attempt += 1) {
+      const { digestsById, expected } = await read(this.#destination, this.#name);
+      for (const id of changed) {
+        const digests = this.#digestsById.get(id);
+        if (digests) digestsById.set(id, digests);
+        else digestsById.delete(id);
+      }
+      try {
+        await cluster.put(this.#name, Buffer.from(JSON.stringify([...digestsById])), { ...call, ...expected });
+        this.#saved = new Map(this.#digestsById);
+        return;
+      } catch (thrown) {
+        if (QuorumError.from(thrown).code !== "precondition_failed" || attempt === saveAttemptsMax) throw thrown;
+      }
+    }
   }
+}
+
+async function read({ cluster, call }: Destination, name: string) {
+  const stored = await unlessMissing(cluster.get(name, call));
+  const text = stored ? Buffer.from(stored.content).toString() : "[]";
+  const digestsById: Digests = new Map(JSON.parse(text) as [string, string[]][]);
+  return { digestsById, expected: stored ? { ifVersion: stored.file.version } : { ifAbsent: true } };
 }
 
 /** Ignores the order of fields, and those that are undefined. */

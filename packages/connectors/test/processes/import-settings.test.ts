@@ -257,6 +257,24 @@ describe("from another S3 store", () => {
     await expect(fs.buckets.info(`${name}-2`)).rejects.toMatchObject({ code: "not_found" });
   });
 
+  test("imports of different buckets can run at once", async () => {
+    const names = ["left", "middle", "right"];
+    const lifecycle = [{ id: "old", expireDays: 100 }];
+    for (const name of names) {
+      await source.buckets.create(name);
+      await source.buckets.setSettings(name, { lifecycle });
+    }
+    await until(
+      "the gateway has the settings",
+      async () =>
+        (await fromStore().plan(names)).buckets.filter(({ settings }) => settings.length > 0).length === names.length,
+    );
+    await Promise.all(names.map((name) => fromStore().prepare([name])));
+    for (const name of names) await fs.put(`${name}/a`, "copied");
+    await Promise.all(names.map((name) => fromStore().finish([name])));
+    for (const name of names) expect(await settingsOf(name)).toMatchObject({ lifecycle });
+  });
+
   test("the files that a bucket has already do not become public", async () => {
     await Promise.all([source.buckets.create("mixed"), fs.buckets.create("mixed")]);
     await source.buckets.setSettings("mixed", { acl: "public-read" });
