@@ -1,7 +1,7 @@
 /** Moves the buckets of an S3 store into the cluster. See docs/FROM-MINIO.md. */
 import { setMaxListeners } from "node:events";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, countText, QuorumError, type Random } from "@quorumfs/core";
+import { type Clock, countText, invalidArgument, QuorumError, type Random } from "@quorumfs/core";
 import { obstacleToOrigins } from "../backup/restore-origins.js";
 import { Retries } from "../replicate/retries.js";
 import type { Reporter } from "../reporter.js";
@@ -126,7 +126,7 @@ export class Import {
   }
 
   async #select(settings: SettingsImport): Promise<Selection> {
-    const { source, buckets: wanted } = this.#options;
+    const { source, cluster, call, buckets: wanted } = this.#options;
     const connection = new S3Connection({ ...source, bucket: "" });
     const listed = await listBuckets(connection)
       .catch((thrown: unknown): readonly ListedBucket[] => {
@@ -135,6 +135,10 @@ export class Import {
         return wanted.map((name) => ({ name, createdMs: undefined }));
       })
       .finally(() => connection.close());
+    // The gateway may have taken over the store's address. Compared with itself, a cluster would lack nothing.
+    const ownCreatedMs = new Map((await cluster.buckets.list(call)).map((own) => [own.name, own.createdAt.getTime()]));
+    if (listed.some(({ name, createdMs }) => createdMs !== undefined && createdMs === ownCreatedMs.get(name)))
+      throw invalidArgument(`${source.endpoint.origin} is a gateway of this cluster; give the URL of the other store`);
     const unknown = wanted.find((name) => !listed.some((bucket) => bucket.name === name));
     if (unknown !== undefined)
       throw new QuorumError({ code: "not_found", message: `${source.endpoint.origin} has no bucket ${unknown}` });

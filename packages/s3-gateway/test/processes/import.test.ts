@@ -255,6 +255,13 @@ describeProgram("minio")("quorumfs import", () => {
     expect((await run("--verify", "--no-content")).last.notCompared).toContain("content");
   });
 
+  test("the cluster's own gateway is refused as the source", async () => {
+    await newBucket("plain", target);
+    const refused = { events: [], stderr: expect.stringContaining("is a gateway of this cluster") };
+    for (const flags of [[], ["--verify"]])
+      expect(await runFrom(cluster.url, environmentOf(cluster), ...flags)).toMatchObject(refused);
+  });
+
   test("a store without MinIO's extensions is imported with its ids, ACLs, locks and parts, and followed", async () => {
     await using other = await S3Cluster.start({ nodes: 1 });
     const s3 = clientOf(other.url, environmentOf(other));
