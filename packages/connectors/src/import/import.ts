@@ -113,10 +113,15 @@ export class Import {
     const settings = this.#settings(this.#options.accounts);
     const selection = await this.#select(settings);
     await this.#report("remark", selection.plan.remarks);
-    await this.#forEachBucket(selection, (bucketPass) => {
+    let isMinio = false;
+    await this.#forEachBucket(selection, async (bucketPass) => {
       const verifyPass = { ...bucketPass, counts: this.verifyCounts, readsContent };
-      return forEachKey(verifyPass, (histories) => verifyKey(verifyPass, histories));
+      await forEachKey(verifyPass, (histories) => verifyKey(verifyPass, histories));
+      isMinio ||= bucketPass.source.isMinio;
     });
+    if (isMinio) await this.#report("remark", [{ subject: "MinIO", message: hiddenKeysMessage }]);
+    if (this.#options.buckets.length === 0)
+      await this.#report("problem", await settings.bucketsBeyond(selection.names));
     await this.#report("problem", await settings.verify(selection.names));
   }
 

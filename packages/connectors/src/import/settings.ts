@@ -135,6 +135,17 @@ export class SettingsImport {
     return differences;
   }
 
+  /** Writes nothing. @param names all that the source has @returns the other buckets that were imported from it */
+  async bucketsBeyond(names: readonly string[]): Promise<readonly Remark[]> {
+    const { source, cluster, call } = this.#options;
+    const ledger = await Ledger.open(this.#options, source.endpoint);
+    const message =
+      "it was imported, but the source no longer lists it; delete it here, or name the buckets to compare";
+    return (await cluster.buckets.list(call))
+      .filter(({ name, id }) => ledger.has(`bucket/${id}`) && !names.includes(name))
+      .map(({ name }) => ({ subject: `bucket ${name}`, message }));
+  }
+
   async #apply(names: readonly string[], stage: Stage): Promise<readonly Remark[]> {
     const reading = await this.#read(names);
     const { ledger, remarks } = reading;

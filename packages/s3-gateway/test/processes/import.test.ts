@@ -20,6 +20,7 @@ describeProgram("minio")("quorumfs import", () => {
   let source: S3;
   let target: S3;
   let proxy: Awaited<ReturnType<typeof startProxy>>;
+  /** Empty for all. */
   let Bucket: string;
   let buckets = 0;
 
@@ -46,12 +47,16 @@ describeProgram("minio")("quorumfs import", () => {
   }
 
   async function runFrom(url: string, environment: Readonly<Record<string, string>>, ...flags: string[]) {
-    const program = new Program(binary("client"), ["import", url, Bucket, "-o", "json", ...flags], {
-      ...environment,
-      XDG_STATE_HOME: cluster.directory,
-      XDG_CONFIG_HOME: cluster.directory,
-      QUORUMFS_ENDPOINT: cluster.processes.endpoints.join(),
-    });
+    const program = new Program(
+      binary("client"),
+      ["import", url, ...(Bucket ? [Bucket] : []), "-o", "json", ...flags],
+      {
+        ...environment,
+        XDG_STATE_HOME: cluster.directory,
+        XDG_CONFIG_HOME: cluster.directory,
+        QUORUMFS_ENDPOINT: cluster.processes.endpoints.join(),
+      },
+    );
     const { code } = await program.ended;
     const events = program.stdout.split("\n").flatMap((line) => (line === "" ? [] : [JSON.parse(line)]));
     const problems: string[] = events
@@ -253,6 +258,23 @@ describeProgram("minio")("quorumfs import", () => {
       expect.stringMatching(/^unreadable: it could not be compared/),
     ]);
     expect((await run("--verify", "--no-content")).last.notCompared).toContain("content");
+  });
+
+  test("--verify names the keys that MinIO may hide, and each imported bucket that the source has lost", async () => {
+    await newBucket("plain");
+    for (const key of ["a", "a/b"]) await put(key);
+    expect(await run()).toMatchObject(succeeds);
+    const { events } = await run("--verify");
+    expect(events).toContainEqual(expect.objectContaining({ event: "remark", subject: "MinIO" }));
+
+    const subject = `bucket ${Bucket}`;
+    Bucket = "";
+    proxy.alter = ({ url }, answer) => {
+      if (url === "/") answer.body = replaced(answer.body, /<Bucket>.*<\/Bucket>/, "");
+    };
+    const emptied = await run("--verify", "--no-accounts");
+    expect(emptied.code).toBe(9);
+    expect(emptied.events).toContainEqual(expect.objectContaining({ event: "problem", subject }));
   });
 
   test("the cluster's own gateway is refused as the source", async () => {
