@@ -99,7 +99,7 @@ async function followChanges(run: Run): Promise<void> {
       pass = "later";
     } catch (thrown) {
       const { code, message, retryable } = QuorumError.from(thrown);
-      if (stopping.aborted || (pass === "first" && !retryable)) throw thrown;
+      if (stopping.aborted || run.work.isTakenOver || (pass === "first" && !retryable)) throw thrown;
       printer.problem(new QuorumError({ code, message: `${message} (the next pass tries again)` }));
     }
     await pause(clock, run.intervalMs, stopping);

@@ -45,6 +45,8 @@ export interface CopyPass extends BucketPass {
   readonly skipsUnreadable: boolean;
   /** Whether to store content that does not match its ETag or checksum. */
   readonly acceptsDamage: boolean;
+  /** Throws, and stops the pass, if another import has taken over the bucket. */
+  readonly checkTurn: () => Promise<void>;
 }
 
 const attemptsMax = 3;
@@ -170,13 +172,15 @@ async function addNew(pass: CopyPass, histories: Histories): Promise<void> {
   const { newest } = histories.copies;
   let expected: Expected = newest && !newest.isMarker ? { ifVersion: newest.revision } : { ifAbsent: true };
   const reservedIds = newest ? undefined : reservedIdsOf(histories.source.newest);
+  const hasMarkers = histories.source.inMemory?.some(({ isMarker }) => isMarker) ?? true;
   for await (const match of matchesOf(histories)) {
     if (match.kind === "both" || match.kind === "extra") continue;
     pass.stopping.throwIfAborted();
     const { version } = match;
     if (version.extras?.encryption === "by the client's key") await pass.fail(version, clientKeyMessage);
     else if (match.kind === "passed") await pass.fail(version, passedMessage);
-    else expected = await add(pass, { version, expected, reservedIds });
+    else
+      expected = await add(pass, { version, expected, reservedIds, needsTurn: hasMarkers && "ifAbsent" in expected });
   }
 }
 
@@ -189,6 +193,7 @@ function reservedIdsOf(newest: SourceVersion | undefined): number | undefined {
 async function add(pass: CopyPass, addition: Addition): Promise<Expected> {
   const { version } = addition;
   try {
+    if (version.isMarker && addition.needsTurn) await pass.checkTurn();
     const expected = await (version.isMarker ? pass.target.addMarker(addition) : transfer(pass, addition));
     pass.counts.copied += 1;
     return expected;
@@ -224,6 +229,8 @@ function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
           yield bytes;
         }
         if (check.verdict() === "damaged" && !pass.acceptsDamage) throw damageError();
+        // As late as possible, since the content may have taken hours.
+        if (addition.needsTurn) await pass.checkTurn();
       } catch (thrown) {
         failure = { thrown };
         throw thrown;

@@ -15,6 +15,7 @@ import { SourceBucket } from "./source-bucket.js";
 import { listBuckets, type ListedBucket } from "./source-listing.js";
 import { type Survey, surveyBucket } from "./survey.js";
 import { TargetBucket } from "./target-bucket.js";
+import { Turns } from "./turns.js";
 import { type VerifyCounts, verifyKey } from "./verify-key.js";
 
 type PlannedBucket = SettingsPlan["buckets"][number];
@@ -56,12 +57,20 @@ export class Import {
   readonly verifyCounts: VerifyCounts = { compared: 0, bytes: 0 };
   readonly #options: ImportOptions;
   readonly #retries: Retries;
+  readonly #turns: Turns;
 
   constructor(options: ImportOptions) {
-    this.#options = { ...options, source: { ...options.source, isReadOnly: true } };
-    setMaxListeners(0, options.call.signal, options.stopping);
+    this.#turns = new Turns(options, options.random);
+    const stopping = AbortSignal.any([options.stopping, this.#turns.lost]);
+    this.#options = { ...options, stopping, source: { ...options.source, isReadOnly: true } };
+    setMaxListeners(0, options.call.signal, stopping);
     // A few attempts bridge a closed connection. What still fails is reported, and owed to the next pass.
-    this.#retries = new Retries({ ...options, once: true, signal: options.stopping });
+    this.#retries = new Retries({ ...options, once: true, signal: stopping });
+  }
+
+  /** Whether a later import has taken over one of the buckets. No further pass can then succeed. */
+  get isTakenOver(): boolean {
+    return this.#turns.lost.aborted;
   }
 
   /** Reports what an import would do, and what it cannot carry over. Writes nothing. */
@@ -98,14 +107,19 @@ export class Import {
     const { accounts, cluster, skipsUnreadable, acceptsDamage } = this.#options;
     const settings = this.#settings(accounts && pass !== "later");
     const selection = await this.#select(settings);
+    const names = selection.plan.buckets.map(({ name }) => name);
+    await this.#turns.take(names);
     await this.#report("remark", [...selection.plan.remarks, ...(await settings.prepare(selection.names))]);
     const [counts, isEncrypted, isThorough] = [this.copyCounts, cluster.buckets.areEncrypted(), pass === "last"];
     await this.#forEachBucket(selection, async (bucketPass) => {
-      const copyPass = { ...bucketPass, counts, isEncrypted, isThorough, skipsUnreadable, acceptsDamage };
+      const checkTurn = () => this.#turns.check(bucketPass.source.facts.name);
+      const copyPass = { ...bucketPass, counts, isEncrypted, isThorough, skipsUnreadable, acceptsDamage, checkTurn };
       await forEachKey(copyPass, (histories) => copyKey(copyPass, histories));
       if (pass === "last") await this.#reportUploads(bucketPass);
     });
-    if (pass === "last") await this.#report("remark", await settings.finish(selection.names));
+    if (pass !== "last") return;
+    for (const name of names) await this.#turns.check(name);
+    await this.#report("remark", await settings.finish(selection.names));
   }
 
   /** Reports every difference as a problem. Writes nothing. */

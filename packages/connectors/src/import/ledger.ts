@@ -10,7 +10,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { isRecord, QuorumError } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
 
-const bucket = ".imports";
+export const importsBucket = ".imports";
 // A save fails only because that of another import has succeeded, and each import saves a few times in a pass.
 const saveAttemptsMax = 100;
 
@@ -45,7 +45,7 @@ export class Ledger {
   }
 
   static async open(destination: Destination, source: URL): Promise<Ledger> {
-    const name = `${bucket}/settings/${encodeURIComponent(source.host)}.json`;
+    const name = `${importsBucket}/settings/${encodeURIComponent(source.host)}.json`;
     return new Ledger(destination, name, (await read(destination, name)).digestsById);
   }
 
@@ -90,12 +90,7 @@ export class Ledger {
     const ids = new Set([...this.#saved.keys(), ...this.#digestsById.keys()]);
     const changed = [...ids].filter((id) => this.#saved.get(id)?.join() !== this.#digestsById.get(id)?.join());
     if (changed.length === 0) return;
-    if (!(await unlessMissing(cluster.buckets.info(bucket, call)))) {
-      await cluster.buckets.create(bucket, call).catch((thrown: unknown) => {
-        // Another import has just created it.
-        if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
-      });
-    }
+    await requireImportsBucket(this.#destination);
     for (let attempt = 1; ; attempt += 1) {
       const { digestsById, expected } = await read(this.#destination, this.#name);
       for (const id of changed) {
@@ -112,6 +107,14 @@ export class Ledger {
       }
     }
   }
+}
+
+export async function requireImportsBucket({ cluster, call }: Destination): Promise<void> {
+  if (await unlessMissing(cluster.buckets.info(importsBucket, call))) return;
+  await cluster.buckets.create(importsBucket, call).catch((thrown: unknown) => {
+    // Another import has just created it.
+    if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
+  });
 }
 
 async function read({ cluster, call }: Destination, name: string) {

@@ -41,6 +41,8 @@ export interface Addition {
   readonly expected: Expected;
   /** See `VersionOrigin`. */
   readonly reservedIds: number | undefined;
+  /** Whether `expected` would hold again after another import has added this version and a marker; see `Turns`. */
+  readonly needsTurn: boolean;
 }
 
 export interface Content {

@@ -192,6 +192,20 @@ describeProgram("minio")("quorumfs import", () => {
     expect(await run()).toMatchObject({ code: 9, problems: [expect.stringMatching(/^small: .*newer versions/)] });
   });
 
+  test("an import stops once another has taken over its bucket, and adds no version twice", async () => {
+    await newBucket("versioned");
+    await put("a");
+    await source.deleteObject({ Bucket, Key: "a" });
+    let second: ReturnType<typeof run> | undefined;
+    proxy.alter = ({ url = "" }, answer) => {
+      if (!second && url.includes("/a?versionId") && answer.headers.etag) answer.waitsFor = second = run();
+    };
+    const first = await run("--follow", "--interval", "1s");
+    expect(await second).toMatchObject(succeeds);
+    await expectEqual();
+    expect(first).toMatchObject({ problems: [], stderr: expect.stringContaining("another import has taken over") });
+  });
+
   test("a broken download continues where it stopped", async () => {
     await newBucket("plain");
     await put("large", randomBytes(1_000_000));
@@ -334,6 +348,7 @@ interface Answer {
   headers: IncomingMessage["headers"];
   body: Buffer;
   breaksAfter?: number;
+  waitsFor?: Promise<unknown>;
 }
 
 /** Lets a test change the store's answers, as a damaged disk, a missing right or a bad network would. */
@@ -346,6 +361,7 @@ async function startProxy(storeUrl: string) {
       const body = Buffer.concat(await response.toArray());
       const answer: Answer = { status: response.statusCode ?? 502, headers: kept, body };
       proxy.alter?.(incoming, answer);
+      await answer.waitsFor;
       if (method !== "HEAD") answer.headers["content-length"] = String(answer.body.length);
       outgoing.writeHead(answer.status, answer.headers);
       if (answer.breaksAfter === undefined) outgoing.end(answer.body);
