@@ -463,6 +463,18 @@ interface Tracer {
   readonly enabled: boolean;
   start(name: string, options?: RootSpanOptions): Span;
 }
+type Timers = Pick<Clock, "nowMs" | "after">;
+declare class Pace {
+  #private;
+  /** Whether anybody depends on the usual intervals is for the process's role to say. */
+  mayRest: () => boolean;
+  constructor(clock: Timers);
+  get isResting(): boolean;
+  /** Ends a rest, and puts off the next. Work that is overdue runs at once, but not within this call. */
+  use(): void;
+  /** Like `Clock.after`. During a rest, `action` runs at the next tick instead, within {@link restTickMs}. */
+  after(delayMs: number, action: () => void): CancelTimer;
+}
 /** Cancels a timer; calling it again, or after the timer fired, does nothing. */
 type CancelTimer = () => void;
 /**
@@ -478,6 +490,8 @@ interface Clock {
   wallMs(): number;
   /** Whether `wallMs` is only a guess, by which nothing may expire. Only a clock that others check can tell. */
   readonly isInDoubt?: boolean;
+  /** Slows routine work while the process is unused. Without it, all work keeps its intervals. */
+  readonly pace?: Pace | undefined;
   /** Runs `action` once after `delayMs`; never keeps a process alive by itself. */
   after(delayMs: number, action: () => void): CancelTimer;
   /**
@@ -2116,8 +2130,15 @@ interface AccessKeys {
   /**
    * For gateways: the times of the revocations that DataNodes have received, by key name. {@link watch} lacks those
    * that were made while no SuperNode was up. Asks three DataNodes at random, and leaves out those that do not answer.
+   *
+   * @param options.known the previous result. The DataNode of an unused single machine then waits up to four seconds
+   *   for news, on top of `timeoutMs`.
    */
-  revocations(options?: OperationOptions): Promise<ReadonlyMap<string, number>>;
+  revocations(
+    options?: OperationOptions & {
+      readonly known?: ReadonlyMap<string, number>;
+    },
+  ): Promise<ReadonlyMap<string, number>>;
   /**
    * Removes the rules by which the key `anonymous` opens a bucket, and that key if it has no others. Needs the `admin`
    * right on the bucket; for a `dryRun`, any right is enough.
@@ -2166,7 +2187,7 @@ interface GroupInfo {
   /** Rules, as a key has them. */
   readonly allow: readonly string[];
   readonly policies: readonly string[];
-  /** Its members are treated as if they were not in it. If {@link Access.setGroup} omits this, it stays as it is. */
+  /** Its members are refused everything. If {@link Access.setGroup} omits this, it stays as it is. */
   readonly disabled?: boolean | undefined;
 }
 interface SetDocumentOptions extends OperationOptions {
@@ -3904,6 +3925,8 @@ interface Checkup {
  */
 interface Layout {
   show(options?: OperationOptions): Promise<LayoutInfo>;
+  /** Whether the cluster has only one DataNode, according to this client's cached view. */
+  hasSingleNode(): boolean;
   /** The DataNodes that vote on each partition, by partition number; empty while the cluster is forming. */
   partitions(options?: OperationOptions): Promise<readonly PartitionInfo[]>;
   /**

@@ -200,7 +200,7 @@ export class Client implements QuorumFs {
     setMaxListeners(0, this.#closeController.signal);
     this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closeController.signal };
     this.uploads = this.#transfers.uploads;
-    this.layout = layoutOf({ control: this.#control, clock, random });
+    this.layout = layoutOf({ control: this.#control, nodeCount: () => dataNodes.targets.size, clock, random });
     const nodes = () => new Map([...dataNodes.targets].map(([id, { bulk }]) => [id, bulk]));
     this.buckets = bucketsOf({
       control: this.#control,

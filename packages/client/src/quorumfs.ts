@@ -374,6 +374,9 @@ export interface Checkup {
 export interface Layout {
   show(options?: OperationOptions): Promise<LayoutInfo>;
 
+  /** Whether the cluster has only one DataNode, according to this client's cached view. */
+  hasSingleNode(): boolean;
+
   /** The DataNodes that vote on each partition, by partition number; empty while the cluster is forming. */
   partitions(options?: OperationOptions): Promise<readonly PartitionInfo[]>;
 

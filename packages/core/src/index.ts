@@ -74,6 +74,7 @@ export * from "./flow/cancel-source.js";
 export * from "./flow/keyed-queue.js";
 export * from "./flow/latency-estimate.js";
 export * from "./flow/noop.js";
+export * from "./flow/pace.js";
 export * from "./flow/pause.js";
 export * from "./flow/rate-limiter.js";
 export * from "./flow/semaphore.js";

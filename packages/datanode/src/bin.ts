@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { addressOf, type Log, noop, type Tracer } from "@quorumfs/core";
-import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
+import { installedVersion, processClock, systemClock, systemRandom } from "@quorumfs/platform";
 import type { HttpServing } from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
@@ -182,7 +182,7 @@ async function startRun(
       setAsideStores: setAsideStoresIn(config.dataDirectory, storesDirectory),
       hasMetadataDirectory: config.metadataDirectory !== undefined,
       auditFiles: openAuditFiles({ directory: join(config.dataDirectory, "audit"), keys: keyRing?.keys, log }),
-      clock: systemClock(),
+      clock: processClock(),
       random: systemRandom(),
       probe,
       tracer,

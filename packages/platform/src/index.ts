@@ -26,7 +26,7 @@ export { LocalSockets } from "./adapters/local-sockets.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { exposureWarning } from "./adapters/exposure.js";
 export { readSmallFile, readSmallFileSync, readSmallStream, smallFileBytesMax } from "./adapters/small-file.js";
-export { systemClock } from "./adapters/system-clock.js";
+export { processClock, systemClock } from "./adapters/system-clock.js";
 export { systemRandom } from "./adapters/system-random.js";
 export { provedBy, TlsContexts } from "./adapters/tls-contexts.js";
 export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/tls-port.js";

@@ -2,7 +2,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@quorumfs/client";
 import { addressOf, type TlsSource } from "@quorumfs/core";
-import { installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
+import { installedVersion, processClock, systemRandom } from "@quorumfs/platform";
 import { CachedAccessKeys, privateFile } from "@quorumfs/service/access";
 import { allowsPlaintextDefault, healthRoute, type HttpServing, serveHttp } from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
@@ -96,7 +96,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   // The keys are fetched after this, so they include those that the parent has created.
   await mayServe;
   const closing = new AbortController();
-  const clock = followClusterTime({ time: fs.time, machine: systemClock(), log, signal: closing.signal });
+  const clock = followClusterTime({ time: fs.time, machine: processClock(), log, signal: closing.signal });
   const random = systemRandom();
   const keys = new CachedAccessKeys({
     watch: (signal) => fs.keys.watch({ signal, confirms: true }),

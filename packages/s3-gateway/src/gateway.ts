@@ -58,6 +58,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());
+  if (clock.pace) clock.pace.mayRest = () => instruments.inProgress.requests === 0 && fs.layout.hasSingleNode();
   const refusals = new RefusalAudit({
     send: (entries, call) => fs.audit.recordRefusals(entries, call),
     isAudited: (bucket) => buckets.isAudited(bucket),

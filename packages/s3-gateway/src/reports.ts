@@ -1,7 +1,7 @@
 /** Periodically reports to the SuperNode that this gateway is running, its URL, and the access keys used. */
 import { hostname } from "node:os";
 import type { GatewayReport, QuorumFs } from "@quorumfs/client";
-import { addressOf, type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
+import { addressOf, type Clock, type Log, pause, QuorumError, routineOf } from "@quorumfs/core";
 import { installedVersion } from "@quorumfs/platform";
 import type { S3GatewayConfig } from "./config.js";
 
@@ -41,7 +41,7 @@ export class Reports {
     const { signal } = this.#closing;
     // Closing cuts the pause short, and one last report tells the SuperNode that this gateway is stopping.
     for (let stopping = false; !stopping;) {
-      await pause(this.#options.clock, reportEveryMs, signal);
+      await pause(routineOf(this.#options.clock), reportEveryMs, signal);
       stopping = signal.aborted;
       await this.#send(identity, stopping);
     }

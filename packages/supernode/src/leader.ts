@@ -206,6 +206,12 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   });
   const { loadsEveryMs } = config;
   const watchers = new Watchers();
+  if (clock.pace) {
+    // A single machine has nobody to fail over to.
+    const isAlone = () => term.group === undefined && state.members.length === 1 && !state.change;
+    clock.pace.mayRest = () =>
+      isAlone() && watchers.count === 0 && state.members.every(({ id }) => state.healthOf(id) === "up");
+  }
   declareReadings(gauges, { state, heartbeats, events, watchers, driver });
   const roster = new Roster({ ...options, state, changes, events, stopping: stopping.signal });
   const knownKeys = new KnownKeys({ keys, clusterId, clock });

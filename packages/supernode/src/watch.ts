@@ -1,4 +1,4 @@
-import { type CancelSignal, CancelSource, type Clock, type Method, type Principal } from "@quorumfs/core";
+import { type CancelSignal, CancelSource, type Clock, type Method, type Principal, routineOf } from "@quorumfs/core";
 import { ClusterServiceService, type Loads, type WatchLayoutRequest, type WatchLayoutResponse } from "@quorumfs/proto";
 import { visibleCluster } from "./access/visible.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
@@ -77,7 +77,7 @@ async function* updates(options: WatchOptions, over: CancelSignal): AsyncGenerat
 function sleepUntilChange({ state, clock }: WatchOptions, untilMs: number, over: CancelSignal): Promise<void> {
   const wake = new CancelSource();
   const end = (): void => wake.abort(undefined);
-  const cancel = clock.after(Math.max(1, untilMs - clock.nowMs()), end);
+  const cancel = routineOf(clock).after(Math.max(1, untilMs - clock.nowMs()), end);
   over.addEventListener("abort", end);
   return state.changed.next(wake).finally(() => {
     cancel();

@@ -131,8 +131,13 @@ export interface AccessKeys {
   /**
    * For gateways: the times of the revocations that DataNodes have received, by key name. {@link watch} lacks those
    * that were made while no SuperNode was up. Asks three DataNodes at random, and leaves out those that do not answer.
+   *
+   * @param options.known the previous result. The DataNode of an unused single machine then waits up to four seconds
+   *   for news, on top of `timeoutMs`.
    */
-  revocations(options?: OperationOptions): Promise<ReadonlyMap<string, number>>;
+  revocations(
+    options?: OperationOptions & { readonly known?: ReadonlyMap<string, number> },
+  ): Promise<ReadonlyMap<string, number>>;
   /**
    * Removes the rules by which the key `anonymous` opens a bucket, and that key if it has no others. Needs the `admin`
    * right on the bucket; for a `dryRun`, any right is enough.

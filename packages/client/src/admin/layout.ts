@@ -11,6 +11,7 @@ import { backoffMs } from "../retry/backoff.js";
 import { required } from "../model/required.js";
 
 export interface LayoutOptions {
+  readonly nodeCount: () => number;
   readonly control: ControlPlane;
   readonly clock: Clock;
   readonly random: Random;
@@ -20,6 +21,7 @@ export interface LayoutOptions {
 export function layoutOf(options: LayoutOptions): Layout {
   const { control } = options;
   const layout: Layout = {
+    hasSingleNode: () => options.nodeCount() === 1,
     show: async (call = {}) => toLayoutInfo(await control.ask(AdminServiceService.getLayout, {}, toCallOptions(call))),
     partitions: async (call = {}) => {
       const { cluster } = await control.ask(AdminServiceService.getStatus, {}, toCallOptions(call));

@@ -1,5 +1,5 @@
 /** Revokes access keys and sessions at the SuperNode and at the DataNodes, which stand in for it while it is down. */
-import { type Clock, QuorumError, type Random } from "@quorumfs/core";
+import { type Clock, QuorumError, type Random, restTickMs } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
@@ -48,13 +48,16 @@ function isRefusal({ code }: QuorumError): boolean {
 
 export async function listRevocations(
   { nodes, random }: RevocationDeps,
-  options: OperationOptions,
+  { known, ...options }: OperationOptions & { readonly known?: ReadonlyMap<string, number> },
 ): Promise<ReadonlyMap<string, number>> {
   const ids = [...nodes().keys()];
   const first = Math.floor(random.fraction() * ids.length);
   const asked = [...ids.slice(first), ...ids.slice(0, first)].slice(0, nodesAskedMax);
+  // Only a cluster's single DataNode rests.
+  const request = known && ids.length === 1 ? { known: { revokedAtMs: new Map(known) } } : {};
+  const waitMs = request.known ? restTickMs : 0;
   const answers = await askNodes(nodes, { ...options, nodes: asked }, (channel, call) =>
-    channel.unary(AccessServiceService.listRevocations, {}, call),
+    channel.unary(AccessServiceService.listRevocations, request, { ...call, timeoutMs: call.timeoutMs + waitMs }),
   );
   // Of two times for one name, the later one stays.
   return new Map(answers.flatMap(({ answer }) => [...(answer?.revokedAtMs ?? [])]).sort(([, a], [, b]) => a - b));

@@ -1,3 +1,5 @@
+import type { Pace } from "../flow/pace.js";
+
 /** Cancels a timer; calling it again, or after the timer fired, does nothing. */
 export type CancelTimer = () => void;
 
@@ -14,6 +16,8 @@ export interface Clock {
   wallMs(): number;
   /** Whether `wallMs` is only a guess, by which nothing may expire. Only a clock that others check can tell. */
   readonly isInDoubt?: boolean;
+  /** Slows routine work while the process is unused. Without it, all work keeps its intervals. */
+  readonly pace?: Pace | undefined;
   /** Runs `action` once after `delayMs`; never keeps a process alive by itself. */
   after(delayMs: number, action: () => void): CancelTimer;
   /**

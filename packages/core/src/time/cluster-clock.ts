@@ -1,3 +1,4 @@
+import type { Pace } from "../flow/pace.js";
 import type { CancelTimer, Clock } from "../ports/clock.js";
 
 export interface ClockSetting {
@@ -21,6 +22,10 @@ export class ClusterClock implements Clock {
   constructor(machine: Clock, precisionMs: number) {
     this.machine = machine;
     this.#precisionMs = precisionMs;
+  }
+
+  get pace(): Pace | undefined {
+    return this.machine.pace;
   }
 
   get isInDoubt(): boolean {

@@ -1,4 +1,4 @@
-import { type CancelTimer, type Clock, type Disk, noop } from "@quorumfs/core";
+import { type CancelTimer, type Clock, type Disk, noop, restTickMs } from "@quorumfs/core";
 import type { Load, PartitionSync } from "@quorumfs/proto";
 import type { ActivityReport } from "../observe/activity-report.js";
 import type { EventOutbox } from "../observe/event-outbox.js";
@@ -23,7 +23,7 @@ export interface HeartbeatsOptions {
   readonly onAnswered: () => void;
 }
 
-/** Reports this node's liveness and status to the SuperNode twice a second. */
+/** Reports this node's liveness and status to the SuperNode twice a second, or less often while both rest. */
 export class Heartbeats {
   readonly #options: HeartbeatsOptions;
   #sendNow: () => void = noop;
@@ -51,10 +51,18 @@ export class Heartbeats {
       let cancelNext: CancelTimer | undefined;
       let isWritable = true;
       let isAnswered = false;
+      let mayRest = false;
+      const setMayRest = (value: boolean): void => {
+        if (mayRest && !value) clock.pace?.use();
+        mayRest = value;
+      };
+      if (clock.pace) clock.pace.mayRest = () => mayRest;
       // Discard the activity from before this stream, which would look like a spike in the first heartbeat.
       activity.skip();
       const send = () => {
         const { id: node, incarnation } = self;
+        // Only a heartbeat that announces a rest may be followed by one.
+        const pace = isWritable && events.undelivered === 0 && clock.pace?.isResting ? clock.pace : undefined;
         // Skip the heartbeat under backpressure; the next one supersedes it.
         if (isWritable) {
           const { revision } = store.view;
@@ -69,16 +77,18 @@ export class Heartbeats {
             events: events.due(),
             agreedTimeMs: clock.isInDoubt === false ? clock.wallMs() : undefined,
             needsNoReply: isAnswered && events.undelivered === 0,
+            restMs: pace && restTickMs,
           });
         }
-        cancelNext = clock.after(heartbeatMs, send);
+        cancelNext = (pace ?? clock).after(heartbeatMs, send);
       };
       this.#sendNow = () => {
         cancelNext?.();
         send();
       };
       this.#isOpen = true;
-      stream.onMessage(({ eventsThrough }) => {
+      stream.onMessage(({ eventsThrough, mayRest: isAllowed = false }) => {
+        setMayRest(isAllowed);
         isAnswered = true;
         onAnswered();
         // Drop the events that the SuperNode has stored. If more are waiting, send them at once.
@@ -89,6 +99,7 @@ export class Heartbeats {
         this.#isOpen = false;
         this.#sendNow = noop;
         cancelNext?.();
+        setMayRest(false);
         if (error) reject(error);
         else resolve();
       });

@@ -48,12 +48,12 @@ export class Worker {
   }
 
   /** Wakes the worker after a delay, or earlier if another call has asked for that. */
-  wakeWithin(delayMs: number): void {
+  wakeWithin(delayMs: number, timers: Pick<Clock, "after"> = this.#options.clock): void {
     const { clock } = this.#options;
     const atMs = clock.nowMs() + delayMs;
     if (atMs >= (this.#alarm?.atMs ?? Infinity) || this.#stop.signal.aborted) return;
     this.#alarm?.cancel();
-    const cancel = clock.after(delayMs, () => {
+    const cancel = timers.after(delayMs, () => {
       this.#alarm = undefined;
       this.#run();
     });

@@ -74,6 +74,8 @@ export class ActivityReport {
       chunkBytesRead: bytesRead - this.#chunkBytesRead,
       chunkBytesWritten: bytesWritten - this.#chunkBytesWritten,
     };
+    // A transfer can last much longer than the call that began it counts as use.
+    if (activity.chunkBytesRead + activity.chunkBytesWritten > 0) clock.pace?.use();
     this.#chunkBytesRead = bytesRead;
     this.#chunkBytesWritten = bytesWritten;
     meter.retain(isBucket);

@@ -78,6 +78,7 @@ export class EventOutbox {
   /** Queues an event for the SuperNode, counts it and logs it. */
   notice(kind: NodeEventKind, message: string, fields: EventFields = {}): void {
     const { clock, log } = this.#options;
+    clock.pace?.use();
     this.#sequence += 1;
     this.#pending.push({
       sequence: this.#sequence,

@@ -1,4 +1,4 @@
-import type { Clock } from "@quorumfs/core";
+import { type Clock, Pace } from "@quorumfs/core";
 
 /** The system clock. Its timers do not keep the process alive. */
 export function systemClock(): Clock {
@@ -11,4 +11,11 @@ export function systemClock(): Clock {
     },
     endOfTurn: (action) => void setImmediate(action),
   };
+}
+
+let pace: Pace | undefined;
+
+/** The system clock, with the pace that all parts of this process share. Only a process with a single role may rest. */
+export function processClock(): Clock {
+  return { ...systemClock(), pace: (pace ??= new Pace(systemClock())) };
 }

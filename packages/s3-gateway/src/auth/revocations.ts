@@ -14,8 +14,10 @@ export async function followRevocations(options: {
   const { fs, keys, clock } = options;
   const closing = new AbortController();
   const { signal } = closing;
+  let known: ReadonlyMap<string, number> | undefined;
   const ask = async (): Promise<void> => {
-    for (const [name, atMs] of await fs.keys.revocations({ timeoutMs, signal })) keys.revoke(name, atMs);
+    known = await fs.keys.revocations({ timeoutMs, signal, ...(known && { known }) });
+    for (const [name, atMs] of known) keys.revoke(name, atMs);
   };
   const repeat = async (): Promise<void> => {
     for (;;) {

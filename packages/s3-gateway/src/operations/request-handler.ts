@@ -68,6 +68,7 @@ export class RequestHandler {
     const { clock, random } = context;
     const startedMs = clock.nowMs();
     const { inProgress } = instruments;
+    clock.pace?.use();
     inProgress.requests += 1;
     const requestId = Buffer.from(random.bytes(16)).toString("hex");
     const state: RequestState = { operation: "none", headers: { "x-amz-request-id": requestId } };

@@ -35,6 +35,13 @@ export interface FailedCall {
 /** Nothing announces the expiry of a key, so calls in progress are checked at this interval. */
 const keyCheckEveryMs = 1000;
 
+/** The processes of a cluster make these calls whether or not anybody uses it, so they do not end a rest. */
+const routinePaths: ReadonlySet<string> = new Set([
+  "/quorumfs.v1.AccessService/ListRevocations",
+  "/quorumfs.v1.AccessService/ReportGateway",
+  "/quorumfs.v1.AuditService/RecordAuditHead",
+]);
+
 type RouteOf<Kind extends Route["kind"]> = Extract<Route, { kind: Kind }>;
 
 /**
@@ -185,6 +192,7 @@ export class Guard {
     if (!context.proved) this.#plaintextLog.record(context, path);
     const { authorize, onCutOff = () => undefined } = hooks;
     const call = new AdmittedCall(context, { currentPrincipal: this.#callers.identify(context), authorize, onCutOff });
+    if (!routinePaths.has(path)) this.#clock.pace?.use();
     this.#openCalls.set(call, path);
     this.#watchKey(call);
     return call;

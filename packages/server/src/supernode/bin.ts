@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { noop, type QuorumError } from "@quorumfs/core";
-import { exposureWarning, installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
+import { exposureWarning, installedVersion, processClock, systemRandom } from "@quorumfs/platform";
 import { createLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
 import { processFacts, runBinary } from "@quorumfs/service/process";
@@ -55,7 +55,7 @@ await runBinary({
     });
     // An error during startup fails the start itself, so this rejection may have no other handler.
     ended.catch(noop);
-    const system = { clock: systemClock(), random: systemRandom(), log };
+    const system = { clock: processClock(), random: systemRandom(), log };
     // The SuperNodes that this one knows from its store. Without such a record, only `--join` tells of others.
     const { group } = readVoter(disk);
     const hasPeers = group ? group.members.length > 1 : (config.superNode.join ?? []).length > 0;

@@ -12,8 +12,8 @@ import { Buffer } from "node:buffer";
 import { mkdirSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { assert, type Log, noop, QuorumError, type Table } from "@quorumfs/core";
-import { volumeSpace } from "@quorumfs/platform";
+import { assert, type CancelTimer, type Log, noop, QuorumError, routineOf, type Table } from "@quorumfs/core";
+import { processClock, volumeSpace } from "@quorumfs/platform";
 import { type DamageOptions, LmdbTables, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 
 // A step takes a few milliseconds of the event loop, and two waits for the disk.
@@ -51,7 +51,7 @@ export class ShrinkingTables implements Tables {
   #copy: Copy | undefined;
   #lacksRoom = false;
   #retryMs = checkEveryMs;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelTimer: CancelTimer | undefined;
   #isClosing = false;
   /** Serializes writes and steps. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -114,7 +114,7 @@ export class ShrinkingTables implements Tables {
 
   async close(): Promise<void> {
     this.#isClosing = true;
-    clearTimeout(this.#timer);
+    this.#cancelTimer?.();
     // With nothing pending, this closes immediately, which a store that failed to open relies on.
     if (this.#pendingCount > 0 || this.#copy) await this.#serialize(() => this.#discardCopy());
     await this.#original.close();
@@ -122,11 +122,12 @@ export class ShrinkingTables implements Tables {
 
   #schedule(delayMs: number): void {
     if (this.#isClosing) return;
-    this.#timer = setTimeout(() => {
+    const clock = processClock();
+    this.#cancelTimer = (this.#copy ? clock : routineOf(clock)).after(delayMs, () => {
       const sinceMs = performance.now();
       // Rest for as long as a step took, so that clients keep at least half of the disk's time.
       void this.shrinkSome().then((hasMore) => this.#schedule(hasMore ? performance.now() - sinceMs : this.#retryMs));
-    }, delayMs).unref();
+    });
   }
 
   #beginIfDue(): void {

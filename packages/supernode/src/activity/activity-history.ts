@@ -10,6 +10,7 @@ import {
   type Log,
   type NodeId,
   pathBytesMax,
+  restTickMs,
   type TableWrite,
 } from "@quorumfs/core";
 import { type Activity, ActivitySample, type Load, type Node, NodeState, type NodeSample } from "@quorumfs/proto";
@@ -39,6 +40,11 @@ const bucketsMax = 101;
 const hotFilesMax = 10;
 const nameLengthMax = 64;
 
+interface Report {
+  readonly load: Load | undefined;
+  readonly activity: Activity | undefined;
+}
+
 export interface ActivityHistoryOptions {
   /** All members with their current loads. */
   readonly nodes: () => readonly Node[];
@@ -54,12 +60,15 @@ export class ActivityHistory {
   readonly sampled = new Notifier();
   readonly #options: ActivityHistoryOptions;
   /** The reports received since the last sample. */
-  #reports = new Map<number, { readonly load: Load | undefined; readonly activity: Activity | undefined }>();
+  #reports = new Map<number, Report>();
   /** The samples, oldest first. They are kept encoded, since objects would take ten times the memory. */
   readonly #history: RowQueue;
   /** Samples that are being written to disk. */
   #pendingWrites = 0;
   readonly #unwritten: TableWrite[][] = [];
+  /** The newest report, if its node rests. It stands for the seconds without one. */
+  #restReport: Report | undefined;
+  #isResting = false;
   #latest: ActivitySample | undefined;
   #count = 0;
   #dueMs: number;
@@ -88,17 +97,19 @@ export class ActivityHistory {
   }
 
   /** Adds a DataNode's heartbeat to the current sample. */
-  addHeartbeat(node: NodeId, beat: { readonly load: Load | undefined; readonly activity: Activity | undefined }): void {
+  addHeartbeat(node: NodeId, beat: Report & { readonly restMs?: number | undefined }): void {
     const earlierReport = this.#reports.get(node);
     const activity = beat.activity && addActivity(earlierReport?.activity, boundedActivity(beat.activity));
     // A stall in the first half of the second must not be hidden by a quiet second half.
     const eventLoopDelayMs = Math.max(beat.load?.eventLoopDelayMs ?? 0, earlierReport?.load?.eventLoopDelayMs ?? 0);
     const load = beat.load && { ...beat.load, eventLoopDelayMs };
     this.#reports.set(node, { load: load ?? earlierReport?.load, activity: activity ?? earlierReport?.activity });
+    this.#restReport = beat.restMs && activity && isQuiet(activity) ? this.#reports.get(node) : undefined;
   }
 
   /** The samples of the last `seconds` seconds, oldest first, without hot files, buckets or load details. */
   last(seconds: number): ActivitySample[] {
+    this.#fillRest();
     if (seconds <= 0) return [];
     const samples = this.#history.values.slice(-seconds).map((bytes) => ActivitySample.decode(bytes));
     // Stored samples can be of any age.
@@ -115,12 +126,29 @@ export class ActivityHistory {
 
   #scheduleSample(): void {
     const { clock } = this.#options;
-    this.#cancelTimer = clock.after(Math.max(1, this.#dueMs - clock.nowMs()), () => {
+    const pace = this.#restReport && clock.pace?.isResting ? clock.pace : undefined;
+    this.#isResting = pace !== undefined;
+    this.#cancelTimer = (pace ?? clock).after(Math.max(1, this.#dueMs - clock.nowMs()), () => {
+      this.#fillRest();
       this.#sample();
       // Skip the seconds during which this process was paused.
       this.#dueMs = Math.max(this.#dueMs + sampleMs, clock.nowMs() + sampleMs / 2);
       this.#scheduleSample();
     });
+  }
+
+  /** Repeats the last sample for the seconds of a rest, so that the history has no gaps. */
+  #fillRest(): void {
+    if (!this.#isResting) return;
+    const { clock } = this.#options;
+    const nodes = this.#latest?.nodes.map(forHistory) ?? [];
+    const nowMs = clock.nowMs();
+    // A longer gap means that this process was paused.
+    if (nowMs - this.#dueMs > restTickMs || !nodes.every(isQuietNode)) return;
+    for (; nowMs - this.#dueMs >= sampleMs / 2; this.#dueMs += sampleMs) {
+      const atMs = Math.round(clock.wallMs() - (nowMs - this.#dueMs));
+      this.#store(ActivitySample.encode({ atMs, nodes }).finish());
+    }
   }
 
   #sample(): void {
@@ -130,14 +158,15 @@ export class ActivityHistory {
     const sample: ActivitySample = {
       atMs: clock.wallMs(),
       nodes: nodes().map(({ id, state }) => {
-        const { load, activity } = reports.get(id) ?? {};
+        const { load, activity } =
+          reports.get(id) ?? (state === NodeState.NODE_STATE_UP ? this.#restReport : undefined) ?? {};
         return { node: id, state, load, activity };
       }),
     };
     this.#latest = sample;
     this.#count += 1;
     this.#store(ActivitySample.encode({ ...sample, nodes: sample.nodes.map(forHistory) }).finish());
-    const mayWait = isAlone() && sample.nodes.every(isQuiet);
+    const mayWait = isAlone() && sample.nodes.every(isQuietNode);
     if (!mayWait || this.#unwritten.length >= quietSamplesMax) this.#write();
     this.sampled.announce();
   }
@@ -160,8 +189,12 @@ export class ActivityHistory {
   }
 }
 
-function isQuiet({ state, activity }: NodeSample): boolean {
-  if (state !== NodeState.NODE_STATE_UP || !activity) return false;
+function isQuietNode({ state, activity }: NodeSample): boolean {
+  return state === NodeState.NODE_STATE_UP && activity !== undefined && isQuiet(activity);
+}
+
+/** Whether no client has used the node. */
+export function isQuiet(activity: Activity): boolean {
   return activity.operations.length === 0 && activity.chunkBytesRead + activity.chunkBytesWritten === 0;
 }
 

@@ -12,6 +12,7 @@ import {
   type Log,
   type NodeId,
   QuorumError,
+  routineOf,
   type Semaphore,
   tablesInUse,
 } from "@quorumfs/core";
@@ -99,7 +100,8 @@ export class LayoutDriver {
   #scheduleCheck(delayMs: number): void {
     this.#cancelTimer?.();
     if (this.#isClosed) return;
-    this.#cancelTimer = this.#options.clock.after(delayMs, () => {
+    const { clock } = this.#options;
+    this.#cancelTimer = (delayMs === idleIntervalMs ? routineOf(clock) : clock).after(delayMs, () => {
       // Makes `wake` a no-op until this check has finished.
       this.#cancelTimer = undefined;
       this.#check()

@@ -1,7 +1,15 @@
 /** Receives the DataNodes' heartbeats, and updates their health in the cluster state. */
-import { type CallContext, type CancelTimer, type Duplex, type Log, type NodeId, nodeId } from "@quorumfs/core";
+import {
+  type CallContext,
+  type CancelTimer,
+  type Duplex,
+  type Log,
+  type NodeId,
+  nodeId,
+  restTickMs,
+} from "@quorumfs/core";
 import type { HeartbeatRequest, HeartbeatResponse } from "@quorumfs/proto";
-import type { ActivityHistory } from "../activity/activity-history.js";
+import { type ActivityHistory, isQuiet } from "../activity/activity-history.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { checkCallersCluster } from "../caller.js";
 import type { EventLog } from "../events/event-log.js";
@@ -81,14 +89,27 @@ export class Heartbeats {
 
   /** Serves the stream of one node. */
   serve(stream: BeatStream, call: CallContext): void {
-    const { state, events, log } = this.#options;
+    const { state, events, clock, log } = this.#options;
     checkCallersCluster(call, state.clusterId);
     let sender: NodeId | undefined;
     let isWritable = true;
+    let mayRest = false;
+    let isResting = false;
+    let cancelCheck: CancelTimer | undefined;
     const reply = (node: NodeId, incarnation: number): void => {
       // Drop the reply under back-pressure: the next one supersedes it.
-      if (isWritable)
-        isWritable = stream.write({ revision: state.revision, eventsThrough: events.through(node, incarnation) });
+      if (!isWritable) return;
+      mayRest = clock.pace?.isResting ?? false;
+      const eventsThrough = events.through(node, incarnation);
+      isWritable = stream.write({ revision: state.revision, eventsThrough, mayRest: mayRest || undefined });
+    };
+    /** Tells the node when this process begins to rest, and as soon as it stops. */
+    const followRest = (node: NodeId, incarnation: number): void => {
+      const { pace } = clock;
+      if (!pace || this.#isClosed) return;
+      if (pace.isResting !== mayRest) reply(node, incarnation);
+      cancelCheck?.();
+      if (pace.isResting) cancelCheck = pace.after(0, () => followRest(node, incarnation));
     };
     stream.onMessage((beat) => {
       if (this.#isClosed) return stream.end();
@@ -100,15 +121,25 @@ export class Heartbeats {
       }
       sender = node;
       this.#streams.set(node, stream);
+      if ((isResting && !beat.restMs) || (beat.activity && !isQuiet(beat.activity))) clock.pace?.use();
       this.#onHeartbeat(node, beat);
+      // The timer that was set during the rest would be late.
+      if (isResting) this.#scheduleTick();
+      isResting = beat.restMs !== undefined;
       if (!beat.needsNoReply) reply(node, beat.incarnation);
+      followRest(node, beat.incarnation);
       // Acknowledge events as soon as they are durable, since a node that is stopping sends no further heartbeat.
       void events.take(node, beat.incarnation, beat.events)?.then(() => reply(node, beat.incarnation));
     });
     stream.onDrain(() => (isWritable = true));
     stream.onEnd(() => {
+      cancelCheck?.();
       if (sender === undefined || this.#streams.get(sender) !== stream) return;
       this.#streams.delete(sender);
+      if (isResting) {
+        clock.pace?.use();
+        this.#membership.endRest(sender, clock.nowMs());
+      }
       this.#applyHealthChanges(this.#membership.lost(sender));
       this.#scheduleTick();
     });
@@ -140,7 +171,9 @@ export class Heartbeats {
     if (beat.agreedTimeMs !== undefined) clock.report(beat.agreedTimeMs);
     state.setBeat(node, beat);
     history.addHeartbeat(node, beat);
-    this.#applyHealthChanges(this.#membership.heard(node, clock.nowMs()));
+    // The silence of a node that rests counts from the end of its rest.
+    const restMs = Math.min(beat.restMs ?? 0, restTickMs);
+    this.#applyHealthChanges(this.#membership.heard(node, clock.nowMs() + restMs));
     state.heartbeatReceived.announce();
     if (!this.#timer) this.#scheduleTick();
   }
@@ -161,7 +194,8 @@ export class Heartbeats {
     const lateMs = nowMs - dueMs;
     if (lateMs >= pauseThresholdMs) {
       this.#options.log.warn("supernode.slept", { lateMs });
-      this.#membership.excuse(lateMs);
+      // A node that rests is often due when the timer is, so its heartbeat must be read first.
+      this.#membership.excuse(this.#options.clock.pace?.isResting ? lateMs + pauseThresholdMs : lateMs);
     }
     this.#applyHealthChanges(this.#membership.tick(nowMs));
     this.#scheduleTick();

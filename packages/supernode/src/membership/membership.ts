@@ -49,6 +49,12 @@ export class Membership {
     return change(node, status, "up");
   }
 
+  /** Counts the silence of a node that has announced a rest from now on. */
+  endRest(node: NodeId, nowMs: number): void {
+    const status = this.#nodes.get(node);
+    if (status) status.heardAtMs = Math.min(status.heardAtMs, nowMs);
+  }
+
   /** Forgets a node that has left the cluster. */
   forget(node: NodeId): void {
     this.#nodes.delete(node);

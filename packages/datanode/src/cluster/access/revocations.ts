@@ -12,6 +12,7 @@ import {
   machinesNeedKey,
   mayInCluster,
   notAllowed,
+  pause,
   QuorumError,
   type Route,
   unaryRoute,
@@ -66,8 +67,17 @@ export class Revocations {
         await this.accept(request.name, this.#timeOf(request));
         return {};
       }),
-      unaryRoute(AccessServiceService.listRevocations, async () => ({ revokedAtMs: new Map(this.#revokedAtMs) })),
+      unaryRoute(AccessServiceService.listRevocations, async ({ known }, { signal }) => {
+        const { pace } = this.#options.clock;
+        // A revocation ends the rest, and so this wait. The caller need not ask every second.
+        if (known && pace?.isResting && this.#hasOnly(known.revokedAtMs)) await pause(pace, 0, signal);
+        return { revokedAtMs: new Map(this.#revokedAtMs) };
+      }),
     ];
+  }
+
+  #hasOnly(known: ReadonlyMap<string, number>): boolean {
+    return [...this.#revokedAtMs].every(([name, atMs]) => known.get(name) === atMs);
   }
 
   #timeOf({ name, revokedAtMs, isAccepted }: RevokeAccessKeyRequest): number {
@@ -96,8 +106,9 @@ export class Revocations {
 
   /** Applies, forwards and stores a revocation, unless it is known. */
   async accept(name: string, atMs: number): Promise<void> {
-    const { file, revoke, forward, log } = this.#options;
+    const { file, revoke, forward, clock, log } = this.#options;
     if (atMs <= (this.#revokedAtMs.get(name) ?? 0)) return;
+    clock.pace?.use();
     revoke(name, atMs);
     log.warn("access.revoked", { key: name });
     this.#revokedAtMs.set(name, atMs);

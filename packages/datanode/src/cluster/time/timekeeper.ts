@@ -15,6 +15,7 @@ import {
   pause,
   QuorumError,
   type Route,
+  routineOf,
   type TimeVerdict,
   unaryRoute,
 } from "@quorumfs/core";
@@ -182,7 +183,7 @@ export class Timekeeper {
 
   #scheduleTick(): void {
     const { clock } = this.#options;
-    this.#cancelTick = clock.after(tickMs, () => {
+    this.#cancelTick = routineOf(clock).after(tickMs, () => {
       const { atMs, machineOriginMs } = this.#lastRound;
       const hasMoved = Math.abs(originOf(clock.machine) - machineOriginMs) > clockPrecisionMs;
       const isDue = clock.nowMs() - atMs >= this.#everyMs / (clock.isInDoubt ? hurryFactor : 1);

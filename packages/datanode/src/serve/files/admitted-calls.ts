@@ -1,4 +1,4 @@
-import { isInternalBucket, noop, QuorumError } from "@quorumfs/core";
+import { type Clock, isInternalBucket, noop, QuorumError } from "@quorumfs/core";
 import type { Buckets } from "../../cluster/buckets.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
@@ -17,6 +17,7 @@ export interface AdmittedCallsOptions {
   readonly meter: OperationMeter | undefined;
   readonly hotFiles: HotFiles;
   readonly operations: OperationLog;
+  readonly clock: Clock;
 }
 
 /** What an operation acts on, for metrics. */
@@ -53,7 +54,9 @@ export class AdmittedCalls {
     done: Done<FileResult>,
     begin: (bucket: BucketView, settle: Done<FileResult>) => CancelOperation,
   ): CancelOperation {
-    const { admission, buckets, time } = this.#options;
+    const { admission, buckets, time, clock } = this.#options;
+    // The operations of a session are all one call to the guard.
+    clock.pace?.use();
     const refusal = admission.enter(call);
     if (refusal) {
       this.#count(subject, 0, { error: refusal, contentBytes: 0 });

@@ -114,6 +114,8 @@ export class ChunkIndex {
       tables: this.tables,
       digests: this.digests,
       newUploads: this.newUploads,
+      // The reaper must persist it within a second.
+      onNewUpload: () => clock.pace?.use(),
       newLeaseEndMs,
       keptTimestampOf,
       onLateChunk,

@@ -34,6 +34,7 @@ export interface IndexChangeOptions {
   readonly digests: Pick<KeptDigests, "entryOf">;
   /** See `ChunkIndex.newUploads`. */
   readonly newUploads: Set<string>;
+  readonly onNewUpload: () => void;
   /** When a lease that begins now will end, by the wall clock. */
   readonly newLeaseEndMs: () => number;
   /** The timestamp to store when a version first references an upload; undefined if its bucket needs none. */
@@ -163,6 +164,7 @@ export class IndexChange {
     } else if (standing.abortable && (wasNew || !before)) {
       // For now, only `newUploads` says that it is abortable, so that protecting it needs no commit.
       newUploads.add(name);
+      this.#options.onNewUpload();
       this.#putLease(uploadKey, { untilMs: standing.untilMs, bytes });
     } else {
       this.#putLease(uploadKey, { ...standing, bytes });

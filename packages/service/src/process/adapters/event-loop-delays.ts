@@ -1,11 +1,11 @@
 /**
  * Measures how late the event loop runs. `monitorEventLoopDelay` would wake an idle process 50 times a second. This samples
  * as often while the process has work, and twice a second while it has none. So it may miss a single short stall of an
- * idle process.
+ * idle process. A process that rests takes no samples.
  */
 import { createHistogram, performance, type RecordableHistogram } from "node:perf_hooks";
 import type { CancelTimer, Clock } from "@quorumfs/core";
-import { systemClock } from "@quorumfs/platform";
+import { processClock } from "@quorumfs/platform";
 
 /** Finer sampling is not worth its cost. */
 const busyEveryMs = 20;
@@ -15,7 +15,7 @@ const idleEveryMs = 500;
 const busyUtilizationMin = 0.05;
 
 export interface EventLoop {
-  readonly clock: Pick<Clock, "nowMs" | "after">;
+  readonly clock: Pick<Clock, "nowMs" | "after" | "pace">;
   /** How long the loop has not been waiting for events, since it began. */
   readonly activeMs: () => number;
 }
@@ -27,7 +27,7 @@ export class EventLoopDelays {
   #window: { readonly sinceMs: number; readonly activeMs: number };
   #cancelTimer: CancelTimer;
 
-  constructor(loop: EventLoop = { clock: systemClock(), activeMs: () => performance.eventLoopUtilization().active }) {
+  constructor(loop: EventLoop = { clock: processClock(), activeMs: () => performance.eventLoopUtilization().active }) {
     this.#loop = loop;
     this.#window = { sinceMs: loop.clock.nowMs(), activeMs: loop.activeMs() };
     this.#cancelTimer = this.#sampleAfter(busyEveryMs);
@@ -48,6 +48,9 @@ export class EventLoopDelays {
 
   #sampleAfter(intervalMs: number): CancelTimer {
     const { clock } = this.#loop;
+    if (intervalMs === idleEveryMs && clock.pace?.isResting) {
+      return clock.pace.after(0, () => (this.#cancelTimer = this.#sampleAfter(intervalMs)));
+    }
     const dueMs = clock.nowMs() + intervalMs;
     return clock.after(intervalMs, () => {
       const delayMs = Math.max(0, clock.nowMs() - dueMs);

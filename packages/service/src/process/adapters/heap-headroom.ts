@@ -4,6 +4,8 @@
  * after that the headroom is a multiple of the heap's size, which is too little for a heap of 20 MiB.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { routineOf } from "@quorumfs/core";
+import { processClock } from "@quorumfs/platform";
 
 /** Above this heap size, V8's default growth leaves enough headroom. */
 const smallHeapBytes = 64 * 1024 * 1024;
@@ -16,11 +18,14 @@ const checkEveryMs = 1000;
 /** Lets a small heap grow generously between full collections, for the rest of the process's life. */
 export function keepHeapHeadroom(): void {
   let wasSmall = false;
-  setInterval(() => {
+  const routine = routineOf(processClock());
+  const check = (): void => {
     const old = getHeapSpaceStatistics().find((space) => space.space_name === "old_space");
     const isSmall = old !== undefined && old.space_used_size < smallHeapBytes;
     // 0 restores V8's default.
     if (isSmall !== wasSmall) setFlagsFromString(`--heap-growing-percent=${isSmall ? growthPercent : 0}`);
     wasSmall = isSmall;
-  }, checkEveryMs).unref();
+    routine.after(checkEveryMs, check);
+  };
+  routine.after(checkEveryMs, check);
 }

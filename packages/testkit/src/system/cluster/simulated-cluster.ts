@@ -1,4 +1,5 @@
 import { connect, type ConnectOptions, type QuorumFs } from "@quorumfs/client";
+import { type Clock, Pace } from "@quorumfs/core";
 import { type DataNode, type DataNodeConfig, dataNodeConfig, isStoreUseless, startDataNode } from "@quorumfs/datanode";
 import { startSuperNode, type SuperNode, type SuperNodeConfig, superNodeConfig } from "@quorumfs/supernode";
 import type { Prng } from "../../simulation/prng.js";
@@ -19,6 +20,8 @@ export interface ClusterOptions {
   readonly nodes: number;
   readonly superNode: Partial<SuperNodeConfig>;
   readonly dataNode: Partial<DataNodeConfig>;
+  /** Gives each server a pace, as its real process has. */
+  readonly mayRest?: boolean;
 }
 
 export function superNodeAddress({ machine }: { readonly machine: Machine }): string {
@@ -85,7 +88,7 @@ export class SimulatedCluster {
           network: network.of(process),
           disk: new SimulatedDisk({ volume, process }),
           content: new SimulatedContentFiles({ volume, process }),
-          clock: process.clock,
+          clock: this.#clockOf(process),
           random: process.random,
           probe: { sample: () => ({ eventLoopDelayMs: 1, cpuFraction: 0.1, residentBytes: 2 ** 26 }) },
           log: logs.of(process),
@@ -129,7 +132,7 @@ export class SimulatedCluster {
           }),
           network: network.of(process),
           disk: new SimulatedDisk({ volume, process }),
-          clock: process.clock,
+          clock: this.#clockOf(process),
           random: process.random,
           log: logs.of(process),
           runLifecycle: async ({ address }, bucket, pass) => {
@@ -165,6 +168,10 @@ export class SimulatedCluster {
       writeShards,
       signal,
     });
+  }
+
+  #clockOf({ clock }: SimulatedProcess): Clock {
+    return this.#options.mayRest ? Object.assign(clock, { pace: new Pace(clock) }) : clock;
   }
 
   #machine(name: string): Machine {

@@ -5,12 +5,12 @@ import { World } from "../../../src/system/world/world.js";
 
 /** Runs a scenario in virtual time. The scenario fails by throwing. */
 export function play(
-  { seed = 1, nodes, replicas, partitions = 8, dataNode = {}, superNode: more = {} },
+  { seed = 1, nodes, replicas, partitions = 8, dataNode = {}, superNode: more = {}, mayRest = false },
   story,
 ): Promise<void> {
   const world = new World({ seed });
   const superNode = { replicas, partitions, initialNodes: nodes, ...more };
-  const disaster = new Disaster(new SimulatedCluster({ world, nodes: 0, superNode, dataNode }));
+  const disaster = new Disaster(new SimulatedCluster({ world, nodes: 0, superNode, dataNode, mayRest }));
   return world.run(disaster.start(nodes).then(() => story(disaster)));
 }
 

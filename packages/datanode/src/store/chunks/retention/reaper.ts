@@ -1,4 +1,4 @@
-import { type Clock, clockToleranceMs, type ContentFiles, type Log } from "@quorumfs/core";
+import { type Clock, clockToleranceMs, type ContentFiles, type Log, routineOf } from "@quorumfs/core";
 import type { Job } from "../../../jobs/job.js";
 import { Jobs } from "../../../jobs/jobs.js";
 import type { Worker } from "../../../jobs/worker.js";
@@ -88,14 +88,15 @@ export class Reaper {
 
   /** Bypasses the throttle, because a full disk needs its space back most when the node is busy. */
   async #tick(): Promise<boolean> {
-    const { index, receipts } = this.#options;
+    const { index, receipts, clock } = this.#options;
     receipts.forgetOld();
     await index.persistNewUploads(receipts);
     await this.#redateFutureEntries();
     await this.#reap();
     if (this.#ticks % ticksPerLeaseScan === 0) await this.#countLapsedBytes();
     this.#ticks += 1;
-    this.#worker.wakeWithin(tickMs);
+    const hasWork = index.newUploads.size > 0 || index.tables.retired.count() > 0;
+    this.#worker.wakeWithin(tickMs, hasWork ? clock : routineOf(clock));
     return true;
   }
 

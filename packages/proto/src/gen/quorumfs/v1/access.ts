@@ -190,6 +190,11 @@ export interface RevokeAccessKeyResponse {
 }
 
 export interface ListRevocationsRequest {
+  /**
+   * What the caller has got so far. A DataNode that rests and knows no more answers when its rest is interrupted, or
+   * after four seconds at most.
+   */
+  known?: ListRevocationsResponse | undefined;
 }
 
 export interface ListRevocationsResponse {
@@ -1962,11 +1967,14 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
 };
 
 function createBaseListRevocationsRequest(): ListRevocationsRequest {
-  return {};
+  return { known: undefined };
 }
 
 export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
-  encode(_: ListRevocationsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+  encode(message: ListRevocationsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.known !== undefined) {
+      ListRevocationsResponse.encode(message.known, writer.uint32(10).fork()).join();
+    }
     return writer;
   },
 
@@ -1983,6 +1991,14 @@ export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.known = ListRevocationsResponse.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1998,8 +2014,11 @@ export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
   create<I extends Exact<DeepPartial<ListRevocationsRequest>, I>>(base?: I): ListRevocationsRequest {
     return ListRevocationsRequest.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<ListRevocationsRequest>, I>>(_: I): ListRevocationsRequest {
+  fromPartial<I extends Exact<DeepPartial<ListRevocationsRequest>, I>>(object: I): ListRevocationsRequest {
     const message = createBaseListRevocationsRequest();
+    message.known = (object.known !== undefined && object.known !== null)
+      ? ListRevocationsResponse.fromPartial(object.known)
+      : undefined;
     return message;
   },
 };

@@ -381,7 +381,11 @@ export interface HeartbeatRequest {
     | number
     | undefined;
   /** The node has had a reply on this stream, and waits for no acknowledgement of events. */
-  needsNoReply?: boolean | undefined;
+  needsNoReply?:
+    | boolean
+    | undefined;
+  /** The node rests, so its next heartbeat may come this much later than usual. */
+  restMs?: number | undefined;
 }
 
 /** Reports that a node durably holds all of a partition that the given layout assigned to it. */
@@ -395,6 +399,8 @@ export interface HeartbeatResponse {
   revision: number;
   /** The SuperNode has durably stored the node's events up to this sequence number. */
   eventsThrough: number;
+  /** The node is the only one, and nobody uses or watches the SuperNode. Holds until the next reply on this stream. */
+  mayRest?: boolean | undefined;
 }
 
 export interface Node {
@@ -2140,6 +2146,7 @@ function createBaseHeartbeatRequest(): HeartbeatRequest {
     events: [],
     agreedTimeMs: undefined,
     needsNoReply: undefined,
+    restMs: undefined,
   };
 }
 
@@ -2174,6 +2181,9 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
     if (message.needsNoReply !== undefined) {
       writer.uint32(568).bool(message.needsNoReply);
+    }
+    if (message.restMs !== undefined) {
+      writer.uint32(576).uint32(message.restMs);
     }
     return writer;
   },
@@ -2271,6 +2281,14 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             message.needsNoReply = reader.bool();
             continue;
           }
+          case 72: {
+            if (tag !== 576) {
+              break;
+            }
+
+            message.restMs = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2300,6 +2318,7 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     message.events = object.events?.map((e) => NoticedEvent.fromPartial(e)) || [];
     message.agreedTimeMs = object.agreedTimeMs ?? undefined;
     message.needsNoReply = object.needsNoReply ?? undefined;
+    message.restMs = object.restMs ?? undefined;
     return message;
   },
 };
@@ -2372,7 +2391,7 @@ export const PartitionSync: MessageFns<PartitionSync> = {
 };
 
 function createBaseHeartbeatResponse(): HeartbeatResponse {
-  return { revision: 0, eventsThrough: 0 };
+  return { revision: 0, eventsThrough: 0, mayRest: undefined };
 }
 
 export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
@@ -2382,6 +2401,9 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
     }
     if (message.eventsThrough !== 0) {
       writer.uint32(16).uint64(message.eventsThrough);
+    }
+    if (message.mayRest !== undefined) {
+      writer.uint32(560).bool(message.mayRest);
     }
     return writer;
   },
@@ -2415,6 +2437,14 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
             message.eventsThrough = reader.safeUint64();
             continue;
           }
+          case 70: {
+            if (tag !== 560) {
+              break;
+            }
+
+            message.mayRest = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2434,6 +2464,7 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
     const message = createBaseHeartbeatResponse();
     message.revision = object.revision ?? 0;
     message.eventsThrough = object.eventsThrough ?? 0;
+    message.mayRest = object.mayRest ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,88 @@
+import { expect, test } from "@jest/globals";
+import { ClusterServiceService } from "@quorumfs/proto";
+import { play } from "./recovery/disaster.js";
+
+const single = { nodes: 1, replicas: 1, mayRest: true };
+
+async function heartbeatsIn({ cluster, world }, durationMs: number): Promise<number> {
+  let count = 0;
+  cluster.network.observe = (path, message) => {
+    if (path === ClusterServiceService.heartbeat.path && message.nodeId) count += 1;
+  };
+  await world.sleep(durationMs);
+  return count;
+}
+
+async function healthEvents({ fs }): Promise<string[]> {
+  const { events } = await fs.events();
+  return events.map(({ kind }) => kind).filter((kind) => ["node.suspected", "node.down"].includes(kind));
+}
+
+test("an unused single machine sends a heartbeat every four seconds, and is never suspected", () =>
+  play(single, async (story) => {
+    await story.fs.buckets.create("box");
+    await story.world.sleep(30_000);
+    expect(await heartbeatsIn(story, 40_000)).toBe(10);
+    await story.world.sleep(10 * 60_000);
+    await story.fs.put("box/a", "x");
+    expect(await healthEvents(story)).toEqual([]);
+  }));
+
+test("several DataNodes never rest", () =>
+  play({ ...single, nodes: 2 }, async (story) => {
+    await story.world.sleep(30_000);
+    expect(await heartbeatsIn(story, 40_000)).toBe(2 * 80);
+  }));
+
+test.each([
+  ["a read", ({ fs }) => fs.get("box/a")],
+  ["a call to the SuperNode", ({ fs }) => fs.status()],
+])("%s ends the rest at once", (_name, use) =>
+  play(single, async (story) => {
+    await story.fs.buckets.create("box");
+    await story.fs.put("box/a", "x");
+    await story.world.sleep(61_000);
+    expect(await heartbeatsIn(story, 8000)).toBe(2);
+    await use(story);
+    expect(await heartbeatsIn(story, 2400)).toBeGreaterThanOrEqual(4);
+  }),
+);
+
+test("a node that joins ends the rest for good", () =>
+  play(single, async (story) => {
+    await story.world.sleep(60_000);
+    await story.add(1);
+    await story.world.sleep(30_000);
+    expect(await heartbeatsIn(story, 40_000)).toBe(2 * 80);
+    expect(await healthEvents(story)).toEqual([]);
+  }));
+
+test("a watcher gets a sample for each second of the rest, and keeps the machine awake", () =>
+  play(single, async (story) => {
+    await story.world.sleep(121_000);
+    const samples = [];
+    const watching = new AbortController();
+    const watched = (async () => {
+      for await (const sample of story.fs.activity({ historySeconds: 60, signal: watching.signal }))
+        samples.push(sample);
+    })().catch(() => undefined);
+    await story.world.sleep(30_000);
+    expect(await heartbeatsIn(story, 10_000)).toBe(20);
+    watching.abort();
+    await watched;
+    const gapsMs = samples.slice(1).map(({ at }, index) => at - samples[index].at);
+    expect(gapsMs.length).toBeGreaterThanOrEqual(99);
+    expect(gapsMs.filter((gapMs) => gapMs < 499 || gapMs > 1501)).toEqual([]);
+  }));
+
+test.each([
+  ["is killed", (node) => node.kill("killed"), 3000],
+  ["hangs", (node) => node.pause(), 7000],
+])("a node that %s during its rest is found down", (_name, fail, withinMs) =>
+  play(single, async (story) => {
+    await story.world.sleep(61_000);
+    fail(story.node(1));
+    await story.world.sleep(withinMs);
+    expect((await story.fs.status()).nodes.map(({ state }) => state)).toEqual(["down"]);
+  }),
+);
