@@ -15,6 +15,7 @@ export const importCommand = command({
   options: {
     "dry-run": { ...toggle, describe: "Only print the plan, with all that cannot be carried over" },
     follow: { ...toggle, describe: "Keep copying changes until Ctrl-C; then run it once more without this flag" },
+    again: { ...toggle, describe: "Go on with an import that has ended; it purges what the store has lost since" },
     verify: { ...toggle, describe: "Only compare both sides, and print each difference" },
     content: { ...toggle, default: true, describe: "With --verify: read all content; --no-content compares the rest" },
     accounts: {

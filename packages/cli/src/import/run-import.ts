@@ -16,7 +16,7 @@ const largeVersionBytes = 2 ** 20;
 
 type Arguments = Readonly<
   Record<"url" | "interval", string> &
-    Record<"dry-run" | "follow" | "verify" | "content" | "skip-unreadable" | "accept-damaged", boolean> & {
+    Record<"dry-run" | "follow" | "again" | "verify" | "content" | "skip-unreadable" | "accept-damaged", boolean> & {
       buckets: readonly string[];
       accounts: boolean | undefined;
       "s3-region": string | undefined;
@@ -49,6 +49,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
     cluster: await context.cluster(),
     buckets,
     accounts,
+    again: values.again,
     skipsUnreadable: values["skip-unreadable"],
     acceptsDamage: values["accept-damaged"],
     parallel: config.parallel,

@@ -34,6 +34,8 @@ export interface ImportOptions {
   readonly buckets: readonly string[];
   /** Whether to include MinIO's users, groups and policies. */
   readonly accounts: boolean;
+  /** Whether to go on with buckets whose import has ended. */
+  readonly again: boolean;
   readonly skipsUnreadable: boolean;
   readonly acceptsDamage: boolean;
   readonly parallel: number;
@@ -104,11 +106,11 @@ export class Import {
    *   and then turns on the settings that would have disturbed the import, such as lifecycle rules.
    */
   async copy(pass: "first" | "later" | "last"): Promise<void> {
-    const { accounts, cluster, skipsUnreadable, acceptsDamage } = this.#options;
+    const { accounts, again, cluster, skipsUnreadable, acceptsDamage } = this.#options;
     const settings = this.#settings(accounts && pass !== "later");
     const selection = await this.#select(settings);
     const names = selection.plan.buckets.map(({ name }) => name);
-    await this.#turns.take(names);
+    await this.#turns.take(names, { again });
     await this.#report("remark", [...selection.plan.remarks, ...(await settings.prepare(selection.names))]);
     const [counts, isEncrypted, isThorough] = [this.copyCounts, cluster.buckets.areEncrypted(), pass === "last"];
     await this.#forEachBucket(selection, async (bucketPass) => {
@@ -120,6 +122,7 @@ export class Import {
     if (pass !== "last") return;
     for (const name of names) await this.#turns.check(name);
     await this.#report("remark", await settings.finish(selection.names));
+    await this.#turns.end(names);
   }
 
   /** Reports every difference as a problem. Writes nothing. */

@@ -65,7 +65,7 @@ describeProgram("minio")("quorumfs import", () => {
     return { code, problems: problems.sort(), events, last: events.at(-1), stderr: program.stderr };
   }
 
-  const run = (...flags: string[]) => runFrom(proxy.url, minio.environment, ...flags);
+  const run = (...flags: string[]) => runFrom(proxy.url, minio.environment, "--again", ...flags);
   const put = (Key: string, Body: string | Buffer = Key, s3 = source) => s3.putObject({ Bucket, Key, Body });
   const textOf = async (Key: string) => (await target.getObject({ Bucket, Key })).Body?.transformToString();
   const succeeds = { code: 0, problems: [], stderr: "" };
@@ -151,6 +151,23 @@ describeProgram("minio")("quorumfs import", () => {
     for (const key of ["changed", "deleted", "own"]) expect(await textOf(key)).toBe("by the application");
     expect(await textOf("duplicate")).toBe("original");
     await expect(textOf("original")).rejects.toMatchObject({ name: "NoSuchKey" });
+  });
+
+  test("once an import has ended, another run changes nothing unless it is asked to go on", async () => {
+    const runPlainly = (...flags: string[]) => runFrom(proxy.url, minio.environment, ...flags);
+    await newBucket("plain");
+    await put("only-copy");
+    expect(await runPlainly()).toMatchObject(succeeds);
+    await source.deleteObject({ Bucket, Key: "only-copy" });
+
+    for (const flags of [[], ["--follow"]])
+      expect((await runPlainly(...flags)).stderr).toMatch(/precondition_failed.*has ended.*--again/s);
+    expect(await textOf("only-copy")).toBe("only-copy");
+    expect(await runPlainly("--again")).toMatchObject({ ...succeeds, last: { purged: 1 } });
+
+    await target.deleteBucket({ Bucket });
+    await put("for a new bucket");
+    expect(await runPlainly()).toMatchObject({ ...succeeds, last: { copied: 1 } });
   });
 
   test("a key that the listing leaves out is kept, and so is all of a bucket that the source may have made anew", async () => {
@@ -306,7 +323,7 @@ describeProgram("minio")("quorumfs import", () => {
     await s3.deleteObject({ Bucket, Key: "a" });
     await s3.putObject({ Bucket, Key: "a", Body: "x", ACL: "public-read", ObjectLockLegalHoldStatus: "ON" });
     await putInParts(s3, { Bucket, Key: "parts", ChecksumAlgorithm: "CRC32", ChecksumType: "FULL_OBJECT" });
-    const runOther = (...flags: string[]) => runFrom(other.url, environmentOf(other), ...flags);
+    const runOther = (...flags: string[]) => runFrom(other.url, environmentOf(other), "--again", ...flags);
     expect(await runOther()).toMatchObject(succeeds);
     const { Grants } = await target.getObjectAcl({ Bucket, Key: "a" });
     expect(Grants).toContainEqual(expect.objectContaining({ Permission: "READ" }));
