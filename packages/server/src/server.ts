@@ -95,6 +95,9 @@ export class Server {
     // A SuperNode that is no longer among the first peers may still be a voter, so it runs until it is removed.
     if (config.superNodes.includes(config.self) || directory.has("supernode", "control")) this.#start("supernode");
     this.#start("datanode");
+    // In a new cluster, all wait for the SuperNode. The gateway is needed last, so it leaves the processor to the others.
+    if (isNewCluster) await once(this.#changes.next, "abort");
+    if (signal.aborted) return;
     this.#start("s3");
     await this.#becomeReady({ isNewCluster });
     if (signal.aborted) return;
