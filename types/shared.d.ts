@@ -470,7 +470,7 @@ declare class Pace {
   mayRest: () => boolean;
   constructor(clock: Timers);
   get isResting(): boolean;
-  /** Ends a rest, and puts off the next. Work that is overdue runs at once, but not within this call. */
+  /** Ends a rest, and puts off the next. Work that is overdue runs within moments. */
   use(): void;
   /** Like `Clock.after`. During a rest, `action` runs at the next tick instead, within {@link restTickMs}. */
   after(delayMs: number, action: () => void): CancelTimer;
