@@ -86,3 +86,19 @@ test.each([
     expect((await story.fs.status()).nodes.map(({ state }) => state)).toEqual(["down"]);
   }),
 );
+
+test("after a pause of the whole machine, the SuperNode waits for the heartbeat that ends a rest", () =>
+  play(single, async (story) => {
+    for (const restMs of [61_000, 31_500, 32_700]) {
+      await story.world.sleep(restMs);
+      const processes = [story.cluster.superNode, story.node(1)];
+      for (const process of processes) process.pause();
+      await story.world.sleep(7000);
+      for (const process of processes) {
+        process.resume();
+        await story.world.sleep(50);
+      }
+    }
+    await story.world.sleep(5000);
+    expect(await healthEvents(story)).toEqual([]);
+  }));
