@@ -112,7 +112,8 @@ export function reachIn(identity: Identity, bucket: string, bucketPolicy: Policy
     if (statement.effect === "Deny") continue;
     for (const right of rightsOf(reach.actions)) {
       const prefixes = right === "admin" ? [""] : right === "list" ? reach.listPrefixes : reach.prefixes;
-      rules.push(...prefixes.map((prefix) => ({ rights: [right], bucket, prefix })));
+      // A policy can name a literal `*`, but a rule cannot end in one.
+      rules.push(...prefixes.map((prefix) => ({ rights: [right], bucket, prefix: prefix.replace(/(?<!\*)\*+$/, "") })));
     }
     sources.push(statement.source);
   }

@@ -278,6 +278,12 @@ describe("public access", () => {
   });
 });
 
+test("the summary of a caller's access has valid rules although a prefix ends in a literal *", () => {
+  const Condition = { StringEquals: { "s3:prefix": "pub/*" } };
+  const identity = user({ policies: [policy(allow("s3:ListBucket", arn("box"), { Condition }))] });
+  expect(reachIn(identity, "box", []).rules.map(formatAccessRule)).toEqual(["list:box/pub/"]);
+});
+
 test("the summary of a caller's access names the most that it may do, in the buckets that its statements name", () => {
   const Condition = { StringLike: { "s3:prefix": "${aws:username}/*" } };
   const home = policy(
