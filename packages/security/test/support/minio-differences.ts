@@ -15,6 +15,7 @@ interface Difference {
   readonly explains: (disagreement: Disagreement) => boolean;
 }
 
+const username = "${aws:username}";
 const allowing = (Action: string): Statement => ({ Effect: "Allow", Action, Resource: "arn:aws:s3:::BUCKET/*" });
 
 function exampleOf(operation: Request["operation"], user: Statement, bucket: Statement[] = []): PolicyCase {
@@ -44,6 +45,27 @@ export const minioDifferences: readonly Difference[] = [
     minio: "stores the tags of a PutObject without s3:PutObjectTagging",
     example: exampleOf("putTagged", allowing("s3:PutObject")),
     explains: ({ operation, answers: [put, tag] }) => operation === "putTagged" && put.allowed && !tag.allowed,
+  },
+  {
+    minio: "applies an Allow whose NotResource has a variable that the caller lacks",
+    example: {
+      policies: {
+        ...exampleOf("get", allowing("s3:*")).policies,
+        bucket: [
+          {
+            Effect: "Allow",
+            Action: "s3:GetObject",
+            NotResource: `arn:aws:s3:::BUCKET/home/${username}/*`,
+            Principal: "*",
+          },
+        ],
+      },
+      requests: [{ caller: "anonymous", operation: "get", folder: "pub/", name: "a.txt", level: "open" }],
+    },
+    explains: ({ caller, answers, policies }) =>
+      caller === "anonymous" &&
+      answers.some(({ allowed }) => !allowed) &&
+      policies.bucket.some(({ Effect, NotResource }) => Effect === "Allow" && String(NotResource).includes(username)),
   },
 ];
 
