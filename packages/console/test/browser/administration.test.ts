@@ -144,6 +144,9 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await logIn(cluster.adminKey);
   });
 
+  // Every key may read a public bucket, so the next screen's limited key would have two to choose from.
+  afterAll(() => admin.buckets.setSettings(bucket, { policy: null }));
+
   test("says who is logged in, and shows the disks, the SuperNode and the gateway", async () => {
     await open("nodes");
     // On a busy machine, the headline is about slow nodes instead.
