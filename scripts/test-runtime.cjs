@@ -67,11 +67,12 @@ module.exports = class SharedRuntime {
     delete globalThis[eventHandlers];
     delete globalThis[testTimeout];
     const { AsyncLocalStorage } = asyncHooks;
-    asyncHooks.AsyncLocalStorage = RunningTest;
+    // This does nothing in Node.js 24, where the property is read-only.
+    Reflect.set(asyncHooks, "AsyncLocalStorage", RunningTest);
     try {
       return require(path);
     } finally {
-      asyncHooks.AsyncLocalStorage = AsyncLocalStorage;
+      Reflect.set(asyncHooks, "AsyncLocalStorage", AsyncLocalStorage);
     }
   }
 
