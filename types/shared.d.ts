@@ -2252,7 +2252,7 @@ interface Access {
   deleteGroup(name: string, options?: SetDocumentOptions): Promise<boolean>;
   /** How a request would be decided, as of now. It sends no request to the file. */
   check(question: AccessQuestion, options?: OperationOptions): Promise<AccessAnswer>;
-  /** Who can reach a bucket: `anonymous`, then the groups, then the keys. */
+  /** Lists the principals with access to a bucket: `anonymous`, then the groups, then the keys. */
   reach(bucket: string, options?: OperationOptions): Promise<readonly BucketAccessInfo[]>;
   /**
    * Ends one session, with its renewals, or all sessions that a person has of a role. That person can log in again.

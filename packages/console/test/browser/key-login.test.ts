@@ -120,7 +120,7 @@ test("shows the login form when the key is revoked", async () => {
   await page.close();
 });
 
-// Only Linux has a second loopback address without being told to. Each test continues where the last one ended.
+// The second machine needs 127.0.0.2, which only Linux has by default. Each test continues where the last one ended.
 (process.platform === "linux" ? describe : describe.skip)("the first hour", () => {
   const host = "127.0.0.2";
   let page: Page;
@@ -200,6 +200,7 @@ test("shows the login form when the key is revoked", async () => {
     await expectAccessibleOnAllScreens(page, "connect");
   });
 
+  // These run the real clients. CI installs them (scripts/test-programs.mjs), and names any that it has to skip.
   for (const program of ["aws", "rclone", "mc"]) {
     (isInstalled(program) ? test : test.skip)(
       `${program} works with the console's commands, and the terminal's`,

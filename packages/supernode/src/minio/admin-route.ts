@@ -103,7 +103,7 @@ function callerOf(given: AdminCaller | undefined, { knownKeys, settings }: Admin
   return { ...identity, kind: "key", name, surroundings };
 }
 
-/** Whoever may set a quota with the command line may do it here too, and a Deny of either action holds. */
+/** A caller that may set a quota with the command line may also set it here. A Deny of either action refuses it. */
 function requireMayConfigure(call: AdminCall, action: AdminAction): void {
   const { caller, request } = call;
   const native = { action: "quorumfs:ConfigureBucket", bucket: request.name } as const;

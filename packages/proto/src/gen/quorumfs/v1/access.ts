@@ -281,7 +281,7 @@ export interface AdministerRequest {
   quotaBytes?: number | undefined;
 }
 
-/** Who has signed a request to a gateway, and what conditions can know about it. */
+/** The signer of a request to a gateway, and the facts about that request that policy conditions can test. */
 export interface AdminCaller {
   accessKey: string;
   sessionToken?: string | undefined;
