@@ -2,7 +2,6 @@
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -10,6 +9,7 @@ import { commandScript } from "@quorumfs/platform";
 import { BenchCluster } from "./bench-cluster.js";
 import { describeMachine } from "./machine.js";
 import { PeerProcesses, retry, versionOf } from "./peer-processes.js";
+import { freePorts } from "./peers/peer-servers.js";
 import { peakMemoryBytes } from "./proc.js";
 import { writeResults } from "./results-file.js";
 import { bucket, type Credentials, S3Client } from "./s3/client.js";
@@ -70,7 +70,8 @@ export async function benchImport(args: readonly string[]): Promise<void> {
 }
 
 async function startMinio({ objects, kib }: Load) {
-  const address = `127.0.0.1:${await freePort()}`;
+  const [port] = await freePorts(1);
+  const address = `127.0.0.1:${port}`;
   return PeerProcesses.start("minio", tmpdir(), async (minio) => {
     minio.spawn(["server", "--quiet", "--certs-dir", "certs", "--address", address, "data"], {
       MINIO_ROOT_USER: minioKey.accessKey,
@@ -90,14 +91,6 @@ async function startMinio({ objects, kib }: Load) {
     await Promise.all(Array.from({ length: parallel }, fill));
     return { address };
   });
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return port;
 }
 
 async function measure(tool: Tool, { objects, kib }: Load, minio: string) {

@@ -49,7 +49,7 @@ export function roundRobin<T>(connections: readonly T[]): () => T {
   };
 }
 
-async function freePorts(count: number): Promise<readonly number[]> {
+export async function freePorts(count: number): Promise<readonly number[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
   await Promise.all(servers.map((server) => once(server, "listening")));
   const ports = servers.map((server) => server.address()).map((at) => (typeof at === "object" && at ? at.port : 0));
