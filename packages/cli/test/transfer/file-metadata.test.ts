@@ -6,8 +6,9 @@ import { bench, cluster, run, useFreshBench } from "../fakes/each-bench.js";
 useFreshBench();
 
 async function modeAndTime(name: string): Promise<[number, number]> {
-  const { mode, mtimeMs } = await stat(bench.path(name));
-  return [mode & 0o7777, mtimeMs];
+  const { mode, mtimeNs } = await stat(bench.path(name), { bigint: true });
+  // To the microsecond: Node.js takes the time as a double, which cannot hold the nanoseconds.
+  return [Number(mode) & 0o7777, Number(mtimeNs / 1000n) / 1000];
 }
 
 it.each(["get -r", "get -r --resume", "sync"])("%s restores mode and time, but never setuid", async (command) => {

@@ -37,7 +37,8 @@ async function raw(port: number, text: string): Promise<string> {
   let answer = "";
   socket.setEncoding("latin1").on("data", (part: string) => (answer += part));
   socket.write(text);
-  await once(socket, "close");
+  // `once` would reject if the server resets the connection after its answer, because it has not read all the text.
+  await new Promise((resolve) => socket.on("close", resolve));
   return answer;
 }
 
