@@ -2,9 +2,10 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { type Clock, type OwnCertificate, silentLog } from "@quorumfs/core";
+import { type OwnCertificate, silentLog } from "@quorumfs/core";
 import { createAuthority } from "../../supernode/src/authority/adapters/certificates.js";
 import { certificateFromFiles } from "../src/adapters/certificate-from-files.js";
+import { VirtualClock } from "./virtual-clock.js";
 
 let directory: string;
 let first: OwnCertificate;
@@ -25,35 +26,15 @@ async function write({ chain, privateKey }: OwnCertificate): Promise<void> {
   await writeFile(keyFile, privateKey);
 }
 
-/** A clock whose timer fires only when `pass` is called. */
-function manualClock(): Clock & { readonly pass: () => void; readonly isWaiting: () => boolean } {
-  let due: (() => void) | undefined;
-  return {
-    nowMs: () => 0,
-    wallMs: () => 0,
-    endOfTurn: (action) => queueMicrotask(action),
-    after: (_delayMs, action) => {
-      due = action;
-      return () => (due = undefined);
-    },
-    isWaiting: () => due !== undefined,
-    pass: () => {
-      const action = due;
-      due = undefined;
-      action?.();
-    },
-  };
-}
-
-async function pollOnce(clock: ReturnType<typeof manualClock>): Promise<void> {
-  clock.pass();
-  while (!clock.isWaiting()) await new Promise((resolve) => setImmediate(resolve));
+async function pollOnce(clock: VirtualClock): Promise<void> {
+  clock.advanceSync(10_000);
+  while (clock.timers === 0) await clock.quiet();
 }
 
 describe("certificate from files", () => {
   test("is reloaded once both files have changed, but not when only one has", async () => {
     await write(first);
-    const clock = manualClock();
+    const clock = new VirtualClock();
     const source = await certificateFromFiles({ certificateFile, keyFile, clock, log: silentLog });
     let changes = 0;
     source.onChange(() => (changes += 1));
@@ -66,12 +47,12 @@ describe("certificate from files", () => {
     await pollOnce(clock);
     expect([changes, source.own]).toEqual([1, second]);
     source.close();
-    expect(clock.isWaiting()).toBe(false);
+    expect(clock.timers).toBe(0);
   });
 
   test("trusts only its own certificate, not others from the same authority", async () => {
     await write({ ...first, chain: first.chain + second.chain });
-    const source = await certificateFromFiles({ certificateFile, keyFile, clock: manualClock(), log: silentLog });
+    const source = await certificateFromFiles({ certificateFile, keyFile, clock: new VirtualClock(), log: silentLog });
     expect(source.authority.trim()).toBe(first.chain.trim());
     source.close();
   });
@@ -83,7 +64,7 @@ describe("certificate from files", () => {
   ])("rejects files with %s", async (_what, content, message) => {
     const [chain = "", privateKey = ""] = content();
     await write({ chain, privateKey });
-    const reading = certificateFromFiles({ certificateFile, keyFile, clock: manualClock(), log: silentLog });
+    const reading = certificateFromFiles({ certificateFile, keyFile, clock: new VirtualClock(), log: silentLog });
     await expect(reading).rejects.toMatchObject({
       code: "invalid_argument",
       message: expect.stringContaining(message),
@@ -91,7 +72,12 @@ describe("certificate from files", () => {
   });
 
   test("rejects a missing file", async () => {
-    const options = { certificateFile: join(directory, "nowhere.pem"), keyFile, clock: manualClock(), log: silentLog };
+    const options = {
+      certificateFile: join(directory, "nowhere.pem"),
+      keyFile,
+      clock: new VirtualClock(),
+      log: silentLog,
+    };
     await expect(certificateFromFiles(options)).rejects.toThrow(/cannot read the certificate: .*nowhere\.pem/);
   });
 });

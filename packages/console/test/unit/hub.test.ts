@@ -2,12 +2,12 @@ import { createServer, type Server } from "node:http";
 import { connect, type Socket } from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { systemClock } from "@quorumfs/platform";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import type { LiveSample } from "../../src/api/index.js";
 import { Hub } from "../../src/live/hub.js";
 import { historySeconds, SampleHistory } from "../../src/live/sample-history.js";
 import { waitingBytesMax } from "../../src/live/tab.js";
 import { EventStream } from "../support/event-stream.js";
-import { manualClock } from "../support/manual-clock.js";
 
 const quiet = { answeredPerSecond: 0, errorsPerSecond: 0, refusedPerSecond: 0, p50Ms: null, p95Ms: null, p99Ms: null };
 
@@ -15,7 +15,7 @@ function sampleAt(atMs: number): LiveSample {
   return { atMs, total: quiet, kinds: {}, bytesReadPerSecond: 0, bytesWrittenPerSecond: 0, nodes: [] };
 }
 
-let clock: ReturnType<typeof manualClock>;
+let clock: VirtualClock;
 let hub: Hub;
 let server: Server;
 let url: string;
@@ -23,7 +23,7 @@ let told: string[];
 
 beforeEach(async () => {
   told = [];
-  clock = manualClock();
+  clock = new VirtualClock();
   hub = new Hub({ clock, onWatched: () => told.push("watched"), onUnwatched: () => told.push("unwatched") });
   server = createServer((_request, response) => hub.join(response));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -84,7 +84,7 @@ describe("hub", () => {
       hub.publishDelta("events", { events: [event], more: false }, { events: [], more: false });
       await new Promise<void>((resolve) => void real.after(1, resolve));
     }
-    clock.advance(31_000);
+    clock.advanceSync(31_000);
     expect(hub.tabs).toBe(0);
     socket.destroy();
   });
@@ -94,14 +94,14 @@ describe("hub", () => {
     expect(told).toEqual(["watched"]);
     await first[Symbol.asyncDispose]();
     await until(() => hub.tabs === 0);
-    clock.advance(29_000);
+    clock.advanceSync(29_000);
     // A page that reloads finds the upstream still running.
     const second = await EventStream.open(url);
-    clock.advance(60_000);
+    clock.advanceSync(60_000);
     expect(told).toEqual(["watched"]);
     await second[Symbol.asyncDispose]();
     await until(() => hub.tabs === 0);
-    clock.advance(31_000);
+    clock.advanceSync(31_000);
     expect(told).toEqual(["watched", "unwatched"]);
     await using third = await EventStream.open(url);
     expect(third.ended).toBe(false);

@@ -5,6 +5,7 @@ import type { RenewedLogin } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { Fields } from "@quorumfs/service/http";
+import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import {
   addressesMax,
   KeyAuthentication,
@@ -14,7 +15,6 @@ import {
   signOnsMax,
 } from "../../src/server/key-authentication.js";
 import { Viewer } from "../../src/viewer.js";
-import { manualClock } from "../support/manual-clock.js";
 
 /** Checks a list of secrets instead of asking a cluster. */
 class FakeViewer extends Viewer {
@@ -36,13 +36,13 @@ class FakeViewer extends Viewer {
 }
 
 const cluster = { endpoints: [], clusterId: "", authority: "" };
-let clock: ReturnType<typeof manualClock>;
+let clock: VirtualClock;
 let good: Set<string>;
 let viewers: FakeViewer[];
 let authentication: KeyAuthentication;
 
 beforeEach(() => {
-  clock = manualClock();
+  clock = new VirtualClock();
   good = new Set(["secret-1", "secret-2"]);
   viewers = [];
   authentication = new KeyAuthentication({
@@ -95,9 +95,9 @@ describe("key login", () => {
     const request = await logIn("secret-1");
     let ends = 0;
     authentication.sessionOf(request)?.onEnd(() => (ends += 1));
-    clock.advance(sessionMs - 1);
+    clock.advanceSync(sessionMs - 1);
     expect(authentication.sessionOf(request)).toBeDefined();
-    clock.advance(1);
+    clock.advanceSync(1);
     expect([authentication.sessionOf(request), ends, viewers[0]?.isClosed]).toEqual([undefined, 1, true]);
   });
 
