@@ -90,7 +90,7 @@ describe("chunked bodies", () => {
     ["a size above the largest file", "fffffffffffffffff\r\n", "InvalidRequest"],
     ["a chunk that is longer than its declared size", "2\r\nhello\r\n0\r\n\r\n", "InvalidRequest"],
     ["no last chunk", "5\r\nhello\r\n", "IncompleteBody"],
-    ["an endless trailer", `0\r\n${"a:b\r\n".repeat(2000)}`, "InvalidRequest"],
+    ["an endless trailer", `0\r\na:${"b".repeat(5000)}`, "InvalidRequest"],
     ["a trailer without a name", "0\r\nhello\r\n\r\n", "InvalidRequest"],
     ["a checksum twice", "0\r\na:1\r\na:2\r\n\r\n", "InvalidRequest"],
   ])("rejects a body with %s", (_, body, code) => {
