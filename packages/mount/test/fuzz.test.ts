@@ -1,5 +1,5 @@
 import { PassThrough } from "node:stream";
-import { expect } from "@jest/globals";
+import { expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import fc from "fast-check";
 import { anyEdit, edited, fuzz } from "../../platform/test/fuzz.js";
@@ -94,6 +94,18 @@ function start() {
   };
   return { send, bugs };
 }
+
+test("a read of more than the kernel ever asks for gets EINVAL", async () => {
+  const { send } = start();
+  for (const first of ["init", "lookup", "open"]) await send(request(first, 1n));
+  const errnoOfRead = async (size: number) => {
+    const bytes = request("read", 2n);
+    bytes.writeUInt32LE(size, 40 + 16);
+    return Math.abs((await send(bytes))[0].readInt32LE(4));
+  };
+  expect(await errnoOfRead(readBytesMax)).toBe(0);
+  expect(await errnoOfRead(readBytesMax + 1)).toBe(errnos.EINVAL);
+});
 
 const unanswered = [opcodes.forget, opcodes.batchForget, opcodes.interrupt];
 
