@@ -64,6 +64,11 @@ export function checkPrefix(prefix: string): string {
   return checkText(prefix, "prefix");
 }
 
+/** Whether {@link checkPrefix} accepts it. No path begins with any other text. */
+export function isValidPrefix(prefix: string): boolean {
+  return faultOf(prefix) === undefined;
+}
+
 /** Compares in UTF-8 byte order, which equals code point order and differs from JavaScript's `<`. */
 export function comparePaths(a: string, b: string): number {
   if (a === b) return 0;

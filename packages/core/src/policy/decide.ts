@@ -7,6 +7,7 @@
  */
 import { type AccessRule, isAllowedInCluster, isBucketVisible } from "../access/access-rule.js";
 import { isInternalBucket } from "../file/bucket-name.js";
+import { isValidPrefix } from "../file/path.js";
 import { type Action, actionNeeds, actions, scopeOf } from "./actions.js";
 import type { Identity, Policy, Question, Statement } from "./question.js";
 import { rightsOf, rulesAllow, rulesStatement } from "./shorthands.js";
@@ -112,8 +113,9 @@ export function reachIn(identity: Identity, bucket: string, bucketPolicy: Policy
     if (statement.effect === "Deny") continue;
     for (const right of rightsOf(reach.actions)) {
       const prefixes = right === "admin" ? [""] : right === "list" ? reach.listPrefixes : reach.prefixes;
-      // A policy can name a literal `*`, but a rule cannot end in one.
-      rules.push(...prefixes.map((prefix) => ({ rights: [right], bucket, prefix: prefix.replace(/(?<!\*)\*+$/, "") })));
+      // A policy can name any text, but a rule needs a valid prefix that does not end in `*`.
+      const valid = prefixes.filter(isValidPrefix).map((prefix) => prefix.replace(/(?<!\*)\*+$/, ""));
+      rules.push(...valid.map((prefix) => ({ rights: [right], bucket, prefix })));
     }
     sources.push(statement.source);
   }

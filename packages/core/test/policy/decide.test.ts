@@ -284,6 +284,15 @@ test("the summary of a caller's access has valid rules although a prefix ends in
   expect(reachIn(identity, "box", []).rules.map(formatAccessRule)).toEqual(["list:box/pub/"]);
 });
 
+test.each([
+  ["is too long", "é".repeat(513)],
+  ["has a NUL character", "a\0"],
+  ["is not valid UTF-8", "\ud800"],
+])("the summary of a caller's access leaves out a prefix that %s, since no rule can have it", (_, prefix) => {
+  const bucket = bucketPolicy(allow("s3:GetObject", [arn(`box/${prefix}*`), arn("box/pub/*")], { Principal: "*" }));
+  expect(reachIn(user({}), "box", bucket).rules.map(formatAccessRule)).toEqual(["read:box/pub/"]);
+});
+
 test("the summary of a caller's access names the most that it may do, in the buckets that its statements name", () => {
   const Condition = { StringLike: { "s3:prefix": "${aws:username}/*" } };
   const home = policy(
