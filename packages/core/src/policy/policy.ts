@@ -12,6 +12,8 @@ import { type Identity, type Policy, principalsOf, type Question, type Reach, ty
 
 /** S3's limit for a bucket's policy. */
 const policyLengthMax = 20 * 1024;
+/** A policy needs six levels. Some thousands, which fit into a Sid, overflow the stack of JSON.stringify. */
+const depthMax = 100;
 const resourcePrefix = "arn:aws:s3:::";
 const principalPattern = /^(?:arn:aws:iam::(?:quorumfs)?:(user|role|group)\/)?([A-Za-z0-9][A-Za-z0-9._@-]{0,63})$/;
 
@@ -65,9 +67,10 @@ function parseJson(text: string): unknown {
   }
   // JSON.parse keeps the last of two elements with one name, and the first may be a restriction.
   const names: Set<unknown>[] = [];
-  for (const [token, name, colon] of text.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g)) {
-    if (token === "{") names.push(new Set());
-    else if (token === "}") names.pop();
+  for (const [token, name, colon] of text.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}[\]]/g)) {
+    if (names.length > depthMax) throw whole.error(`is nested more than ${depthMax} levels deep`);
+    if (token === "{" || token === "[") names.push(new Set());
+    else if (token === "}" || token === "]") names.pop();
     else if (name && colon) {
       if (names.at(-1)?.has(JSON.parse(name)))
         throw whole.error(`has the element ${name.slice(0, 80)} twice in one object`);

@@ -1,7 +1,15 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "@jest/globals";
 import { codeOf, editedJson, fuzz } from "../../../platform/test/fuzz.js";
-import { actions, compilePolicy, compileStoredPolicy, QuorumError } from "../../src/index.js";
+import {
+  actions,
+  compilePolicy,
+  compileStoredPolicy,
+  formatAccessRule,
+  parseAccessRule,
+  QuorumError,
+  reachIn,
+} from "../../src/index.js";
 import { allow, arn, ask, bucketPolicy, deny, policy, textOf, user } from "./ask.js";
 
 const read = allow("s3:GetObject", arn("box/*"));
@@ -53,6 +61,13 @@ test("an element that is there twice is refused, since JSON would drop the first
   expect(() => compilePolicy(twice, { title: "p" })).toThrow("twice in one object");
 });
 
+test("a Sid that is nested thousands of levels deep is refused, but brackets in a text are not", () => {
+  const brackets = "[".repeat(9000) + "]".repeat(9000);
+  const text = textOf({ ...read, Sid: brackets });
+  expect(compilePolicy(text, { title: "p" })).toHaveLength(1);
+  expect(() => compilePolicy(text.replace(`"${brackets}"`, brackets), { title: "p" })).toThrow("levels deep");
+});
+
 test("a syntax error names its line, and a byte order mark is none", () => {
   expect(() => compilePolicy('{\n"Statement": [],\n}', { title: "p" })).toThrow("not valid JSON in line 3");
   expect(compilePolicy(`\uFEFF${textOf(read)}`, { title: "p" })).toHaveLength(1);
@@ -82,6 +97,11 @@ const sample = [
     },
   }),
   { Effect: "Allow", Principal: "*", NotAction: ["s3:Delete*"], Resource: [arn("box"), arn("box/*")] },
+  allow("s3:ListBucket", arn("box"), {
+    Sid: "a",
+    Principal: "*",
+    Condition: { StringLike: { "s3:prefix": "a${*}*" } },
+  }),
 ];
 
 fuzz("any policy is either refused with a short message, or decides without an error", {
@@ -98,6 +118,8 @@ fuzz("any policy is either refused with a short message, or decides without an e
     }
     if (ask(user(), "s3:PutObject", "box/x/app/ab", { bucket }).outcome === "allowed")
       expect(text).toContain('"Allow"');
+    for (const rule of reachIn(user(), "box", bucket).rules)
+      expect(parseAccessRule(formatAccessRule(rule))).toEqual(rule);
     return "accepted";
   },
 });
