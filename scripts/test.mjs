@@ -11,9 +11,6 @@ import { parseArgs, stripVTControlCharacters } from "node:util";
 import { installTestPrograms } from "./test-programs.mjs";
 import { root, setUp } from "./setup.mjs";
 
-// A step that hangs must not hang the whole run. None takes a quarter of this on a quiet machine.
-const stepTimeoutMs = 60 * 60_000;
-
 // Enough for what was expected and what was received. With many failures, only the first ones get them.
 const failureLinesMax = 8;
 const detailedFailuresMax = 20;
@@ -71,6 +68,8 @@ const { values } = parseArgs({
   options: { suite: { type: "string", default: "short" }, only: { type: "string" }, help: { type: "boolean" } },
 });
 const steps = suites[values.suite];
+// A step that hangs must not hang the whole run. One in the background may have to wait for all others, which take an hour in soak.
+const stepTimeoutMs = (values.suite === "soak" ? 4 : 1) * 60 * 60_000;
 const chosen = values.only?.split(",") ?? Object.keys(steps);
 const unknown = chosen.filter((name) => !Object.hasOwn(steps, name));
 if (values.help || unknown.length > 0) {
