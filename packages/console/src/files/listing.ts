@@ -51,7 +51,7 @@ async function allowedPrefixes(client: QuorumFs, { bucket, prefix, signal }: Fol
 
 /**
  * Lists only the allowed `prefixes`. One that lies in a subfolder yields that subfolder, once. Any other yields its own
- * entries.
+ * entries, unless a policy refuses those too. Throws only if all are refused.
  */
 async function* entriesWithin(
   client: QuorumFs,
@@ -60,11 +60,18 @@ async function* entriesWithin(
 ): AsyncGenerator<FileEntry> {
   const { delimiter } = query;
   let { after } = query;
+  let refusals = 0;
   for (const prefix of prefixes) {
     const end = delimiter === "" ? -1 : prefix.indexOf(delimiter, query.prefix.length);
     const path = prefix.slice(0, end + delimiter.length);
-    if (end < 0) yield* entriesOf(client, { ...query, prefix });
-    else if (comparePaths(path, after) > 0) {
+    if (end < 0) {
+      try {
+        yield* entriesOf(client, { ...query, prefix });
+      } catch (thrown) {
+        refusals += 1;
+        if (refusals === prefixes.length || QuorumError.from(thrown).code !== "permission_denied") throw thrown;
+      }
+    } else if (comparePaths(path, after) > 0) {
       after = path;
       yield { kind: "directory", path };
     }

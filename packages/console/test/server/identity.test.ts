@@ -97,6 +97,23 @@ test("a person logs in at the provider, returns to the same view, and is led to 
   }
 });
 
+test("a refused folder shows what may be listed in it, although the key may write to more", async () => {
+  await cluster.admin.buckets.create("desk");
+  for (const path of ["draft.txt", "note-1", "other"]) await cluster.admin.put(`desk/${path}`, "x");
+  const Condition = { StringNotEquals: { "s3:prefix": ["", "draft", "in/", "in/box"] } };
+  const Resource = ["draft*", "home/*", "in/box*", "note-*"].map((pattern) => `arn:aws:s3:::desk/${pattern}`);
+  const policy = policyOf(
+    { Effect: "Allow", Action: "s3:ListBucket", Resource: "arn:aws:s3:::desk", Condition },
+    { Effect: "Allow", Action: "s3:PutObject", Resource },
+  );
+  await cluster.admin.access.setPolicy("desk", policy);
+  const send = await withKey(await cluster.admin.keys.create("typist", { policies: ["desk"] }));
+  const list = (prefix: string) => send(`GET /api/files?bucket=desk&prefix=${prefix}`);
+  await until("the DataNode knows the key", async () => (await list("home/")).status === 200);
+  expect((await list("")).json.entries?.map(({ path }) => path)).toEqual(["home/", "in/", "note-1"]);
+  expect((await list("in/")).status).toBe(403);
+});
+
 test("a failed login says why once, and a callback counts only in the browser that began it", async () => {
   const failureOf = async (send) => {
     const { authorised, signOnFailure } = (await send("GET /api/about")).json;
