@@ -12,7 +12,16 @@ import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
 import { startOtherStore } from "../../../connectors/test/support/other-stores.js";
 import { startSecureCluster } from "../../../console/test/support/secure-cluster.js";
-import { commandLineDoor, consoleDoor, contentOf, mountDoor, otherS3Door, s3Door, sdkDoor } from "../support/doors.js";
+import {
+  commandLineDoor,
+  consoleDoor,
+  contentOf,
+  mountDoor,
+  otherS3Door,
+  s3Door,
+  sdkDoor,
+  unnamedFile,
+} from "../support/doors.js";
 import { s3At, sessionOf, stsAt, until, urlOf } from "../support/gateway.js";
 import { forMinio, minioDifferences } from "../support/minio-differences.js";
 import { actionsOf, policyCases } from "../support/policy-cases.js";
@@ -125,9 +134,10 @@ test("every door answers as `access.check` does", async () => {
     };
     try {
       for (const target of targets) {
-        const { caller, operation, bucket, path } = target;
+        const { caller, operation, bucket, folder, path } = target;
         const store = () => cluster.admin.put(`${bucket}/${path}`, contentOf(path));
         await store();
+        if (operation === "list") await cluster.admin.put(`${bucket}/${folder}${unnamedFile}`, "text");
         for (const [name, door] of Object.entries(callers[caller].doors)) {
           if (!door[operation]) continue;
           const { allowed, reason } = await check(nameOf(installed, caller), target, actionsAt(name, operation));

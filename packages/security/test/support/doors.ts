@@ -32,6 +32,9 @@ export interface Target {
 /** An operation that a door lacks is missing. */
 export type Door = Partial<Record<Request["operation"], (target: Target) => Promise<boolean>>>;
 
+/** No policy names this file, so only the listing of its whole folder has it. */
+export const unnamedFile = "unnamed";
+
 export const contentOf = (path: string) => Buffer.alloc(path.endsWith(".bin") ? 140_000 : 10, path);
 
 /** Any failure but a refusal fails the test. */
@@ -129,12 +132,18 @@ export async function consoleDoor(url: string, { accessKey, secretKey }: KeyPair
       body,
     });
     if (status >= 300) throw Object.assign(new Error(text), { status });
+    return text;
   };
   const door = doorOf(({ status }) => status === 403, {
     get: ({ bucket, path }) => send("GET", "files/content", { bucket, path }),
     put: ({ bucket, path }) => send("PUT", "files/content", { bucket, path }, contentOf(path)),
     delete: ({ bucket, path }) => send("DELETE", "files/content", { bucket, path }),
-    list: ({ bucket, folder }) => send("GET", "files", { bucket, prefix: folder }),
+    // Of a refused folder, the console still shows the prefixes that a policy names, if they may be listed.
+    list: async ({ bucket, folder }) => {
+      const { entries } = JSON.parse(await send("GET", "files", { bucket, prefix: folder }));
+      if (!entries.some(({ path }) => path === folder + unnamedFile))
+        throw Object.assign(new Error("only a part is listed"), { status: 403 });
+    },
   });
   return { door, logOut: () => send("POST", "logout", {}) };
 }
