@@ -83,7 +83,7 @@ await setUp();
 // Some tests run in several suites, with other seeds or sizes.
 process.env.QUORUMFS_TEST_SUITE = values.suite;
 if (values.suite !== "short") {
-  // Tests that draw random numbers print this seed, and `SEED=... npm run test:long` draws the same again.
+  // A run that fails prints this seed, and `SEED=... npm run test:long` draws the same random numbers again.
   process.env.SEED ??= String(Math.floor(Math.random() * 2 ** 32));
 }
 const temporary = mkdtempSync(join(tmpdir(), "quorumfs-test-"));
@@ -102,6 +102,7 @@ for (const [index, { name, message }] of total.failures.entries()) {
   for (const line of lines.filter((text) => text.trim()).slice(0, failureLinesMax))
     console.log(`    ${line.slice(0, 300)}`);
 }
+if (total.failures.length > 0 && process.env.SEED) console.log(`\nSEED=${process.env.SEED}`);
 console.log(`\n${total.passed} passed, ${total.failures.length} failed`);
 process.exitCode = total.failures.length === 0 ? 0 : 1;
 
