@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { addressOf, type Log, noop, type Tracer } from "@quorumfs/core";
-import { installedVersion, processClock, systemClock, systemRandom } from "@quorumfs/platform";
+import { installedVersion, ownDirectory, processClock, systemClock, systemRandom } from "@quorumfs/platform";
 import type { HttpServing } from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
@@ -75,6 +75,7 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot): Promise<
   const { dataDirectory, metadataDirectory } = config;
   // With `--disks`, the main process has already refused a disk that may only be unmounted.
   const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
+  ownDirectory(dataDirectory, { stores: [join(storesDirectory, store)] });
   const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, store, log });
   // Where the certificate is renewed: at the configured SuperNodes, and once the node runs, at those that it knows.
   let superNodes = (): readonly string[] => [config.node.supernode];

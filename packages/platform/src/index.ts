@@ -11,6 +11,7 @@ export {
   type CertificateFromFiles,
   type CertificateFromFilesOptions,
 } from "./adapters/certificate-from-files.js";
+export { lockDirectory, ownDirectory } from "./adapters/directory-lock.js";
 export { lockFile, LockHeld } from "./adapters/file-lock.js";
 export {
   type CommandName,

@@ -121,8 +121,8 @@ function lock(path: string, lockPath: string): () => void {
   } catch (cause) {
     if (!(cause instanceof LockHeld)) throw cause;
     const message = cause.isCertain
-      ? `process ${cause.pid} is already downloading ${path}; wait until it ends`
-      : `process ${cause.pid} may already be downloading ${path}; wait until it ends or, if it is not quorumfs, delete ${lockPath}`;
+      ? `${cause.holder} is already downloading ${path}; wait until it ends`
+      : `${cause.holder} may already be downloading ${path}; wait until it ends or, if it is not quorumfs, delete ${lockPath}`;
     throw new QuorumError({ code: "resource_exhausted", message, cause });
   }
 }

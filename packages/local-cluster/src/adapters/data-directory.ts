@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
-import { volumeSpace } from "@quorumfs/platform";
+import { formatBytes, invalidArgument, noop, QuorumError } from "@quorumfs/core";
+import { lockDirectory, volumeSpace } from "@quorumfs/platform";
 
 /** Enough for an empty cluster's stores, its logs and some sample data. */
 const defaultFreeBytesMin = 256 * 2 ** 20;
@@ -18,8 +18,9 @@ interface Manifest {
 }
 
 /**
- * Creates the data directory of a local cluster, or checks that an existing one matches these settings.
+ * Locks the data directory of a local cluster, and creates it or checks that it matches these settings.
  *
+ * @returns a function that releases the lock
  * @throws QuorumError `invalid_argument`, `resource_exhausted` or `unavailable`, saying what to do
  */
 export function prepareDataDirectory(options: {
@@ -27,15 +28,19 @@ export function prepareDataDirectory(options: {
   nodes: number;
   replicas: number;
   freeBytesMin?: number;
-}): void {
+}): () => void {
   const { path, nodes, replicas, freeBytesMin = defaultFreeBytesMin } = options;
+  let unlock = noop;
   try {
     mkdirSync(path, { recursive: true });
+    unlock = lockDirectory(path);
     checkContents({ path, nodes, replicas });
     checkSpace(path, freeBytesMin);
     const manifest: Manifest = { replicas };
     writeFileSync(join(path, manifestFile), `${JSON.stringify(manifest)}\n`);
+    return unlock;
   } catch (cause) {
+    unlock();
     if (cause instanceof QuorumError) throw cause;
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new QuorumError({ code: "unavailable", message: `cannot use the data directory ${path}: ${reason}`, cause });
@@ -53,7 +58,7 @@ export function encryptionKeyFile(path: string, { create }: { readonly create: b
 }
 
 function checkContents({ path, nodes, replicas }: { path: string; nodes: number; replicas: number }): void {
-  const entries = readdirSync(path).filter((name) => name !== "logs");
+  const entries = readdirSync(path).filter((name) => name !== "logs" && name !== "LOCK");
   if (entries.length === 0) return;
   // 0 stands for an entry that is not a DataNode's directory.
   const ids = entries.map((name) => Number(dataNodeDirectory.exec(name)?.[1] ?? 0));

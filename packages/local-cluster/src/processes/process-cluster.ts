@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { addressOf, type Clock, type KeyPair, QuorumError } from "@quorumfs/core";
+import { addressOf, type Clock, type KeyPair, noop, QuorumError } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { describeExit, errorOfExit, type Exit, type Supervised, Supervisor } from "@quorumfs/service/process";
 import { encryptionKeyFile, gatewayDirectory, prepareDataDirectory } from "../adapters/data-directory.js";
@@ -68,16 +68,20 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
   const { timeoutMs = 30_000 } = options;
   checkSuperNodeCount(options.superNodes ?? 1, options.dataDir);
   await requireFreePorts(options);
-  prepareDataDirectory({ path: options.dataDir, nodes: options.nodes, replicas: options.replicas });
   const consolePort = await firstFreePort(consoleHost, options.consolePort);
   const s3Port = await firstFreePort(options.host, options.s3Port);
   const s3MetricsPort = await firstFreePort(
     consoleHost,
     options.s3MetricsPort ?? (s3Port && s3Port + metricsPortOffset),
   );
+  const unlock = prepareDataDirectory({ path: options.dataDir, nodes: options.nodes, replicas: options.replicas });
   const keyFile = encryptionKeyFile(options.dataDir, { create: options.encrypt === true });
   const dataNodeArgs = [...(options.dataNodeArgs ?? []), ...(keyFile === undefined ? [] : ["--encrypt-with", keyFile])];
-  const cluster = new ProcessCluster({ ...options, dataNodeArgs, consolePort, s3Port, s3MetricsPort }, systemClock());
+  const cluster = new ProcessCluster(
+    { ...options, dataNodeArgs, consolePort, s3Port, s3MetricsPort },
+    systemClock(),
+    unlock,
+  );
   try {
     await cluster.startAll(timeoutMs);
     return cluster;
@@ -132,6 +136,7 @@ export class ProcessCluster implements AsyncDisposable {
   readonly gateway: ProcessMember | undefined;
   readonly #options: ProcessClusterOptions;
   readonly #clock: Clock;
+  readonly #unlock: () => void;
   /** In the order in which they were started. */
   readonly #supervisors: Supervisor<MemberProcess>[] = [];
   /** Tells a member's supervisor that its process has died. A member has an entry from its first start on. */
@@ -141,8 +146,9 @@ export class ProcessCluster implements AsyncDisposable {
   #s3Key: KeyPair | undefined;
 
   /** Use {@link startProcessCluster}. */
-  constructor(options: ProcessClusterOptions, clock: Clock) {
+  constructor(options: ProcessClusterOptions, clock: Clock, unlock = noop) {
     this.#options = options;
+    this.#unlock = unlock;
     this.#clock = clock;
     this.superNode = this.#member("supernode", 0);
     const otherSuperNodes = superNodeOffsets(options).slice(1);
@@ -245,6 +251,7 @@ export class ProcessCluster implements AsyncDisposable {
   async #close(): Promise<void> {
     this.#emit({ kind: "stopping" });
     for (const supervisor of [...this.#supervisors].reverse()) await supervisor.close();
+    this.#unlock();
   }
 
   /** @param index the port offset from the first SuperNode */

@@ -4,13 +4,14 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { localError, lockFile, LockHeld, privateFile, systemRandom } from "@quorumfs/platform";
+import { invalidArgument } from "@quorumfs/core";
+import { localError, privateFile, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import type { ServerConfig } from "../config.js";
 import type { Role } from "../flags.js";
 import { systemFiles } from "../minio/adapters/system-files.js";
 import { refuseMinioData, storeName } from "../minio/drives.js";
+import { ownWhenFree } from "./own-when-free.js";
 
 export class DataDirectory {
   readonly secretFile: string;
@@ -24,16 +25,14 @@ export class DataDirectory {
     this.secretFile = config.secretFile ?? this.path("secret");
   }
 
-  /** Locks the directory until this process ends. @throws QuorumError */
+  /** Locks the directory until this process ends, after waiting for another server to stop. @throws QuorumError */
   static async open(config: ServerConfig): Promise<DataDirectory> {
     const directory = new DataDirectory(config);
     try {
       await directory.#open();
       return directory;
     } catch (cause) {
-      if (cause instanceof QuorumError) throw cause;
-      if (!(cause instanceof LockHeld)) throw localError(`cannot use ${config.dataDirectory}`, cause);
-      throw new QuorumError({ code: "unavailable", message: `another server uses ${config.dataDirectory}`, cause });
+      throw localError(`cannot use ${config.dataDirectory}`, cause);
     }
   }
 
@@ -110,7 +109,7 @@ export class DataDirectory {
       }
     }
     mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
-    process.once("exit", lockFile(this.path("lock")));
+    await ownWhenFree(this.#config);
     // The DataNodes create it anew. Kubernetes may have opened it to a group, which would keep them from using it.
     await rm(this.path("sockets"), { recursive: true, force: true });
     // `records` is the store of a DataNode, and `control` that of a SuperNode.

@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { noop, type QuorumError } from "@quorumfs/core";
-import { exposureWarning, installedVersion, processClock, systemRandom } from "@quorumfs/platform";
+import { exposureWarning, installedVersion, ownDirectory, processClock, systemRandom } from "@quorumfs/platform";
 import { createLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
 import { processFacts, runBinary } from "@quorumfs/service/process";
@@ -33,6 +33,7 @@ await runBinary({
   configOf: (values) => ({ ...binaryConfigOf(values), console: consoleSettingsOf(values) }),
   start: async (config) => {
     const secret = config.secretFile === undefined ? undefined : ClusterSecret.read(config.secretFile);
+    ownDirectory(config.dataDirectory, { stores: [join(config.dataDirectory, "control")] });
     const log = createLog({
       component: "supernode",
       id: config.superNode.port,

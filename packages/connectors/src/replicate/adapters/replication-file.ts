@@ -25,7 +25,7 @@ export class ReplicationFile {
       if (!(cause instanceof LockHeld)) throw localError(`cannot write ${this.path}`, cause);
       throw new QuorumError({
         code: "resource_exhausted",
-        message: `process ${cause.pid} is already running this replication; add --status to see its lag`,
+        message: `${cause.holder} is already running this replication; add --status to see its lag`,
         cause,
       });
     }

@@ -6,10 +6,9 @@
  * the number that determines its ports, and whether it has been used before.
  */
 import { type Log, QuorumError } from "@quorumfs/core";
-import { systemClock } from "@quorumfs/platform";
+import { ownDirectory, systemClock } from "@quorumfs/platform";
 import type { ProcessLog } from "@quorumfs/service/log";
 import type { Running } from "@quorumfs/service/process";
-import { lockDirectory } from "@quorumfs/storage";
 import { Disks, type RosterEntry, rosterFor } from "../disks.js";
 import { hasStore, rosterFile, storedMachineName } from "./machine-directory.js";
 import {
@@ -45,8 +44,7 @@ export async function startDisks(options: DisksOptions): Promise<Running> {
     const message = `--data-dir ${dataDirectory} holds a store, which --disks would leave unused; list it in --disks, and choose another --data-dir`;
     throw new QuorumError({ code: "invalid_argument", message });
   }
-  // The process holds the lock until it ends.
-  process.once("exit", lockDirectory(dataDirectory));
+  ownDirectory(dataDirectory);
   const file = rosterFile(dataDirectory);
   const roster = rosterFor(options.disks, await file.read());
   const count = roster.length;

@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { invalidArgument } from "@quorumfs/core";
+import { lockDirectory } from "@quorumfs/platform";
 import type { Running } from "@quorumfs/service/process";
 import { processCount, type ProcessesSetting } from "../process-count.js";
 import { countStores, rosterFile, storedMachineName } from "./machine-directory.js";
@@ -32,6 +33,8 @@ export async function startMachine<Config>(options: MachineOptions<Config>): Pro
   const count = processCount(options.processes, { stores: storeCount, cores: availableParallelism() });
   // The last process has the highest ports: if they are out of range, fail before anything starts.
   configFor({ number: count, count, machine: options.machine });
+  // The first child will own the directory. If another service does, fail before its machine gets a name.
+  if (count > 1) lockDirectory(dataDirectory)();
   const machine = options.machine ?? (await storedMachineName(dataDirectory, { create: count > 1 }));
   if (count === 1) return startNode({ number: 1, count, machine });
 

@@ -1,0 +1,73 @@
+/**
+ * The line in a lock file: `PID START BOOT kernel-lock PID HOST`. It names the holder for messages.
+ *
+ * Releases up to 0.3.0 take no kernel lock. They write and read only the first three words: a process id, that
+ * process's start time (ids are reused), and the machine's boot id. So we write those for them, and check theirs.
+ */
+import { readFileSync } from "node:fs";
+import { hostname } from "node:os";
+import { isNodeError } from "./local-error.js";
+
+export interface Holder {
+  /** In the holder's own container; 0 if unknown. */
+  readonly pid: number;
+  readonly host: string | undefined;
+}
+
+const marker = "kernel-lock";
+const unknown = "-";
+
+export function holderLine({ hasKernelLock, guardsData }: { hasKernelLock: boolean; guardsData: boolean }): string {
+  // An earlier release in another container cannot see our process, and would take the lock over. It does see a
+  // process 1, and stops if it cannot tell whether that is the holder.
+  const forEarlierReleases = guardsData ? [1, unknown] : [process.pid, startTimeOf(process.pid)];
+  const ours = hasKernelLock ? [marker, process.pid, hostname()] : [];
+  return `${[...forEarlierReleases, bootId(), ...ours].join(" ")}\n`;
+}
+
+export function holderOf(line: string): Holder {
+  const [firstPid, , , kind, pid, host] = line.trim().split(" ");
+  return kind === marker ? { pid: Number(pid) || 0, host } : { pid: Number(firstPid) || 0, host: undefined };
+}
+
+/**
+ * Whether the line was written without a kernel lock by a process that still runs.
+ *
+ * @returns `maybe` if a process has its id, but /proc is missing or hides it (`hidepid`, systemd's `ProtectProc`)
+ */
+export function isHeldByProcessId(line: string): "yes" | "no" | "maybe" {
+  const [first, start = unknown, boot = unknown, kind] = line.trim().split(" ");
+  const pid = Number(first);
+  if (kind !== undefined || !Number.isInteger(pid) || pid < 1 || pid === process.pid) return "no";
+  if (boot !== unknown && ![boot, unknown].includes(bootId())) return "no";
+  // Read the start time before probing with signal 0, so that the probe detects a process that exits in between.
+  const currentStart = startTimeOf(pid);
+  try {
+    process.kill(pid, 0);
+  } catch (error) {
+    if (!isNodeError(error) || error.code !== "EPERM") return "no";
+  }
+  if (start === unknown || currentStart === unknown) return "maybe";
+  return currentStart === start ? "yes" : "no";
+}
+
+/** In ticks since boot; `ended` for a zombie, which no longer holds anything. */
+function startTimeOf(pid: number): string {
+  const stat = readProc(`${pid}/stat`);
+  // The second field, the command in parentheses, may contain anything. After it, the state is the first field and the
+  // start time the 20th.
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return fields[0] === "Z" || fields[0] === "X" ? "ended" : (fields[19] ?? unknown);
+}
+
+function bootId(): string {
+  return readProc("sys/kernel/random/boot_id");
+}
+
+function readProc(name: string): string {
+  try {
+    return readFileSync(`/proc/${name}`, "utf8").trim();
+  } catch {
+    return unknown;
+  }
+}
