@@ -30,7 +30,8 @@ export async function startWorkers({
   readonly count: number;
   readonly log: Log;
 }): Promise<WorkerProcesses> {
-  cluster.setupPrimary({ stdio: ["ignore", "ignore", "inherit", "ipc"] });
+  // A worker of `quorumfs-server` takes the end of its input for the end of its parent, so it gets a pipe.
+  cluster.setupPrimary({ stdio: ["pipe", "ignore", "inherit", "ipc"] });
   let isClosing = false;
   /**
    * The workers by number, from 1 to `count`. A replacement reuses its predecessor's number, to avoid new metric
