@@ -1,4 +1,5 @@
 export { type ContentFilesOptions, openContentFiles } from "./adapters/content-files.js";
+export { type DamagedStore, type DamagedStoreOptions, readDamagedStore } from "./adapters/damaged-store.js";
 export { lockDirectory } from "./adapters/directory-lock.js";
 export { type CommittedGroup, openLmdbDisk } from "./adapters/lmdb-disk.js";
 export { hasDataKeys, KeyRing } from "./adapters/key-ring.js";
@@ -11,5 +12,12 @@ export type { DiskProbe } from "./content/disk-probe.js";
 export type { OpenDirectory } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";
 export { hasLostCommits, lostCommitsWrite } from "./journal/lost-commits.js";
-export { SealedTable } from "./sealed-table.js";
+export {
+  isInRange,
+  type LostRange,
+  type SalvagedRow,
+  type SalvagedTable,
+  soleKeyOf,
+} from "./salvage/salvaged-table.js";
+export { isSealedRow, SealedTable } from "./sealed-table.js";
 export { watchedDisk } from "./watched-disk.js";

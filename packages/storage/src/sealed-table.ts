@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { QuorumError, type Table, type TableWrite } from "@quorumfs/core";
-import { differByOneBit, flippedBit, isSingleBit } from "./journal/flipped-bit.js";
+import { differByOneBit, flippedBit, isSingleBit, keysOneBitAway } from "./journal/flipped-bit.js";
 
 const checksumBytes = 4;
 const lowestKey = new Uint8Array(1);
@@ -59,16 +59,8 @@ export class SealedTable {
   }
 
   #unseal(key: Uint8Array, row: Uint8Array): Uint8Array {
-    if (row.length >= checksumBytes) {
-      const value = valueOf(row);
-      const difference = checksumOf(key, value) ^ checksumIn(row);
-      if (difference === 0 || isSingleBit(difference)) return value;
-      const bit = flippedBit(value.length, difference);
-      if (bit !== undefined) {
-        value[bit >>> 3] = (value[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
-        return value;
-      }
-    }
+    const value = unsealed(key, row);
+    if (value) return value;
     const name = `row ${Buffer.from(key).toString("latin1")} of table ${this.#table.name}`;
     throw new QuorumError({ code: "corrupt", message: `${name} is damaged, and there is no other copy of it` });
   }
@@ -77,6 +69,23 @@ export class SealedTable {
     const rows = this.#table.range({ start: lowestKey });
     return [...rows].map(({ key, value }) => ({ key: Buffer.from(key), row: Buffer.from(value) }));
   }
+}
+
+/** The row check of a sealed table: whether the row can be read under this key. */
+export function isSealedRow(key: Uint8Array, row: Uint8Array): boolean {
+  return unsealed(key, row) !== undefined;
+}
+
+/** The value of a sealed row, with a single flipped bit corrected. Undefined if it is damaged beyond that. */
+export function unsealed(key: Uint8Array, row: Uint8Array): Buffer | undefined {
+  if (row.length < checksumBytes) return undefined;
+  const value = valueOf(row);
+  const difference = checksumOf(key, value) ^ checksumIn(row);
+  if (difference === 0 || isSingleBit(difference)) return value;
+  const bit = flippedBit(value.length, difference);
+  if (bit === undefined) return undefined;
+  value[bit >>> 3] = (value[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
+  return value;
 }
 
 /** Returns a copy, because the caller may correct a bit in it. */
@@ -96,12 +105,4 @@ function checksumOf(key: Uint8Array, value: Uint8Array): number {
 
 function isIntact(key: Uint8Array, row: Uint8Array): boolean {
   return row.length >= checksumBytes && checksumOf(key, valueOf(row)) === checksumIn(row);
-}
-
-function keysOneBitAway(key: Uint8Array): readonly Uint8Array[] {
-  return Array.from({ length: key.length * 8 }, (_, bit) => {
-    const candidate = Buffer.from(key);
-    candidate[bit >>> 3] = (candidate[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
-    return candidate;
-  });
 }

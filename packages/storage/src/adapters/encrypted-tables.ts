@@ -13,11 +13,10 @@ import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { RowCipher } from "../encryption/row-cipher.js";
 import type { TreeChange } from "../tree/node-change.js";
 import { emptyTree, OrderedTree } from "../tree/ordered-tree.js";
-import { decodeRoot, encodeRoot, type TreeRoot } from "../tree/tree-root.js";
+import { decodeRoot, encodeRoot, rootRow, rowKeyOf, rowNumberOf, type TreeRoot } from "../tree/tree-root.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
 
-const rowsTable = "encrypted";
-const rootRow = 0;
+export const rowsTable = "encrypted";
 const tablesMax = 250;
 
 /** Changes applied or rows encrypted per event loop turn. Each takes about 20 µs. */
@@ -26,8 +25,6 @@ const itemsPerTurn = 64;
 // Limits of one rewrite step: rows checked for an old data key, and bytes re-encrypted.
 const rowsPerRewrite = 1024;
 const bytesPerRewrite = 256 * 1024;
-
-const keyBytes = 6;
 
 /** A row's number and content. Undefined content means that the row is deleted. */
 type Row = readonly [number: number, bytes: Uint8Array | undefined];
@@ -117,11 +114,11 @@ export class EncryptedTables implements Tables {
     let lastRow = this.#lastCheckedRow;
     let rowsChecked = 0;
     let bytes = 0;
-    for (const { key, value } of this.#rows.range({ start: keyOf(lastRow + 1) })) {
+    for (const { key, value } of this.#rows.range({ start: rowKeyOf(lastRow + 1) })) {
       if (rowsChecked === rowsPerRewrite || bytes >= bytesPerRewrite) break;
       rowsChecked += 1;
       const id = Buffer.from(key);
-      lastRow = id.readUIntBE(0, keyBytes);
+      lastRow = rowNumberOf(id) ?? lastRow + 1;
       // A damaged row is re-encrypted with whatever is still readable.
       const plaintext = this.#cipher.isOutdated(value) ? this.#cipher.decrypt(id, value) : undefined;
       if (!plaintext) continue;
@@ -170,13 +167,13 @@ export class EncryptedTables implements Tables {
 
   #encryptRows(rows: readonly Row[]): readonly LmdbWrite[] {
     return rows.map(([id, bytes]) => {
-      const key = keyOf(id);
+      const key = rowKeyOf(id);
       return { table: rowsTable, key, value: bytes && this.#cipher.encrypt(key, bytes) };
     });
   }
 
   #read(id: number): Buffer | undefined {
-    const key = keyOf(id);
+    const key = rowKeyOf(id);
     const row = this.#rows.get(key);
     return row && this.#cipher.decrypt(key, row);
   }
@@ -232,12 +229,6 @@ class EncryptedTable implements Table {
 
 function prefixOf({ number }: TableState): string {
   return String.fromCharCode(number);
-}
-
-function keyOf(id: number): Buffer {
-  const key = Buffer.allocUnsafe(keyBytes);
-  key.writeUIntBE(id, 0, keyBytes);
-  return key;
 }
 
 function latin1(bytes: Uint8Array): string {

@@ -8,11 +8,12 @@ import { randomBytes } from "node:crypto";
 import type { Log } from "@quorumfs/core";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { FrameCipher } from "../encryption/frame-cipher.js";
-import { saltBytes } from "../journal/frame.js";
+import { highestFrameNumber, saltBytes } from "../journal/frame.js";
 import { Layer } from "../journal/layer.js";
-import { journalTable, lostCommitsWrite } from "../journal/lost-commits.js";
-import { framesToReplay } from "../journal/recovery.js";
-import { SealedTable } from "../sealed-table.js";
+import { journalTable, lostCommitsKey, lostCommitsWrite } from "../journal/lost-commits.js";
+import { framesIn, framesToReplay } from "../journal/recovery.js";
+import type { SalvagedTable } from "../salvage/salvaged-table.js";
+import { SealedTable, unsealed } from "../sealed-table.js";
 import { isLabelled, readSegments, resetSegments } from "./journal-file.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
 
@@ -29,6 +30,8 @@ const rows = {
   /** The salt of a run that has left nothing in the journal that the tables lack. */
   drained: Buffer.from("drained"),
 };
+
+type Meta = Pick<SealedTable, "get">;
 
 export interface ReplayResult {
   /** The salt for new frames. */
@@ -51,9 +54,8 @@ export function replay(
   const meta = new SealedTable(tables.table(journalTable));
   const segments = readSegments(directory);
   const id = meta.get(rows.id) ?? randomBytes(idBytes);
-  const hasLabels = segments.every((segment) => segment && isLabelled(segment, id));
-  const isComplete = namesLastRun(meta, rows.labelled) ? hasLabels : !segments.includes(undefined);
-  const areCommitsLost = !isComplete && meta.get(rows.salt) !== undefined && !namesLastRun(meta, rows.drained);
+  const hasLabels = areLabelled(segments, id);
+  const areCommitsLost = lacksSegment(meta, hasLabels, segments);
   const { layer, applied } = missingWrites(meta, { segments, keys, stopsAtGap: areCommitsLost });
   const salt = randomBytes(saltBytes);
   const writes = [...writesOf(layer), appliedWrite(meta, applied), metaWrite(meta, rows.salt, salt)];
@@ -75,6 +77,71 @@ export function replay(
   return { salt, applied, cipher: keys && new FrameCipher({ keys, number: keys.current.number, salt }) };
 }
 
+/**
+ * The writes that a damaged store's tables lack, also those after a frame that is lost.
+ *
+ * @param table the store's {@link journalTable}
+ * @param options.isNewest false if the tables may be those of an earlier commit
+ */
+export function salvageJournal(
+  table: SalvagedTable,
+  options: {
+    readonly segments: readonly (Buffer | undefined)[];
+    readonly keys: DataKeys | undefined;
+    readonly isNewest: boolean;
+  },
+): {
+  /** By table, and by key in Latin-1. */
+  readonly changes: ReadonlyMap<string, ReadonlyMap<string, Buffer | undefined>>;
+  readonly applied: number;
+  readonly areCommitsLost: boolean;
+} {
+  const { keys, isNewest } = options;
+  const meta: Meta = { get: (key) => unsealed(key, table.get(key) ?? new Uint8Array()) };
+  const { applied: inTables, salt, cipher } = lastRunOf(meta, keys);
+  const segments = options.segments.filter((segment) => segment !== undefined);
+  const frames = segments
+    .flatMap((segment) => (salt ? framesIn(segment, salt, cipher) : []))
+    .filter(({ number }) => number > inTables)
+    .sort((a, b) => a.number - b.number);
+  const changes = new Map<string, Map<string, Buffer | undefined>>();
+  for (const { table: name, key, value } of frames.flatMap(({ writes }) => writes)) {
+    const values = changes.get(name) ?? new Map<string, Buffer | undefined>();
+    changes.set(name, values.set(key, value?.frame.subarray(value.start, value.end)));
+  }
+  const applied = frames.at(-1)?.number ?? inTables;
+  const id = meta.get(rows.id);
+  const hasLabels = id !== undefined && areLabelled(options.segments, id);
+  // A later commit may have begun another run, whose salt is unknown.
+  const mayLackRun = !isNewest && (!hasLabels || segments.some((segment) => highestFrameNumber(segment) > applied));
+  const areCommitsLost =
+    table.lost.length > 0 ||
+    meta.get(lostCommitsKey) !== undefined ||
+    applied !== inTables + frames.length ||
+    lacksSegment(meta, hasLabels, options.segments) ||
+    mayLackRun;
+  return { changes, applied, areCommitsLost };
+}
+
+function areLabelled(segments: readonly (Buffer | undefined)[], id: Uint8Array): boolean {
+  return segments.every((segment) => segment && isLabelled(segment, id));
+}
+
+/** Whether a segment is missing or foreign, and may have held frames that the tables lack. */
+function lacksSegment(meta: Meta, hasLabels: boolean, segments: readonly (Buffer | undefined)[]): boolean {
+  const isComplete = namesLastRun(meta, rows.labelled) ? hasLabels : !segments.includes(undefined);
+  return !isComplete && meta.get(rows.salt) !== undefined && !namesLastRun(meta, rows.drained);
+}
+
+function lastRunOf(meta: Meta, keys: DataKeys | undefined) {
+  const stored = meta.get(rows.applied);
+  const applied = stored ? Buffer.from(stored).readUIntLE(0, 6) : 0;
+  const salt = meta.get(rows.salt);
+  const dataKey = keys && meta.get(rows.dataKey);
+  const cipher = dataKey && salt && new FrameCipher({ keys, number: Buffer.from(dataKey).readUInt16LE(), salt });
+  return { applied, salt, cipher };
+}
+
 function missingWrites(
   meta: SealedTable,
   options: {
@@ -85,11 +152,7 @@ function missingWrites(
 ): { readonly layer: Layer; readonly applied: number } {
   const { keys, stopsAtGap } = options;
   const segments = options.segments.filter((segment) => segment !== undefined);
-  const stored = meta.get(rows.applied);
-  const applied = stored ? Buffer.from(stored).readUIntLE(0, 6) : 0;
-  const salt = meta.get(rows.salt);
-  const dataKey = keys && meta.get(rows.dataKey);
-  const cipher = dataKey && salt && new FrameCipher({ keys, number: Buffer.from(dataKey).readUInt16LE(), salt });
+  const { applied, salt, cipher } = lastRunOf(meta, keys);
   const frames = salt ? framesToReplay({ segments, salt, applied, cipher, stopsAtGap }) : [];
   const layer = new Layer();
   for (const { writes } of frames) layer.add(writes);
@@ -116,7 +179,7 @@ export function* writesOf(layer: Layer): Generator<LmdbWrite> {
   }
 }
 
-function namesLastRun(meta: SealedTable, key: Buffer): boolean {
+function namesLastRun(meta: Meta, key: Buffer): boolean {
   const [named, salt] = [meta.get(key), meta.get(rows.salt)];
   return named !== undefined && salt !== undefined && Buffer.compare(named, salt) === 0;
 }

@@ -13,7 +13,7 @@ import type { LmdbTables, LmdbWrite, Tables } from "./lmdb-tables.js";
 const rowsPerStep = 256;
 const bytesPerStep = 256 * 1024;
 
-const moveTable = "quorumfs.move";
+export const moveTable = "quorumfs.move";
 const positionKey = Buffer.from("position");
 const zeroByte = Buffer.of(0);
 const emptyKey = Buffer.alloc(0);
@@ -26,8 +26,12 @@ interface Position {
   readonly after: Buffer;
 }
 
+interface Readable {
+  table(name: string): Pick<Table, "get">;
+}
+
 /** Whether all rows of the plaintext store have reached the encrypted one. */
-export function isMoveComplete(encrypted: EncryptedTables): boolean {
+export function isMoveComplete(encrypted: Readable): boolean {
   return readPosition(encrypted)?.table === "";
 }
 
@@ -153,7 +157,7 @@ class MovingTable implements Table {
   }
 }
 
-function readPosition(encrypted: EncryptedTables): Position | undefined {
+function readPosition(encrypted: Readable): Position | undefined {
   const row = encrypted.table(moveTable).get(positionKey);
   if (!row) return undefined;
   const bytes = Buffer.from(row);

@@ -9,6 +9,7 @@ import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, stat
 import { dirname, join } from "node:path";
 import { formatBytes, QuorumError } from "@quorumfs/core";
 import { volumeSpace } from "@quorumfs/platform";
+import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { EncryptedTables } from "./encrypted-tables.js";
 import { type DamageOptions, LmdbTables, type Tables } from "./lmdb-tables.js";
@@ -40,6 +41,8 @@ export function openTables(
   removeUnfinishedCopy(directory);
   const plainDirectory = join(directory, "plain");
   if (!isEncrypted(directory)) setPlainAside(directory, plainDirectory);
+  // Anything longer is a store that an older release has created in place of a lost notice.
+  else if (!hasNotice(directory) && bytesIn(directory) <= notice.length) writeNotice(directory);
   const encryptedDirectory = join(directory, "encrypted");
   mkdirSync(encryptedDirectory, { recursive: true });
   const encrypted = encryptedTables(new ShrinkingTables(encryptedDirectory, options).start(), keys);
@@ -63,8 +66,18 @@ export function openTables(
 }
 
 export function isEncrypted(directory: string): boolean {
+  // Only older releases need the notice, so damage to it must not matter.
+  return existsSync(join(directory, "encrypted", "data.mdb")) || hasNotice(directory);
+}
+
+function hasNotice(directory: string): boolean {
   const path = join(directory, "data.mdb");
-  return existsSync(path) && statSync(path).size === notice.length && readFileSync(path, "utf8") === notice;
+  try {
+    return existsSync(path) && statSync(path).size === notice.length && readFileSync(path, "utf8") === notice;
+  } catch (error) {
+    if (isUnreadable(error)) return false;
+    throw error;
+  }
 }
 
 export function keyNeededError(directory: string): QuorumError {
@@ -88,9 +101,9 @@ function encryptedTables(lmdb: Tables, keys: DataKeys): EncryptedTables {
  * @throws QuorumError `resource_exhausted`
  */
 export function requireRoomToEncrypt(directory: string): void {
-  const bytesIn = (part: string) => statSync(join(directory, part, "data.mdb"), { throwIfNoEntry: false })?.size ?? 0;
   const hasBegun = isEncrypted(directory);
-  const neededBytes = bytesIn(hasBegun ? "plain" : ".") * growthMax - bytesIn("encrypted");
+  const neededBytes =
+    bytesIn(join(directory, hasBegun ? "plain" : ".")) * growthMax - bytesIn(join(directory, "encrypted"));
   if (neededBytes <= 0) return;
   const { freeBytes } = volumeSpace(directory);
   if (freeBytes >= neededBytes) return;
@@ -114,6 +127,15 @@ function setPlainAside(directory: string, plainDirectory: string): void {
     syncDirectory(plainDirectory);
     syncDirectory(directory);
   }
+  writeNotice(directory);
+}
+
+function bytesIn(directory: string): number {
+  return statSync(join(directory, "data.mdb"), { throwIfNoEntry: false })?.size ?? 0;
+}
+
+function writeNotice(directory: string): void {
+  const path = join(directory, "data.mdb");
   const draft = `${path}.new`;
   writeFileSync(draft, notice, { flush: true });
   renameSync(draft, path);

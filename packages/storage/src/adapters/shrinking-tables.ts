@@ -194,6 +194,8 @@ export class ShrinkingTables implements Tables {
       throw new QuorumError({ code: "internal", message: `the copy of table ${differing} has other rows` });
     }
     const bytesBefore = original.usedBytes + original.reusableBytes;
+    // After damage, the commit before the newest may stand in for it (`damaged-store.ts`), so that must be whole too.
+    await tables.apply(this.#nextRows({ tables, positions: new Map() }).slice(0, 1));
     await tables.close();
     await original.replaceWith(copyDirectoryOf(this.#directory));
     await this.#discardCopy();

@@ -20,3 +20,13 @@ export function exhaustionOf(error: unknown): QuorumError | undefined {
   const what = code === "EMFILE" || code === "ENFILE" ? "too many open files" : "the disk is full";
   return new QuorumError({ code: "resource_exhausted", message: `${what} (${code})`, cause: error });
 }
+
+/** Whether the disk or the file system could not read a sector. The last two are failed checksums, on ext4 and XFS. */
+export function isUnreadable(error: unknown): boolean {
+  const errno = typeof error === "object" && error !== null && "errno" in error ? error.errno : undefined;
+  return systemCodeOf(error) === "EIO" || errno === -badMessageErrno || errno === -uncleanErrno;
+}
+
+// EBADMSG and EUCLEAN on Linux, for which Node.js has no names.
+const badMessageErrno = 74;
+const uncleanErrno = 117;

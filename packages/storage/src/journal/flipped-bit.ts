@@ -6,6 +6,8 @@
  * A frame torn by a crash is mistaken for one with a flipped bit with a probability of about (its length in bits) /
  * 2^32. It was never acknowledged, so either outcome is valid, and any garbage rows from it fail their own checksums.
  */
+import { Buffer } from "node:buffer";
+
 /** The reflected polynomial of zlib's CRC-32. */
 const polynomial = 0xedb88320;
 
@@ -52,4 +54,12 @@ export function differsByOneBitAt(a: Uint8Array, b: Uint8Array, offset: number):
     hasDifference = true;
   }
   return hasDifference;
+}
+
+export function keysOneBitAway(key: Uint8Array): readonly Buffer[] {
+  return Array.from({ length: key.length * 8 }, (_, bit) => {
+    const candidate = Buffer.from(key);
+    candidate[bit >>> 3] = (candidate[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
+    return candidate;
+  });
 }

@@ -157,6 +157,19 @@ export function decodeFrame(
   return text && { frame: { number, writes: checkedWrites(text, number) }, end };
 }
 
+/** The highest number of a frame in a segment, of any run; 0 if there is none. Needs neither salt nor key. */
+export function highestFrameNumber(segment: Buffer): number {
+  let highest = 0;
+  for (let offset = 0; offset + headerBytes <= segment.length; offset += frameAlign) {
+    const length = segment.readUInt32LE(offset + lengthOffset);
+    if (length < headerBytes || offset + length > segment.length) continue;
+    if (crc32(segment.subarray(offset + lengthOffset, offset + length)) !== segment.readUInt32LE(offset + crcOffset))
+      continue;
+    highest = Math.max(highest, segment.readUIntLE(offset + numberOffset, 6));
+  }
+  return highest;
+}
+
 function checkedWrites(frame: Buffer, number: number): readonly FramedWrite[] {
   try {
     return [...framedWrites(frame)];

@@ -8,13 +8,13 @@ import { SealedTable } from "../sealed-table.js";
 
 /** The journal's metadata. It is used as a `SealedTable`, which adds a checksum to each row; it does not encrypt. */
 export const journalTable = "quorumfs.journal";
-const markKey = Buffer.from("lost-commits");
+export const lostCommitsKey = Buffer.from("lost-commits");
 
 export function hasLostCommits(disk: Pick<Disk, "table">): boolean {
-  return new SealedTable(disk.table(journalTable)).get(markKey) !== undefined;
+  return new SealedTable(disk.table(journalTable)).get(lostCommitsKey) !== undefined;
 }
 
 /** The write that sets or clears the mark. */
 export function lostCommitsWrite(disk: Pick<Disk, "table">, areLost: boolean): TableWrite {
-  return new SealedTable(disk.table(journalTable)).write(markKey, areLost ? Uint8Array.of(1) : undefined);
+  return new SealedTable(disk.table(journalTable)).write(lostCommitsKey, areLost ? Uint8Array.of(1) : undefined);
 }

@@ -39,7 +39,7 @@ export function framesToReplay(options: {
 }
 
 /** Tries every offset at which a frame may start, including those after a damaged frame. */
-function framesIn(segment: Buffer, salt: Uint8Array, cipher: FrameCipher | undefined): Frame[] {
+export function framesIn(segment: Buffer, salt: Uint8Array, cipher: FrameCipher | undefined): Frame[] {
   const frames: Frame[] = [];
   for (let offset = 0; offset < segment.length;) {
     const decoded = decodeFrame(segment, offset, salt, cipher) ?? decodeCorrectedFrame(segment, offset, salt, cipher);

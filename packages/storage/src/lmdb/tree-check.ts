@@ -79,12 +79,18 @@ export function findTreeDamage(file: PageFile, commitToCheck?: Commit): TreeDama
 export function newestCommit(file: PageFile): Commit {
   const metas = file.read(0, metaPages);
   const [first, second] = [metas.subarray(pageHeaderBytes), metas.subarray(file.pageBytes + pageHeaderBytes)];
-  const newest = numberAt(first, metaOffsets.txn) > numberAt(second, metaOffsets.txn) ? first : second;
+  const isFirstNewer = numberAt(first, metaOffsets.txn) > numberAt(second, metaOffsets.txn);
+  return commitIn(isFirstNewer ? metas : metas.subarray(file.pageBytes));
+}
+
+/** @throws TreeDamage */
+export function commitIn(metaPage: Buffer): Commit {
+  const meta = metaPage.subarray(pageHeaderBytes);
   return {
-    txn: numberAt(newest, metaOffsets.txn),
-    lastPage: numberAt(newest, metaOffsets.lastPage),
-    main: treeAt(newest, metaOffsets.mainTree),
-    free: treeAt(newest, metaOffsets.freeTree, treeFlags.numbers),
+    txn: numberAt(meta, metaOffsets.txn),
+    lastPage: numberAt(meta, metaOffsets.lastPage),
+    main: treeAt(meta, metaOffsets.mainTree),
+    free: treeAt(meta, metaOffsets.freeTree, treeFlags.numbers),
   };
 }
 
@@ -92,7 +98,7 @@ export function newestCommit(file: PageFile): Commit {
  * Returns the tables by name.
  * @throws TreeDamage
  */
-export function tablesOf(file: PageFile, commit: Commit): ReadonlyMap<string, Tree> {
+export function tablesOf(file: PageFile, commit: Omit<Commit, "free">): ReadonlyMap<string, Tree> {
   return new TreeCheck(file, commit).tables(commit.main);
 }
 

@@ -18,11 +18,11 @@ export const pageHeaderBytes = 24;
 const branchFlag = 1;
 const leafFlag = 2;
 
-const nodeHeaderBytes = 8;
-const overflowNodeFlag = 1;
+export const nodeHeaderBytes = 8;
+export const overflowNodeFlag = 1;
 const subTreeNodeFlag = 2;
 /** The size of a leaf's reference to an overflow value: page number, txn and page count. */
-const overflowBytes = 24;
+export const overflowBytes = 24;
 
 /** The file's structure is invalid. The message is for humans only. */
 export class TreeDamage extends Error {

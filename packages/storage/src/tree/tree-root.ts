@@ -13,6 +13,22 @@ import type { TreeState } from "./ordered-tree.js";
 const format = 1;
 const offsets = { checksum: 2, root: 6, nextRow: 12, tables: 18 } as const;
 const tableHeadBytes = 8;
+const rowKeyBytes = 6;
+
+/** The number of the row that holds this encoding. */
+export const rootRow = 0;
+
+/** The key under which a row of the tree is stored. */
+export function rowKeyOf(id: number): Buffer {
+  const key = Buffer.allocUnsafe(rowKeyBytes);
+  key.writeUIntBE(id, 0, rowKeyBytes);
+  return key;
+}
+
+/** @returns undefined if the key is damaged */
+export function rowNumberOf(key: Buffer): number | undefined {
+  return key.length === rowKeyBytes ? key.readUIntBE(0, rowKeyBytes) : undefined;
+}
 
 export interface TableState {
   /** The table's number, which is the first byte of each of its keys in the tree. */
@@ -46,11 +62,12 @@ export function encodeRoot({ treeState, tables }: TreeRoot): Buffer {
 export function decodeRoot(bytes: Buffer): TreeRoot | undefined {
   if (bytes.length < offsets.tables) return undefined;
   const storedFormat = bytes.readUInt16LE();
+  // Damage to the start of the row garbles all of it, the format too.
+  if (crc32(bytes.subarray(offsets.root)) !== bytes.readUInt32LE(offsets.checksum)) return undefined;
   if (storedFormat !== format) {
     const message = `the encrypted store has format ${storedFormat}, and this release knows only ${format}; start a newer release`;
     throw new QuorumError({ code: "unavailable", message });
   }
-  if (crc32(bytes.subarray(offsets.root)) !== bytes.readUInt32LE(offsets.checksum)) return undefined;
   const tables = new Map<string, TableState>();
   for (let offset: number = offsets.tables; offset < bytes.length;) {
     const end = offset + tableHeadBytes + bytes.readUInt8(offset + 7);

@@ -1,0 +1,149 @@
+/** What can be read of one table of a damaged store, and the parts from which both kinds of tree assemble that. */
+import { Buffer } from "node:buffer";
+import type { RowCheck } from "../lmdb/page-cache.js";
+
+/** The unit in which a disk loses data. */
+export const sectorBytes = 512;
+
+export interface SalvagedRow {
+  readonly key: Buffer;
+  readonly value: Buffer;
+}
+
+/** The keys from `start` (inclusive; empty for the lowest) to `end` (exclusive; undefined for no limit). */
+export interface LostRange {
+  readonly start: Buffer;
+  readonly end: Buffer | undefined;
+}
+
+export interface SalvagedTable {
+  /** In key order. If the table has a row check, each has passed it; otherwise the caller must verify the values. */
+  rows(): Iterable<SalvagedRow>;
+  get(key: Uint8Array): Buffer | undefined;
+  /**
+   * Sorted and disjoint. A key in one of these that has no row may have had one. A row within a range is as good as any
+   * other. If the key of a lost row is known, its range holds that key alone; see {@link soleKeyOf}.
+   */
+  readonly lost: readonly LostRange[];
+}
+
+/** The tables of one commit. */
+export interface SalvagedTables {
+  /** Undefined if the list of tables is lost. */
+  readonly tables: ReadonlyMap<string, SalvagedTable> | undefined;
+  /** What was found wrong, for people. */
+  readonly damage: readonly string[];
+}
+
+export type RowChecks = Readonly<Record<string, RowCheck>>;
+
+/** A row whose value is read only when it is needed. */
+export interface LeafRow {
+  readonly key: Buffer;
+  value(): Buffer;
+}
+
+/** Rows that are stored together. They are read again for each use, so that a store need not fit into memory. */
+export interface SalvagedLeaf {
+  readonly first: Buffer;
+  readonly last: Buffer;
+  rows(): readonly LeafRow[];
+}
+
+export const allKeys: LostRange = { start: Buffer.alloc(0), end: undefined };
+
+export function keyAfter(key: Buffer): Buffer {
+  return Buffer.concat([key, Buffer.of(0)]);
+}
+
+export function rangeOfKey(key: Buffer): LostRange {
+  return { start: Buffer.from(key), end: keyAfter(key) };
+}
+
+/** The key of a range that holds only one. */
+export function soleKeyOf({ start, end }: LostRange): Buffer | undefined {
+  return end?.equals(keyAfter(start)) ? start : undefined;
+}
+
+export function isInRange(key: Uint8Array, { start, end }: LostRange): boolean {
+  return Buffer.compare(start, key) <= 0 && (!end || Buffer.compare(key, end) < 0);
+}
+
+/** Sorts ranges, and joins those that overlap. Ranges that only touch stay apart, so that no name is lost. */
+export function joinedRanges(ranges: readonly LostRange[]): readonly LostRange[] {
+  const joined: LostRange[] = [];
+  for (const range of [...ranges].sort((a, b) => Buffer.compare(a.start, b.start))) {
+    if (range.end && Buffer.compare(range.start, range.end) >= 0) continue;
+    const last = joined.at(-1);
+    if (!last || !isInRange(range.start, last)) joined.push(range);
+    else if (last.end && isInRange(last.end, range)) joined[joined.length - 1] = { start: last.start, end: range.end };
+  }
+  return joined;
+}
+
+/** @returns undefined if there are no rows */
+export function leafOf(rows: readonly LeafRow[], read: () => readonly LeafRow[]): SalvagedLeaf | undefined {
+  const [first, last] = [rows[0], rows.at(-1)];
+  return first && last && { first: Buffer.from(first.key), last: Buffer.from(last.key), rows: read };
+}
+
+/** The leaves that lie within the range of a lost branch. None if two overlap, since one of them would be outdated. */
+export function leavesWithin<Leaf extends Pick<SalvagedLeaf, "first" | "last">>(
+  range: LostRange,
+  candidates: readonly Leaf[],
+): readonly Leaf[] {
+  const leaves = candidates.filter(({ first, last }) => isInRange(first, range) && isInRange(last, range));
+  leaves.sort((a, b) => Buffer.compare(a.first, b.first));
+  const overlaps = leaves.some(({ last }, index) => (leaves[index + 1]?.first.compare(last) ?? 1) <= 0);
+  return overlaps ? [] : leaves;
+}
+
+export function tableOfLeaves(unsorted: readonly SalvagedLeaf[], lost: readonly LostRange[]): SalvagedTable {
+  const leaves = [...unsorted].sort((a, b) => Buffer.compare(a.first, b.first));
+  let recent: { readonly leaf: SalvagedLeaf; readonly rows: readonly LeafRow[] } | undefined;
+  return {
+    lost: joinedRanges(lost),
+    *rows() {
+      for (const leaf of leaves) for (const row of leaf.rows()) yield { key: row.key, value: row.value() };
+    },
+    get(key) {
+      let [low, high] = [0, leaves.length];
+      while (low < high) {
+        const middle = (low + high) >>> 1;
+        if ((leaves[middle]?.last.compare(key) ?? 0) < 0) low = middle + 1;
+        else high = middle;
+      }
+      const leaf = leaves[low];
+      if (!leaf) return undefined;
+      if (recent?.leaf !== leaf) recent = { leaf, rows: leaf.rows() };
+      return recent.rows.find((row) => row.key.equals(key))?.value();
+    },
+  };
+}
+
+/** @param changes newer values by key in Latin-1; undefined removes the row */
+export function withChanges(table: SalvagedTable, changes: ReadonlyMap<string, Buffer | undefined>): SalvagedTable {
+  if (changes.size === 0) return table;
+  const nameOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
+  const names = [...changes.keys()].sort();
+  function* changed(from: number, to: number): Generator<SalvagedRow> {
+    for (const name of names.slice(from, to)) {
+      const value = changes.get(name);
+      if (value) yield { key: Buffer.from(name, "latin1"), value };
+    }
+  }
+  return {
+    lost: table.lost.filter((range) => !soleKeyOf(range) || !changes.has(nameOf(range.start))),
+    get: (key) => (changes.has(nameOf(key)) ? changes.get(nameOf(key)) : table.get(key)),
+    *rows() {
+      let next = 0;
+      for (const row of table.rows()) {
+        const [name, from] = [nameOf(row.key), next];
+        while (next < names.length && (names[next] ?? "") <= name) next += 1;
+        yield* changed(from, next);
+        if (!changes.has(name)) yield row;
+      }
+      yield* changed(next, names.length);
+    },
+  };
+}
