@@ -7,6 +7,8 @@ import * as first from "../0.1.0/commands.js";
 import { requests as firstRequests } from "../0.1.0/routes.js";
 import * as third from "../0.2.0/commands.js";
 import { requests as thirdRequests } from "../0.2.0/routes.js";
+import * as fourth from "../0.3.0/commands.js";
+import { policy, requests as fourthRequests } from "../0.3.0/routes.js";
 import * as second from "../1d06c879/commands.js";
 import { requests as secondRequests } from "../1d06c879/routes.js";
 import { binaries, buildOnce, patienceMs, runNode } from "./clone.js";
@@ -20,9 +22,9 @@ import { untilInSync } from "./until.js";
 
 jest.setTimeout(patienceMs);
 
-const commands = [...first.commands, ...second.commands, ...third.commands];
-const settings = [...first.settings, ...second.settings, ...third.settings];
-const requests = [...firstRequests, ...secondRequests, ...thirdRequests];
+const commands = [...first.commands, ...second.commands, ...third.commands, ...fourth.commands];
+const settings = [...first.settings, ...second.settings, ...third.settings, ...fourth.settings];
+const requests = [...firstRequests, ...secondRequests, ...thirdRequests, ...fourthRequests];
 
 type FlagsByPage = Readonly<Record<string, Readonly<Record<string, Flag>>>>;
 
@@ -45,6 +47,7 @@ beforeAll(() => {
   writeFileSync(join(directory, "token.txt"), "a-long-enough-token\n");
   writeFileSync(join(directory, "ignore.txt"), "*.bak\n");
   writeFileSync(join(directory, "backup.key"), "0123456789abcdef".repeat(4), { mode: 0o600 });
+  writeFileSync(join(directory, "policy.json"), policy);
   writeFileSync(join(directory, "wanted.yaml"), "buckets: [{ name: uploads, versioning: on }]\n");
 });
 

@@ -48,7 +48,7 @@ export function readExpected(release: string): OldCluster {
 /** Turns the data directories of a stopped cluster into the archive of a release, and removes them. */
 export function packStore(directory: string, release: string): void {
   // A lock holds a process id, which on another machine may belong to any process.
-  const excluded = ["LOCK", "lock.mdb", "./logs"].map((name) => `--exclude=${name}`);
+  const excluded = ["LOCK", "lock.mdb", "logs"].map((name) => `--exclude=${name}`);
   const archive = join(compatDirectory, release, "store.tar.gz");
   const owners = ["--owner=0", "--group=0", "--numeric-owner"];
   execFileSync("tar", [...excluded, ...owners, "--sort=name", "-C", directory, "-I", "gzip -9n", "-cf", archive, "."]);

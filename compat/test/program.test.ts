@@ -60,18 +60,21 @@ test("the program of 0.1.0 uses every export of that release", () => {
   expect(exported.filter((name) => !used.has(name))).toEqual([]);
 });
 
-test.each(["0.1.0", "1d06c879", "0.2.0"])("the program of %s gets the results that it got", async (release) => {
-  const outfile = join(built, `${release}.mjs`);
-  await build({
-    ...{
-      entryPoints: [join(compatDirectory, release, "program/main.ts")],
-      outfile,
-      bundle: true,
-      packages: "external",
-    },
-    ...{ platform: "node", format: "esm", target: "node20", sourcemap: "inline", logLevel: "silent" },
-  });
-  const now = runNode([outfile]) as object;
-  if (recording === release) writeRecorded(release, "program-output.json", now);
-  expect(now).toMatchObject(readRecorded<object>(release, "program-output.json"));
-});
+test.each(["0.1.0", "1d06c879", "0.2.0", "0.3.0"])(
+  "the program of %s gets the results that it got",
+  async (release) => {
+    const outfile = join(built, `${release}.mjs`);
+    await build({
+      ...{
+        entryPoints: [join(compatDirectory, release, "program/main.ts")],
+        outfile,
+        bundle: true,
+        packages: "external",
+      },
+      ...{ platform: "node", format: "esm", target: "node20", sourcemap: "inline", logLevel: "silent" },
+    });
+    const now = runNode([outfile]) as object;
+    if (recording === release) writeRecorded(release, "program-output.json", now);
+    expect(now).toMatchObject(readRecorded<object>(release, "program-output.json"));
+  },
+);

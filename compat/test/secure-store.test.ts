@@ -1,6 +1,6 @@
 /**
- * The stores of clusters of releases 1d06c879 and 0.2.0, opened by today's processes: TLS, keys, three SuperNodes, encryption, an audit log, a
- * change feed and an open S3 upload. `make-secure-store.ts` says what is in it.
+ * The stores of clusters of earlier releases, opened by today's processes: TLS, keys, three SuperNodes, encryption, an
+ * audit log, a change feed and an open S3 upload. `make-secure-store.ts` says what is in them.
  */
 import { createHash } from "node:crypto";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
@@ -28,7 +28,7 @@ if (recording && !existsSync(join(compatDirectory, recording, "secure/store.tar.
   await makeSecureStore(`${recording}/secure`);
 }
 
-describe.each(["1d06c879", "0.2.0/secure"])("the store in %s", (release) => {
+describe.each(["1d06c879", "0.2.0/secure", "0.3.0/secure"])("the store in %s", (release) => {
   const old = readExpected(release);
   const directory = unpackStore(release);
   const cluster = new SecureCluster(directory);
