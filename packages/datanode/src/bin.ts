@@ -26,7 +26,7 @@ import { voteRowChecks } from "./store/records/row-checks.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "./supervisor.js";
 import { type MetricsPage, openMetricsPage } from "./metrics-page.js";
 import { metricsAddressFor } from "./metrics-settings.js";
-import { openAuditFiles } from "./observe/audit/adapters/open-audit-files.js";
+import { openAuditFilesWithKeyCopy } from "./observe/audit/adapters/open-audit-files.js";
 import { StoreMeter } from "./observe/store-meter.js";
 import { openEncryption } from "./store/open-encryption.js";
 
@@ -113,7 +113,7 @@ function certificateFor(
 ) {
   const { host, advertise } = node;
   return nodeCertificate({
-    files: certificateFiles(join(dataDirectory, "tls")),
+    files: certificateFiles(join(dataDirectory, "tls"), log),
     join: joinSetting?.reveal(),
     kind: "datanode",
     hosts: certificateHosts([host, advertise.replace(/:\d+$/, ""), metrics?.host ?? host]),
@@ -182,7 +182,11 @@ async function startRun(
       content,
       setAsideStores: setAsideStoresIn(config.dataDirectory, storesDirectory),
       hasMetadataDirectory: config.metadataDirectory !== undefined,
-      auditFiles: openAuditFiles({ directory: join(config.dataDirectory, "audit"), keys: keyRing?.keys, log }),
+      auditFiles: await openAuditFilesWithKeyCopy({
+        directory: join(config.dataDirectory, "audit"),
+        keys: keyRing?.keys,
+        log,
+      }),
       clock: processClock(),
       random: systemRandom(),
       probe,

@@ -12,6 +12,7 @@ export {
   type CertificateFromFilesOptions,
 } from "./adapters/certificate-from-files.js";
 export { lockDirectory, ownDirectory } from "./adapters/directory-lock.js";
+export { doubledFile } from "./adapters/doubled-file.js";
 export { lockFile, LockHeld } from "./adapters/file-lock.js";
 export {
   type CommandName,

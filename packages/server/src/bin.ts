@@ -64,6 +64,7 @@ async function start(config: ServerConfig): Promise<Running> {
   const directory = await DataDirectory.open(config);
   const secret = ClusterSecret.read(directory.secretFile);
   const log = createLog({ component: "server", directory: logDirectory, level: logLevel, console: logFormat });
+  for (const warning of directory.warnings) log.warn(...warning);
   const exposure = exposureWarning(directory.secretFile);
   if (exposure) log.warn("secret.exposed", { reason: exposure });
   for (const reason of config.minio?.notices ?? []) log.warn("server.minio-setting", { reason });

@@ -52,7 +52,7 @@ export async function openGatewayTls(
   // Undefined if the gateway has neither a certificate nor a join token. `place` identifies this gateway: when it
   // joins, the cluster disables the key of an earlier gateway in the same place.
   const clusterCertificate = await nodeCertificate({
-    files: certificateFiles(join(dataDirectory, "tls")),
+    files: certificateFiles(join(dataDirectory, "tls"), log),
     join: tls.join?.reveal(),
     kind: "gateway",
     hosts: certificateHosts([gateway.host, metrics?.host ?? gateway.host, ...domains, ...tls.names]),

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { QuorumError } from "@quorumfs/core";
-import { privateFile } from "@quorumfs/platform";
+import { type Log, noop, QuorumError } from "@quorumfs/core";
+import { doubledFile } from "@quorumfs/platform";
 import type { StoredCertificate } from "../certificates/certificate-keeper.js";
 import type { CertificateFiles } from "../certificates/node-certificate.js";
 
@@ -8,13 +8,14 @@ import type { CertificateFiles } from "../certificates/node-certificate.js";
  * Stores the certificate and its key in a single file, `certificate.json`: several processes may renew it, and a key
  * must never be paired with another process's certificate. `authority.pem` is for people and other programs.
  */
-export function certificateFiles(directory: string): CertificateFiles {
-  const file = privateFile(join(directory, "certificate.json"));
-  const authorityFile = privateFile(join(directory, "authority.pem"));
+export function certificateFiles(directory: string, log?: Log): CertificateFiles {
+  const file = doubledFile(join(directory, "certificate.json"), { log });
+  const authorityFile = doubledFile(join(directory, "authority.pem"), { log });
   return {
     directory,
     async read() {
-      const text = await file.read();
+      // Reading repairs a file, and others read `authority.pem`.
+      const [text] = await Promise.all([file.read(), authorityFile.read().catch(noop)]);
       return text === undefined ? undefined : parse(text, file.path);
     },
     async write({ chain, privateKey, authority, hosts }) {

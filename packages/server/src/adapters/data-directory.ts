@@ -4,8 +4,8 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { invalidArgument } from "@quorumfs/core";
-import { localError, privateFile, systemRandom } from "@quorumfs/platform";
+import { invalidArgument, type LogFields } from "@quorumfs/core";
+import { doubledFile, localError, privateFile, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import type { ServerConfig } from "../config.js";
 import type { Role } from "../flags.js";
@@ -15,6 +15,9 @@ import { ownWhenFree } from "./own-when-free.js";
 
 export class DataDirectory {
   readonly secretFile: string;
+  /** What there was to warn of before the log could be opened. */
+  readonly warnings: (readonly [event: string, fields?: LogFields])[] = [];
+  readonly #repairs = { log: { warn: (...warning: [string, LogFields?]) => void this.warnings.push(warning) } };
   readonly #config: ServerConfig;
   #clusterId = "";
   #isEmpty = false;
@@ -54,6 +57,10 @@ export class DataDirectory {
     return existsSync(this.path(...names));
   }
 
+  get hasSuperNodeStore(): boolean {
+    return this.has("supernode", "control") || this.has("supernode", "control-copy", "rows");
+  }
+
   /** Whether a process has what it needs to start without a join token. */
   isEnrolled(role: Role): boolean {
     // A joining SuperNode writes this file after it has stored the cluster's authority.
@@ -80,7 +87,7 @@ export class DataDirectory {
   async setClusterId(clusterId: string): Promise<void> {
     if (clusterId === this.#clusterId) return;
     this.#isEmpty = false;
-    await privateFile(this.path("cluster-id")).write(`${clusterId}\n`);
+    await doubledFile(this.path("cluster-id")).write(`${clusterId}\n`);
     this.#clusterId = clusterId;
   }
 
@@ -118,13 +125,16 @@ export class DataDirectory {
         `${dataDirectory} holds the store of a single process; move it to datanode or supernode in there`,
       );
     }
-    this.#clusterId = (await privateFile(this.path("cluster-id")).read())?.trim() ?? "";
-    const markerPaths = [["cluster-id"], ["supernode", "control"], ["datanode", "records"]];
+    this.#clusterId = (await doubledFile(this.path("cluster-id"), this.#repairs).read())?.trim() ?? "";
+    const markerPaths = [["cluster-id"], ["datanode", "records"]];
     // The disks may have outlived this directory.
     this.#isEmpty =
-      !markerPaths.some((names) => this.has(...names)) && !disks.some((disk) => existsSync(join(disk, "records")));
-    if (secretFile !== undefined || existsSync(this.secretFile)) return;
+      !this.hasSuperNodeStore &&
+      !markerPaths.some((names) => this.has(...names)) &&
+      !disks.some((disk) => existsSync(join(disk, "records")));
+    const secret = doubledFile(this.secretFile, this.#repairs);
+    if (secretFile !== undefined || (await secret.read()) !== undefined) return;
     if (!this.#isEmpty) throw invalidArgument("this machine belongs to a cluster; name its secret with --secret-file");
-    await privateFile(this.secretFile).write(`${ClusterSecret.generate(systemRandom())}\n`);
+    await secret.write(`${ClusterSecret.generate(systemRandom())}\n`);
   }
 }

@@ -2,7 +2,7 @@
 import type { QuorumFs } from "@quorumfs/client";
 import type { NotifierProgress } from "@quorumfs/connectors";
 import { checkTargetName, type Clock, invalidArgument, type Log, noop, pause, QuorumError } from "@quorumfs/core";
-import { installedVersion, privateFile } from "@quorumfs/platform";
+import { doubledFile, installedVersion } from "@quorumfs/platform";
 import { Secret } from "@quorumfs/service/settings";
 import { isOff, type Variables } from "./variables.js";
 
@@ -51,7 +51,7 @@ export async function deliverEvents(target: WebhookTarget, options: DeliveryOpti
     detail: noop,
     problem,
   };
-  const file = privateFile(options.cursorFile);
+  const file = doubledFile(options.cursorFile, { log });
   const save = (buckets: NotifierProgress) => file.write(JSON.stringify({ target: target.name, buckets }));
   for (; !options.signal.aborted; await pause(clock, retryMs, options.signal)) {
     const failed = new AbortController();

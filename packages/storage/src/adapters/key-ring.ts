@@ -184,6 +184,6 @@ function wrongKeyError(dataDirectory: string, hasOldKey: boolean): QuorumError {
 function keysLostError(dataDirectory: string): QuorumError {
   const message =
     `the data in ${dataDirectory} is encrypted, and its keys are missing or damaged: ` +
-    `restore ${fileNames[0]} from a backup, or start the node again with an empty data directory`;
+    `restore ${fileNames[0]} from a backup. Use an empty data directory only if other DataNodes have the files`;
   return new QuorumError({ code: "corrupt", message });
 }

@@ -32,9 +32,10 @@ test("a partly written authority is ignored, but a complete one whose key is mis
   const directory = await mkdtemp(join(tmpdir(), "quorumfs-authority-"));
   const files = authorityFiles(directory);
   await files.write({ own: await createAuthority({ clusterId: "c1", wallMs: Date.now() }), clusterId: "c1" });
-  await rm(join(directory, "private-key.pem"));
+  const removeBoth = (name: string) => Promise.all([name, `${name}.copy`].map((one) => rm(join(directory, one))));
+  await removeBoth("private-key.pem");
   await expect(files.read()).rejects.toThrow("private-key.pem is missing");
-  await rm(join(directory, "cluster-id"));
+  await removeBoth("cluster-id");
   expect(await files.read()).toBeUndefined();
   await rm(directory, { recursive: true });
 });

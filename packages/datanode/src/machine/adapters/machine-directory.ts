@@ -8,7 +8,7 @@ import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { checkMachineName, noop, QuorumError } from "@quorumfs/core";
-import { privateFile } from "@quorumfs/platform";
+import { doubledFile } from "@quorumfs/platform";
 import type { RosterEntry } from "../disks.js";
 import { processesMax } from "../process-count.js";
 
@@ -42,8 +42,8 @@ export async function storedMachineName(
   dataDirectory: string,
   { create }: { readonly create: boolean },
 ): Promise<string | undefined> {
-  const file = privateFile(join(dataDirectory, "machine"));
-  if (!create && !existsSync(file.path)) return undefined;
+  const file = doubledFile(join(dataDirectory, "machine"));
+  if (!create && ![file.path, `${file.path}.copy`].some(existsSync)) return undefined;
   try {
     const stored = (await file.read())?.trim();
     const host = /[A-Za-z0-9][\w-]{0,40}/.exec(hostname())?.[0] ?? "machine";
@@ -66,7 +66,7 @@ export interface RosterFile {
 
 /** The file `disk-roster`, with a line for each disk: `2 mount /mnt/b`, or `2 new /mnt/b` before its first use. */
 export function rosterFile(dataDirectory: string): RosterFile {
-  const file = privateFile(join(dataDirectory, "disk-roster"));
+  const file = doubledFile(join(dataDirectory, "disk-roster"), { isRemovable: true });
   const fail = (cause: unknown) => Promise.reject(cannotUse(file.path, cause));
   let lastWrite = Promise.resolve();
   return {

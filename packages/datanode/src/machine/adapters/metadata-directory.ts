@@ -96,10 +96,11 @@ async function pair(directories: Directories): Promise<string> {
 function requireNoEarlierStore(directories: Directories): void {
   const [earlier] = directories.mayBeNew ? [] : storesMadeFor(directories);
   if (earlier === undefined) return;
-  const { dataDirectory } = directories;
+  const { dataDirectory, metadataDirectory } = directories;
   const message =
     `${earlier} holds the records of ${dataDirectory}, which is empty or another directory now; mount its disk or, ` +
-    `if that is lost, move ${earlier} out of --metadata-dir to join as a new node`;
+    `if that is lost, move ${earlier} out of --metadata-dir to join as a new node. If only the file ` +
+    `${join(dataDirectory, store)} is gone, create it with the lines "id ${basename(earlier)}" and "in ${metadataDirectory}"`;
   throw new QuorumError({ code: "unavailable", message });
 }
 

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { QuorumError } from "@quorumfs/core";
-import { privateFile } from "@quorumfs/platform";
+import { type Log, QuorumError } from "@quorumfs/core";
+import { doubledFile } from "@quorumfs/platform";
 import type { AuthorityFiles } from "../supernode-tls.js";
 
 /**
@@ -9,10 +9,10 @@ import type { AuthorityFiles } from "../supernode-tls.js";
  * `private-key.pem`. To use one that a company's authority has signed, put both there before the first start.
  * `cluster-id` says which cluster it is for.
  */
-export function authorityFiles(directory: string): AuthorityFiles {
-  const certificate = privateFile(join(directory, "certificate.pem"));
-  const privateKey = privateFile(join(directory, "private-key.pem"));
-  const clusterId = privateFile(join(directory, "cluster-id"));
+export function authorityFiles(directory: string, log?: Log): AuthorityFiles {
+  const certificate = doubledFile(join(directory, "certificate.pem"), { log });
+  const privateKey = doubledFile(join(directory, "private-key.pem"), { log });
+  const clusterId = doubledFile(join(directory, "cluster-id"), { log });
   return {
     directory,
     async read() {

@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { addressOf, type Clock, invalidArgument, type Log, type Random } from "@quorumfs/core";
-import { privateFile } from "@quorumfs/platform";
+import { doubledFile, privateFile } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { certificateHosts, fetchSharedAuthority, formatLogin, type Login } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
@@ -54,8 +54,8 @@ export async function openTls(options: {
 }): Promise<OpenTls | undefined> {
   const { settings, host, advertise = "", isNewCluster, clock, random, log } = options;
   const { flag, insecure, directory, names } = settings;
-  const modeFile = privateFile(join(directory, "tls-mode"));
-  const files = authorityFiles(directory);
+  const modeFile = doubledFile(join(directory, "tls-mode"), { log });
+  const files = authorityFiles(directory, log);
   // The mode file is written last, so it shows that an earlier start has already fetched the authority.
   if (settings.join !== undefined && (await modeFile.read()) === undefined) {
     const shared = await fetchSharedAuthority({

@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { mkdir, open, readdir, rm, stat, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import type { Log } from "@quorumfs/core";
+import { doubledFile } from "@quorumfs/platform";
 import type { KeyRing } from "@quorumfs/storage";
 import { auditCipher, newAuditKey, unwrapAuditKey, wrapAuditKey } from "../audit-cipher.js";
 import type { AuditCipher, AuditFiles } from "../audit-files.js";
@@ -58,6 +59,16 @@ export function openAuditFiles(options: {
     truncate: (name, bytes) => truncate(pathOf(name), bytes),
     remove: (name) => rm(pathOf(name), { force: true }),
   };
+}
+
+/** Like {@link openAuditFiles}, and keeps a second copy of the log's key. */
+export async function openAuditFilesWithKeyCopy(options: Parameters<typeof openAuditFiles>[0]): Promise<AuditFiles> {
+  const key = doubledFile(join(options.directory, keyFile), options);
+  // The first read repairs the key, and the second copies a new one.
+  await key.read();
+  const files = openAuditFiles(options);
+  await key.read();
+  return files;
 }
 
 /** Loads the log's key, or creates one if none is readable. Older entries then cannot be decrypted. */
