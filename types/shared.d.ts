@@ -119,6 +119,8 @@ interface ErrorDetails {
   readonly clockDiffers?: true;
   /** Why a DataNode may not join with its store. */
   readonly storeFault?: StoreFault;
+  /** With `unavailable`: a DataNode has accepted its old store, and must be started again. Never sent over the wire. */
+  readonly storeForgiven?: true;
   /** With `unavailable`: the SuperNode that was asked is not the leader, and has not acted on the request. */
   readonly notLeader?: true;
   /**
@@ -186,6 +188,10 @@ declare const eventKinds: {
     readonly severity: "warning";
     readonly meaning: "The SuperNode's store was rebuilt from what the DataNodes know.";
   };
+  readonly "supernode.repaired": {
+    readonly severity: "warning";
+    readonly meaning: "The SuperNode's store was damaged, and was rebuilt from its copy.";
+  };
   readonly "node.joined": {
     readonly severity: "info";
     readonly meaning: "A new DataNode has joined the cluster.";
@@ -233,6 +239,10 @@ declare const eventKinds: {
   readonly "node.set-aside": {
     readonly severity: "warning";
     readonly meaning: "A DataNode has set its old records aside and joins as a new one.";
+  };
+  readonly "node.restored": {
+    readonly severity: "warning";
+    readonly meaning: "A DataNode goes on with an old copy of its store, because the cluster has no better one.";
   };
   readonly "node.chunks-lost": {
     readonly severity: "error";

@@ -66,6 +66,8 @@ export interface ErrorDetails {
   readonly clockDiffers?: true;
   /** Why a DataNode may not join with its store. */
   readonly storeFault?: StoreFault;
+  /** With `unavailable`: a DataNode has accepted its old store, and must be started again. Never sent over the wire. */
+  readonly storeForgiven?: true;
   /** With `unavailable`: the SuperNode that was asked is not the leader, and has not acted on the request. */
   readonly notLeader?: true;
   /**

@@ -242,7 +242,7 @@ export const flags = {
   "forgive-store": {
     type: "boolean",
     default: false,
-    describe: "Ask the cluster to accept a store it has refused; only after restoring the whole cluster from backups",
+    describe: "Go on with an old store that the cluster cannot do without; only after restoring all its machines",
   },
   "witness-wait": {
     type: "string",

@@ -1,6 +1,7 @@
 /**
  * Runs a DataNode, and restarts it with an empty store if the cluster permanently refuses the current one, because it
- * was rolled back or its node has left. The store is set aside, and the process continues as a new node.
+ * was rolled back or its node has left. The store is set aside, and the process continues as a new node. If the
+ * store was forgiven instead, the node restarts with it.
  */
 import { type Log, noop, QuorumError } from "@quorumfs/core";
 import type { EarlierEvent } from "./observe/event-outbox.js";
@@ -120,6 +121,7 @@ class Supervisor implements SupervisedNode {
         this.#address = run.address;
         return run;
       } catch (thrown) {
+        if (QuorumError.from(thrown).details.storeForgiven) continue;
         if (!isStoreUseless(thrown) || this.#setAsideCount >= setAsideMax) throw thrown;
         this.#setAsideCount += 1;
         const { message, details } = QuorumError.from(thrown);

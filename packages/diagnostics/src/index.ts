@@ -4,7 +4,7 @@ export { examine } from "./doctor/checks.js";
 export { type Facts, gatherFacts } from "./doctor/facts.js";
 export { type Finding, type FindingLevel, summaryOf, summaryText } from "./doctor/finding.js";
 export { describePlan, evennessText, percentText } from "./plan-description.js";
-export { behindText, emptyDownNodes, type Obstacle, obstacleOf } from "./sync-obstacles.js";
+export { behindText, emptyDownNodes, lacksOnlyCopies, type Obstacle, obstacleOf } from "./sync-obstacles.js";
 export {
   afterText,
   costText,

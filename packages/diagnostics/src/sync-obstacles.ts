@@ -39,6 +39,13 @@ export function obstacleOf({ id, state, load }: NodeInfo): Obstacle | undefined 
   }
 }
 
+/** Whether all that a node lacks is chunks of which there is no other copy, so that waiting would not help. */
+export function lacksOnlyCopies({ replicas }: ClusterStatus, { state, load }: NodeInfo): boolean {
+  if (replicas !== 1 || state !== "up" || load?.sync?.state !== "catching_up") return false;
+  const { behindChunks, behindRecords, joiningPartitions } = load.sync;
+  return behindChunks > 0 && behindRecords === 0 && joiningPartitions === 0;
+}
+
 /** Formats a node's backlog, such as `120 records, 3 chunks (4.2 MiB)`, or `?` while it is not known. */
 export function behindText({ state, behindRecords, behindBytes, behindChunks }: SyncInfo): string {
   const parts = [

@@ -1,6 +1,6 @@
 /** Decides whether this machine has caught up, so that the next one may be restarted. */
 import type { ClusterStatus, NodeInfo, QuorumFs } from "@quorumfs/client";
-import { emptyDownNodes, obstacleOf } from "@quorumfs/diagnostics";
+import { emptyDownNodes, lacksOnlyCopies, obstacleOf } from "@quorumfs/diagnostics";
 import { addressAt, type Peer, portOffsets } from "./config.js";
 
 /** Long enough for a busy SuperNode, and short enough to notice a new leader quickly. */
@@ -32,7 +32,7 @@ export async function readinessObstacle(
   const emptyDown = await emptyDownNodes(cluster, status, shortTimeout);
   const countedNodes = status.nodes.filter((node) => !emptyDown.includes(node));
   const obstacles = countedNodes
-    .filter((node) => runsOnMachine(self, node))
+    .filter((node) => runsOnMachine(self, node) && !lacksOnlyCopies(status, node))
     .flatMap((node) => obstacleOf(node)?.what ?? []);
   if (obstacles.length > 0) return `its DataNodes: ${obstacles.join("; ")}`;
   const displacedNode = countedNodes.find(isDisplaced);

@@ -2,6 +2,7 @@ import { expect, test } from "@jest/globals";
 import { readinessObstacle } from "../src/readiness.js";
 
 const inSync = { sync: { state: "in_sync", joiningPartitions: 0 }, coding: {} };
+const lacksChunks = { sync: { state: "catching_up", behindChunks: 2, behindRecords: 0, joiningPartitions: 0 } };
 const up = (id: number, load = inSync) => ({ id, address: `n${id}:7001`, state: "up", load });
 const down = (id: number, address = `n${id}:7001`) => ({ id, address, state: "down" });
 const degraded = (spare: number) => ({ scanning: false, degraded: [{ spare }] });
@@ -21,6 +22,7 @@ test.each([
   ["a peer is down", { nodes: [up(1), up(2), down(3)] }],
   ["the shards of a peer that is down are missing", { nodes: [up(1), down(2)], coding: degraded(0) }],
   ["the DataNode that it replaced is down and holds no files", { nodes: [up(1), down(9, "node-9.invalid:1")] }],
+  ["it lacks chunks that had no other copy", { nodes: [up(1, lacksChunks)], replicas: 1 }],
   ["some chunks are beyond repair", { nodes: [up(1)], coding: degraded(-1) }],
 ])("a machine is ready although %s", async (_title, status) => {
   expect(await obstacleIn(status)).toBeUndefined();
@@ -29,6 +31,7 @@ test.each([
 test.each([
   ["to join", { nodes: [up(2)] }],
   ["DataNode 1 is comparing", { nodes: [up(1, { ...inSync, sync: { state: "comparing" } })] }],
+  ["DataNode 1 is catching up", { nodes: [up(1, lacksChunks)], replicas: 3 }],
   ["DataNode 4, whose store was lost", { nodes: [up(1), down(4, "node-4.invalid:1")] }],
   ["shards to be repaired", { nodes: [up(1), up(2)], coding: degraded(0) }],
   ["to check their shards", { nodes: [up(1)], coding: { scanning: true, degraded: [] } }],

@@ -69,7 +69,7 @@ import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
 import type { ReportedClock } from "./membership/reported-clock.js";
 import { declareReadings, type SuperNodeInstruments } from "./metrics.js";
-import { reseedRoute } from "./reseed/reseed-route.js";
+import { Reseeder } from "./reseed/reseeder.js";
 import { DataNodes } from "./state/data-nodes.js";
 import { StateQueries } from "./state/state-queries.js";
 import { Watchers } from "./watchers.js";
@@ -94,7 +94,7 @@ export interface LeaderOptions {
   /** Called when this SuperNode has removed itself from its group. */
   readonly onRemoved: () => Promise<void>;
   /** Replaces these services by new ones, which start from the rebuilt store. */
-  readonly onReseeded: () => Promise<void>;
+  readonly onReseeded: (warnings: readonly string[]) => Promise<void>;
   /** If undefined, lifecycle rules are applied only on request. */
   readonly runPass: LifecycleScheduleOptions["run"] | undefined;
   readonly version: string;
@@ -107,13 +107,19 @@ export interface LeaderOptions {
   readonly log: Log;
 }
 
+/** What has happened to the store before these services began, and so could not be reported yet. */
+export interface EarlierEvent {
+  readonly kind: "supernode.reseeded" | "supernode.repaired";
+  readonly message: string;
+}
+
 export interface Leader {
   readonly term: Term;
   readonly routes: readonly Route[];
   readonly keys: AccessKeys;
   readonly roster: Roster;
   /** Starts the background work; call once the SuperNode listens. */
-  start(how: { readonly isReseeded: boolean }): void;
+  start(earlier: readonly EarlierEvent[]): void;
   /** Ends the background work and all streams. Idempotent. */
   stop(): void;
   /** Stops, and waits for pending commits. Idempotent. */
@@ -156,7 +162,10 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const layoutChanges = new LayoutChanges({ state, changes, initialNodes, notice, instruments, clock, log });
   const { deadAfterMs } = config;
   const driver = new LayoutDriver({ state, layoutChanges, changes, deadAfterMs, notice, clock, log });
+  const hasTls = authority !== undefined;
+  const reseeder = new Reseeder({ ...options, state, changes, disk, hasTls, stopping: stopping.signal });
   const joins = new Joins({
+    onOutdated: () => void reseeder.mendIfSingleMachine(),
     state,
     heartbeats,
     changes,
@@ -223,7 +232,6 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     clock,
     log,
   });
-  const hasTls = authority !== undefined;
   // What is needed to refuse a new feature until every process of the cluster runs a release that supports it.
   const upgradeGate = { state, roster, gateways, network, hasTls };
   const buckets = new Buckets({ ...upgradeGate, auditModes, changes, requests, initialNodes, notice, clock, log });
@@ -282,7 +290,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...activityRoutes({ history, clusterId, watchers, stopping: stopping.signal }),
     ...workloadRoutes({ disk, log }),
     ...rosterRoutes({ roster, state, address, network, hasTls }),
-    reseedRoute({ ...options, state, changes, disk, hasTls }),
+    reseeder.route,
     ...eventRoutes({ events, clusterId, watchers, stopping: stopping.signal }),
   ];
   const stop = (): void => {
@@ -301,13 +309,10 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       routes.map((route) => afterEvents(route, term, events)),
       { state, keys: knownKeys, policies, refusals, clock },
     ),
-    start: ({ isReseeded }) => {
+    start: (earlier) => {
       const isTakeover = (term.group?.members.length ?? 1) > 1;
       const fields = { address: address(), term: term.number };
-      if (isReseeded) {
-        const message = "the SuperNode's store was rebuilt from what the DataNodes know";
-        notice("supernode.reseeded", message, { fields: { address: address() } });
-      }
+      for (const { kind, message } of earlier) notice(kind, message, { fields: { address: address() } });
       if (isTakeover) {
         heartbeats.inheritHealth();
         notice("supernode.elected", `the SuperNode at ${address()} is now the leader`, { fields });
@@ -316,6 +321,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       }
       roster.start();
       driver.start();
+      if (state.isOutdated) void reseeder.mendIfSingleMachine();
       void watchQuotas({ ...quotas, dataNodes });
       void usage.record();
       void policies.follow(stopping.signal);

@@ -28,7 +28,7 @@ import { Peers, removedReason } from "./group/peers.js";
 import type { Term } from "./group/term.js";
 import { Voter } from "./group/voter.js";
 import { newMemberId, voterState } from "./group/voter-record.js";
-import { type Leader, openLeader } from "./leader.js";
+import { type EarlierEvent, type Leader, openLeader } from "./leader.js";
 import type { ScheduledPass } from "./lifecycle/schedule.js";
 import { ReportedClock } from "./membership/reported-clock.js";
 import { declareGroup, LeaderGauges, meteredDisk, type SuperNodeInstruments, superNodeInstruments } from "./metrics.js";
@@ -76,6 +76,8 @@ export interface SuperNodeOptions {
   ) => Promise<void>;
   /** This machine's name, which other SuperNodes are given if this one listens on all addresses. */
   readonly hostName?: string;
+  /** Set if the store had to be rebuilt from its copy: what to tell the operator. */
+  readonly repair?: string | undefined;
 }
 
 export interface SuperNodeSecurity {
@@ -161,6 +163,11 @@ export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNo
   }
 }
 
+function reseededEvent(warnings: readonly string[]): EarlierEvent {
+  const message = ["the SuperNode's store was rebuilt from what the DataNodes know", ...warnings].join("; ");
+  return { kind: "supernode.reseeded", message };
+}
+
 interface ServerOptions extends SuperNodeOptions {
   readonly clock: ReportedClock;
   readonly version: string;
@@ -184,15 +191,16 @@ class Server {
   #listener: Listener | undefined;
   #leader: Leader | undefined;
   #running: Promise<void> | undefined;
-  /** Whether the store was rebuilt since the last leader's services started. */
-  #isReseeded: boolean;
+  /** What has happened to the store since the last leader's services started. */
+  readonly #earlierEvents: EarlierEvent[] = [];
   #closing: Promise<void> | undefined;
   #failure: QuorumError | undefined;
 
   constructor(options: ServerOptions) {
     const { metrics, network, security } = options;
     this.#options = options;
-    this.#isReseeded = options.isReseeded;
+    if (options.repair !== undefined) this.#earlierEvents.push({ kind: "supernode.repaired", message: options.repair });
+    if (options.isReseeded) this.#earlierEvents.push(reseededEvent([]));
     const voter = (this.#voter = new Voter({ ...options, onRetired: (reason) => this.#leave(reason) }));
     this.#participant = new Participant({
       ...options,
@@ -307,8 +315,8 @@ class Server {
       openAuthority: security?.open,
       machinesPair: security?.operatorKey,
       onRemoved: () => this.#voter.retire(removedReason),
-      onReseeded: () => {
-        this.#isReseeded = true;
+      onReseeded: (warnings) => {
+        this.#earlierEvents.push(reseededEvent(warnings));
         this.#reseeded.announce();
         return Promise.race([this.#tookOver.next(this.#stop.signal), term.ended()]);
       },
@@ -331,8 +339,7 @@ class Server {
 
   async #serve(leader: Leader): Promise<void> {
     if (!this.#stop.signal.aborted) {
-      leader.start({ isReseeded: this.#isReseeded });
-      this.#isReseeded = false;
+      leader.start(this.#earlierEvents.splice(0));
       this.#gate.open(leader.term, leader.routes);
       this.#tookOver.announce();
       void this.#restoreOperator(leader);

@@ -34,3 +34,17 @@ export function byMachine<Node extends OnMachine>(nodes: readonly Node[]): (read
   }
   return [...machines.values()];
 }
+
+/**
+ * Whether a cluster is one machine: it has one SuperNode, and one DataNode or several that share a machine's name. A
+ * shared address is not enough, since separate services behind it may fail and be restored separately.
+ */
+export function isSingleMachine(cluster: {
+  readonly nodes: readonly { readonly address: string; readonly machine?: string | undefined }[];
+  readonly superNodes?: { readonly addresses: readonly string[] } | undefined;
+}): boolean {
+  // A node gets a placeholder when another store has taken its address.
+  const [first, ...others] = cluster.nodes.filter(({ address }) => !address.endsWith(".invalid:1"));
+  const hasOneSuperNode = (cluster.superNodes?.addresses.length ?? 1) <= 1;
+  return hasOneSuperNode && others.every(({ machine }) => machine !== undefined && machine === first?.machine);
+}

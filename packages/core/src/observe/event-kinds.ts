@@ -27,6 +27,10 @@ export const eventKinds = {
     severity: "warning",
     meaning: "The SuperNode's store was rebuilt from what the DataNodes know.",
   },
+  "supernode.repaired": {
+    severity: "warning",
+    meaning: "The SuperNode's store was damaged, and was rebuilt from its copy.",
+  },
   "node.joined": { severity: "info", meaning: "A new DataNode has joined the cluster." },
   "node.suspected": { severity: "warning", meaning: "A DataNode is missing heartbeats." },
   "node.down": { severity: "error", meaning: "A DataNode is down." },
@@ -47,6 +51,10 @@ export const eventKinds = {
   "node.set-aside": {
     severity: "warning",
     meaning: "A DataNode has set its old records aside and joins as a new one.",
+  },
+  "node.restored": {
+    severity: "warning",
+    meaning: "A DataNode goes on with an old copy of its store, because the cluster has no better one.",
   },
   "node.chunks-lost": {
     severity: "error",

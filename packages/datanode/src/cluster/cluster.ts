@@ -66,6 +66,10 @@ export interface JoinOptions extends Omit<
   | "starts"
   | "check"
   | "fault"
+  | "isForgiven"
+  | "mayForgive"
+  | "peersGoneBack"
+  | "witnessWaitMs"
   | "onJoined"
   | "clock"
   | "random"
@@ -118,7 +122,7 @@ export class Cluster {
       peers,
       forks: new ForkWatch(options),
       waitMs: options.witnessWaitMs,
-      isForgiven: options.forgiveStore,
+      isForgiven: options.forgiveStore || identity.isForgiven,
       onWentBack: (error) => {
         const stop = () => options.onFatal(error);
         log.error("witness.store-went-back", { reason: error.message });
@@ -180,9 +184,9 @@ export class Cluster {
 
   /** Joins the cluster. @throws QuorumError as {@link Membership.enter}; `cancelled` by `signal` */
   async join({ signal, ...options }: JoinOptions): Promise<void> {
-    const { local, clock, random, log } = this.#options;
+    const { local, forgiveStore, witnessWaitMs, clock, random, log } = this.#options;
     const { identity, self, store } = local;
-    const { storeId, runId, starts, fault } = identity;
+    const { storeId, runId, starts, fault, isForgiven } = identity;
     const check = this.#check;
     const ownOptions = {
       superNode: this.#superNode,
@@ -192,6 +196,10 @@ export class Cluster {
       runId,
       starts,
       fault,
+      isForgiven,
+      mayForgive: forgiveStore,
+      peersGoneBack: check.witnesses.goneBack,
+      witnessWaitMs,
       check,
       clock,
       random,

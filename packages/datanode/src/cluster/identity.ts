@@ -18,6 +18,8 @@ export interface Identity {
   readonly starts: readonly StorePosition[];
   /** Whether an earlier run has voted although peers that could expose the store as an old copy never answered. */
   readonly isUnchecked: boolean;
+  /** Whether the store is an old copy that was forgiven, and no SuperNode has accepted it since. */
+  readonly isForgiven: boolean;
   /** Assigned by the SuperNode at the first Join; undefined before it. */
   readonly member: Member | undefined;
   /**
@@ -62,6 +64,7 @@ const keys = {
   fault: encoder.encode("fault"),
   history: encoder.encode("history"),
   unchecked: encoder.encode("unchecked"),
+  forgiven: encoder.encode("forgiven"),
   summarized: encoder.encode("summarized"),
 };
 
@@ -87,7 +90,8 @@ export async function openIdentity(options: {
   const areCommitsLost = hasLostCommits(disk);
   const fault = forgive ? undefined : (readFault(table) ?? (member && areCommitsLost ? "rolled_back" : undefined));
   const runId = random.bytes(runIdBytes);
-  const identity = { storeId, runId, member, fault, isUnchecked: table.get(keys.unchecked) !== undefined };
+  const isUnchecked = table.get(keys.unchecked) !== undefined;
+  const identity = { storeId, runId, member, fault, isUnchecked, isForgiven: table.get(keys.forgiven) !== undefined };
   const earlierStarts = StoreHistory.decode(table.get(keys.history) ?? new Uint8Array()).starts;
   const lastRun = readIncarnation(table);
   const [since, until] = new TextDecoder().decode(table.get(keys.summarized)).split(" ").map(Number);
@@ -109,7 +113,27 @@ export async function openIdentity(options: {
 /** Durably records that the cluster has permanently refused this store. */
 export async function rememberFault(disk: Disk, fault: RememberedFault): Promise<void> {
   const table = new SealedTable(disk.table("node"));
-  await disk.commit([table.write(keys.fault, encoder.encode(fault))]);
+  await disk.commit([table.write(keys.fault, encoder.encode(fault)), table.write(keys.forgiven, undefined)]);
+}
+
+/**
+ * Durably lifts the refusal of an old store, from its next start on.
+ *
+ * @param incarnation the highest that this node is known to have had. Its peers may hold ballots of that one
+ */
+export async function forgiveStore(disk: Disk, incarnation: number): Promise<void> {
+  const table = new SealedTable(disk.table("node"));
+  await disk.commit([
+    table.write(keys.incarnation, encoder.encode(String(incarnation))),
+    table.write(keys.fault, undefined),
+    table.write(keys.forgiven, Uint8Array.of(1)),
+    lostCommitsWrite(disk, false),
+  ]);
+}
+
+/** Durably clears {@link Identity.isForgiven}, so that the next start is checked again. */
+export async function endForgiveness(disk: Disk): Promise<void> {
+  await disk.commit([new SealedTable(disk.table("node")).write(keys.forgiven, undefined)]);
 }
 
 /** Durably records {@link Identity.isUnchecked}. */

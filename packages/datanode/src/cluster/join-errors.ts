@@ -48,6 +48,12 @@ export function rolledBackError(evidence: string): QuorumError {
   });
 }
 
+/** This store is an old copy, and the next run goes on with it. */
+export function forgivenError(cause: QuorumError): QuorumError {
+  const message = "this DataNode goes on with an old copy of its store, since there is no better one; start it again";
+  return new QuorumError({ code: "unavailable", message, details: { storeForgiven: true }, cause });
+}
+
 /** Whether retrying is pointless. */
 export function isFinalRefusal(error: QuorumError): boolean {
   return (

@@ -10,7 +10,7 @@ import { ClusterWatch, type ClusterWatchOptions } from "./cluster-watch.js";
 import { fileRules } from "./file-rules.js";
 import { givenUpError } from "./given-up.js";
 import { Heartbeats, type HeartbeatsOptions } from "./heartbeats.js";
-import { type Identity, isFinalFault, storeMember } from "./identity.js";
+import { endForgiveness, type Identity, isFinalFault, storeMember } from "./identity.js";
 import {
   foreignClusterError,
   isFinalRefusal,
@@ -29,11 +29,15 @@ const firstReplyTimeoutMs = 1000;
 // A live SuperNode answers within milliseconds, and a dead one must not block shutdown.
 const flushTimeoutMs = 500;
 
+const restoredMessage =
+  "this DataNode goes on with an old copy of its store, as after a restore; files that were changed after that copy " +
+  "may be old or missing";
+
 export interface MembershipOptions
   extends
     Pick<HeartbeatsOptions, "load" | "activity" | "synced">,
     Pick<ClusterWatchOptions, "onLoads">,
-    Pick<RefusalsOptions, "onRefused" | "onLeft"> {
+    Pick<RefusalsOptions, "onRefused" | "onLeft" | "isForgiven" | "mayForgive" | "peersGoneBack" | "witnessWaitMs"> {
   readonly superNode: SuperNode;
   readonly store: ClusterStore;
   readonly self: LocalNode;
@@ -81,6 +85,8 @@ export class Membership {
   #isJoined = false;
   /** The id to request at the first Join; 0 accepts any. */
   #wantedNodeId: number;
+  /** True until a SuperNode has accepted the forgiven store. */
+  #asksForgiveness: boolean;
 
   constructor(options: MembershipOptions) {
     this.#options = options;
@@ -93,6 +99,7 @@ export class Membership {
     this.#watch = new ClusterWatch(options);
     this.#refusals = new Refusals({ ...options, backOff: this.#backOff, reportRollback: () => this.#reportRollback() });
     this.#wantedNodeId = options.wantedNodeId ?? 0;
+    this.#asksForgiveness = options.isForgiven;
   }
 
   /**
@@ -204,6 +211,7 @@ export class Membership {
       runId,
       history: { starts: [...starts] },
       commits: disk.commits,
+      forgiven: this.#asksForgiveness || undefined,
       revision: store.view.revision,
       epoch: store.view.position?.epoch,
       refusedEpoch: store.refusedEpoch,
@@ -246,6 +254,11 @@ export class Membership {
     const ownEntry = joinResult.cluster?.nodes.find(({ id }) => id === joinResult.nodeId);
     if (settings.machine !== undefined && ownEntry?.machine === undefined) throw machinesUnsupportedError();
     await store.install(joinResult.cluster);
+    if (this.#asksForgiveness) {
+      settings.events.notice("node.restored", restoredMessage);
+      await endForgiveness(disk);
+      this.#asksForgiveness = false;
+    }
     this.#isJoined = true;
     this.#refusals.markAccepted();
     if (joinResult.vouches) check.vouch();

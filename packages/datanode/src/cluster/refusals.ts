@@ -6,6 +6,7 @@ import {
   assignmentsOf,
   firstQuorumsOf,
   groupsLackingShards,
+  isSingleMachine,
   quorumsFor,
   tablesInUse,
   type BackOff,
@@ -19,8 +20,8 @@ import {
 import { type Cluster, NodeRole, NodeState } from "@quorumfs/proto";
 import type { ClusterStore } from "./cluster-store.js";
 import { givenUpError, wasGivenUp } from "./given-up.js";
-import { type FinalFault, isFinalFault, rememberFault } from "./identity.js";
-import { stoppedError } from "./join-errors.js";
+import { type FinalFault, forgiveStore, isFinalFault, rememberFault } from "./identity.js";
+import { forgivenError, stoppedError } from "./join-errors.js";
 import type { LocalNode } from "./local-node.js";
 import type { SuperNode } from "./super-node.js";
 
@@ -37,6 +38,14 @@ export interface RefusalsOptions {
   readonly log: Log;
   /** Makes it known that this store went back, before it is set aside. @throws QuorumError to be called again */
   readonly reportRollback: () => Promise<void>;
+  /** The peers that have said that their stores went back too. */
+  readonly peersGoneBack: ReadonlySet<number>;
+  /** `--forgive-store` */
+  readonly mayForgive: boolean;
+  /** Whether this run began with a forgiven store. */
+  readonly isForgiven: boolean;
+  /** How long an old store on a single machine waits for the DataNodes that could replace it. */
+  readonly witnessWaitMs: number;
   /** Delay between requests to the SuperNode. */
   readonly backOff: BackOff;
   /**
@@ -103,9 +112,9 @@ export class Refusals {
   /**
    * Waits until discarding this store is certain to lose nothing: a SuperNode of its own cluster, at least as up to
    * date as this node, must show that all data is available elsewhere. That is not the case if all nodes were restored
-   * from backups.
+   * from backups. An old store is then forgiven, if the operator has asked for that or the cluster is one machine.
    *
-   * @returns the refusal, for the caller to throw
+   * @returns the refusal or {@link forgivenError}, for the caller to throw
    */
   async awaitDispensable(refusal: QuorumError, signal: AbortSignal): Promise<QuorumError> {
     const { superNode, self, store, clock, log, backOff, reportRollback } = this.#options;
@@ -115,6 +124,7 @@ export class Refusals {
     let wasLogged = false;
     const wentBack = refusal.details.storeFault === "rolled_back";
     let isReported = false;
+    const sinceMs = clock.nowMs();
     while (!signal.aborted) {
       try {
         const wasReported = isReported;
@@ -130,6 +140,13 @@ export class Refusals {
           if (wentBack && wasReported) await reportRollback();
           return refusal;
         }
+        const seen = cluster.nodes.find(({ id }) => id === member.nodeId)?.incarnation ?? 0;
+        // Only a SuperNode of an earlier release refuses a forgiven store with a new incarnation, and would again.
+        const isFutile = this.#options.isForgiven && seen < self.incarnation;
+        if (isOurs && wentBack && !isFutile && this.#forgives(cluster, clock.nowMs() - sinceMs)) {
+          await forgiveStore(this.#options.disk, Math.max(seen, self.incarnation));
+          return forgivenError(refusal);
+        }
         if (!wasLogged) log.error("membership.store-kept", { reason: keptReason });
         wasLogged = true;
       } catch (thrown) {
@@ -138,6 +155,21 @@ export class Refusals {
       await pause(clock, backOff.nextMs(), signal);
     }
     return stoppedError();
+  }
+
+  /** Whether to go on with an old store that the cluster cannot do without (PROTOCOL.md, "A single machine"). */
+  #forgives(cluster: Cluster, waitedMs: number): boolean {
+    const { store, self, peersGoneBack, mayForgive, witnessWaitMs } = this.#options;
+    if (mayForgive) return true;
+    // Either view may be from before the cluster grew.
+    if (!isSingleMachine(cluster) || !isSingleMachine(store.cluster ?? cluster)) return false;
+    const nodes = cluster.nodes.map((node) => ({
+      ...node,
+      state: peersGoneBack.has(node.id) ? NodeState.NODE_STATE_DOWN : NodeState.NODE_STATE_UP,
+      load: undefined,
+    }));
+    const isWorthWaiting = isDispensable({ ...cluster, nodes }, self.id);
+    return !isWorthWaiting || waitedMs >= witnessWaitMs;
   }
 
   /**

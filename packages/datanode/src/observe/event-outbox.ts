@@ -28,6 +28,7 @@ const nodeEventKinds = [
   "node.forked",
   "file.conflict",
   "node.set-aside",
+  "node.restored",
   "node.chunks-lost",
   "quarantine.filled",
   "quarantine.emptied",

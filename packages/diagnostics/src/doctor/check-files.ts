@@ -11,6 +11,7 @@ import {
   isInternalBucket,
   repairedCount,
 } from "@quorumfs/core";
+import { lacksOnlyCopies } from "../sync-obstacles.js";
 import { activeNodes, type Facts, shortName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, warning } from "./finding.js";
 
@@ -264,9 +265,14 @@ export function checkLayout({ layout, nowMs }: Facts): readonly CheckResult[] {
 
 export function checkCopies({ status }: Facts): readonly CheckResult[] {
   const up = status.nodes.filter(({ state }) => state !== "down");
-  const faults = up.flatMap(({ id, load }): readonly CheckResult[] => {
+  const faults = up.flatMap((node): readonly CheckResult[] => {
+    const { id, load } = node;
     const sync = load?.sync;
     if (!sync) return [];
+    if (lacksOnlyCopies(status, node)) {
+      const message = `node ${id} lacks the only copy of ${countText(sync.behindChunks, "chunk")}`;
+      return [error(message, "quorumfs recover report names their files; write those again, or delete them", id)];
+    }
     const { behindRecords, behindChunks, behindBytes, remainingMs, obstacle } = sync;
     if (behindRecords + behindChunks === 0 && obstacle === undefined) return [];
     const timeLeft = remainingMs === undefined ? "" : `, ${durationText(remainingMs / 1000)} left`;

@@ -170,6 +170,7 @@ export class Member {
       try {
         return await this.#boot();
       } catch (error) {
+        if (QuorumError.from(error).details.storeForgiven) return this.#bootOrSetStoreAside();
         if (!isStoreUseless(error) || setAsideCount === setAsideMax) throw error;
         const to = setStoreAside({ dataDirectory: directory, store }).directory;
         deps.log.error("member.store-set-aside", { member: partyName(this.party), to });

@@ -240,6 +240,9 @@ function checkCertificate(view: JoinView, id: NodeId, certificateId: string): Me
 }
 
 function checkNotRolledBack(existing: Member, request: JoinRequest): void {
+  // Its ballots are new only if its incarnation is. The answer to this run's first Join may have been lost.
+  const isNewRun = request.incarnation > existing.incarnation || sameBytes(request.runId, existing.runId);
+  if (request.forgiven && !request.wentBack && isNewRun) return;
   const evidence = request.wentBack
     ? "has found that its store went back"
     : rollbackEvidence({ starts: request.history?.starts ?? [], now: request }, existing);

@@ -21,6 +21,8 @@ export interface JoinsOptions {
   /** The number of partitions in the first layout. */
   readonly partitions: number;
   readonly notice: Notice;
+  /** Called once the store is marked as outdated. */
+  readonly onOutdated: () => void;
   readonly instruments: Pick<SuperNodeInstruments, "joins">;
   readonly clock: Clock;
   readonly log: Log;
@@ -97,6 +99,7 @@ export class Joins {
     await state.markOutdated();
     log.error("supernode.outdated", { node, reason: outdatedMessage });
     notice("supernode.outdated", `DataNode ${node} has shown that ${outdatedMessage}`, { node });
+    this.#options.onOutdated();
   }
 
   /** The node will set its store aside, and come back with a new one and the same certificate. */

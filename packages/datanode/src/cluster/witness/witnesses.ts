@@ -36,7 +36,7 @@ export interface WitnessesOptions {
   readonly local: Pick<LocalState, "identity" | "self" | "store">;
   readonly peers: Pick<Peers, "find">;
   readonly forks: Pick<ForkWatch, "hear" | "doubt" | "uncheckedPeers">;
-  /** The operator accepts this store even if it is old. */
+  /** This store is accepted even if it is old. */
   readonly isForgiven: boolean;
   /** What this node says about itself. */
   readonly standing: () => { readonly isVoting: boolean; readonly wentBack: boolean; readonly isUnchecked: boolean };
@@ -53,6 +53,8 @@ export class Witnesses {
   readonly route: Route = unaryRoute(ReplicaServiceService.witness, async ({ statement }, call) => ({
     statement: this.#answer(statement, call),
   }));
+  /** The peers that have told this run that their stores went back. */
+  readonly goneBack = new Set<number>();
   readonly #options: WitnessesOptions;
   readonly #sightings: Sightings;
   readonly #stop = new AbortController();
@@ -203,6 +205,7 @@ export class Witnesses {
     // A store that was refused earlier has not begun a run that could be judged.
     const evidence = !local.identity.fault && statement?.seen && rollbackEvidence(history, statement.seen);
     if (evidence && !isForgiven) onEvidence(`DataNode ${node} knows that node ${local.self.id} ${evidence}`);
+    if (statement?.wentBack) this.goneBack.add(node);
     if (statement?.position) this.#unreachableOf.set(node, statement.unreachable);
     for (const excused of statement?.seenUnreachable ?? []) this.#excused.add(excused);
     this.#answered.set(node, statement?.seen);

@@ -118,7 +118,7 @@ const mutants = [
   ],
   [
     "a reseed waits for the node that knows more",
-    [{ file: "supernode/src/reseed/reseed-route.ts", find: "silent.length > 0", replace: "false" }],
+    [{ file: "supernode/src/reseed/reseeder.ts", find: "silent.length > 0", replace: "false" }],
     "two machines",
     "without the witness",
   ],

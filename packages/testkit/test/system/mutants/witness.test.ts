@@ -9,6 +9,9 @@ const waitingStory = "a restored node waits for the peer that it has voted with"
 const restoredTogetherStory = "a SuperNode that was restored with the node is no witness";
 const conflicts = "datanode/src/store/records/conflicts.ts";
 const lateWitnessStory = "a witness that returns too late keeps the versions that lose, until they are dropped";
+const refusals = "datanode/src/cluster/refusals.ts";
+const forgivenStory =
+  "a forgiven store is accepted by a SuperNode that has seen more of it, and checked again at its next start";
 const oldStoreCounts = /the old store/;
 
 /** Each patch replaces an expression. */
@@ -176,6 +179,70 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     file: "supernode/src/group/lost-commits.ts",
     find: "hasLostCommits(disk)",
     replace: "false",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "a SuperNode accepts a forgiven store",
+    story: forgivenStory,
+    file: "supernode/src/cluster/joining.ts",
+    find: "request.forgiven",
+    replace: "false",
+    failure: /refused again/,
+  },
+  {
+    rule: "a store is forgiven only once",
+    story: forgivenStory,
+    file: "datanode/src/cluster/membership.ts",
+    find: "endForgiveness(disk)",
+    replace: "undefined",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "a forgiven store continues above the incarnations that were seen",
+    story: "a single machine goes on with an old copy of its DataNode, under an incarnation that it has not had",
+    file: refusals,
+    find: "Math.max(seen, self.incarnation)",
+    replace: "self.incarnation",
+    failure: /does not start/,
+  },
+  {
+    rule: "only a single machine forgives, by the SuperNode's view",
+    story: "a copy from when the cluster was one machine is not forgiven",
+    file: refusals,
+    find: "isSingleMachine(cluster)",
+    replace: "true",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "only a single machine forgives, by the DataNode's view",
+    story: "a store that knows of other machines is not forgiven by a SuperNode from before them",
+    file: refusals,
+    find: "isSingleMachine(store.cluster ?? cluster)",
+    replace: "true",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "an old disk waits for those that could replace it",
+    story: "a single machine replaces one old disk, although its other disks start late",
+    file: refusals,
+    find: "waitedMs >= witnessWaitMs",
+    replace: "true",
+    failure: oldStoreCounts,
+  },
+  {
+    rule: "an old disk does not wait for other old ones",
+    story: "a single machine goes on with disks that were copied at different moments",
+    file: refusals,
+    find: "peersGoneBack.has(node.id)",
+    replace: "false",
+    failure: /does not start/,
+  },
+  {
+    rule: "a SuperNode reseeds itself only if no DataNode knows of another machine",
+    story: "a SuperNode from when the cluster was one machine waits for the operator",
+    file: "supernode/src/reseed/reseeder.ts",
+    find: "isSingleMachine(cluster)",
+    replace: "true",
     failure: oldStoreCounts,
   },
 ];

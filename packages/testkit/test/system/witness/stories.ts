@@ -7,6 +7,7 @@ import { all, large, play } from "../recovery/disaster.js";
 const three = { nodes: 3, replicas: 3 };
 const patient = { ...three, dataNode: { witnessWaitMs: Infinity } };
 const hasty = { ...three, dataNode: { witnessWaitMs: 0, retireAfterMs: 5000 } };
+const single = { nodes: 1, replicas: 1 };
 const log = "files/log";
 
 /** Nodes 1 and 2 acknowledge an append while node 3 is down. Then everything stops, and node 1 goes back. */
@@ -91,6 +92,26 @@ async function loseJournal(server): Promise<void> {
   const disk = new SimulatedDisk({ volume: server.volume, process: server.process });
   await disk.commit([lostCommitsWrite(disk, true)]);
   server.kill("killed");
+}
+
+async function superviseAll(it, forMs: number): Promise<void> {
+  for (const server of [it.cluster.superNode, ...it.cluster.dataNodes]) void server.supervise();
+  await it.world.sleep(forMs);
+}
+
+async function eventKinds({ fs }): Promise<string[]> {
+  return (await fs.events()).events.map(({ kind }) => kind);
+}
+
+/** Three disks of one machine, with a copy each. */
+function onOneMachine(story): Promise<void> {
+  const dataNode: { machine?: string } = {};
+  return play({ ...three, dataNode }, async (it) => {
+    dataNode.machine = "only";
+    await it.kill(1, 2, 3);
+    await it.restart(1, 2, 3);
+    await story(it);
+  });
 }
 
 export const stories = {
@@ -404,6 +425,152 @@ export const stories = {
       assert.equal(await it.read(log), "more,more,more,");
     });
   },
+
+  "a whole cluster that was restored with its SuperNode goes on with that store": () =>
+    play({ ...three, dataNode: { forgiveStore: true } }, async (it) => {
+      const { superNode, dataNodes } = it.cluster;
+      const { accessKey } = await it.fs.keys.create("app", { allow: ["read:*"] });
+      const servers = [dataNodes[0], dataNodes[1], superNode, dataNodes[2]];
+      const snapshots = [];
+      for (const { volume } of servers) {
+        await it.fs.append(log, "more,");
+        await it.fs.buckets.create(`bucket-${snapshots.length}`);
+        await it.world.sleep(11_000);
+        snapshots.push(volume.snapshot());
+      }
+      superNode.kill("killed");
+      await it.kill(1, 2, 3);
+      for (const { volume } of servers) volume.restore(snapshots.shift());
+      await superviseAll(it, 5000);
+      await it.connect();
+      await it.fs.superNodes.reseed();
+      await it.world.sleep(15_000);
+      assert.match(await it.read(log), /^more,more,/);
+      assert((await it.fs.status()).ready);
+      assert.equal((await it.fs.keys.list()).find(({ enabled }) => enabled)?.pairs[0].accessKey, accessKey);
+    }),
+
+  "a forgiven store is accepted by a SuperNode that has seen more of it, and checked again at its next start": () => {
+    const dataNode = { forgiveStore: false };
+    return play({ nodes: 2, replicas: 1, dataNode }, async (it) => {
+      const restoreAll = async () => {
+        const snapshots = it.cluster.dataNodes.map(({ volume }) => volume.snapshot());
+        await it.fs.put(log, "lost");
+        await it.world.sleep(2000);
+        await it.kill(1, 2);
+        for (const { volume } of it.cluster.dataNodes) volume.restore(snapshots.shift());
+      };
+      await it.fs.put(log, "first,");
+      await restoreAll();
+      dataNode.forgiveStore = true;
+      // The first start ends once the store is forgiven.
+      await it.restart(1, 2);
+      await it.restart(1, 2);
+      assert.equal(await it.read(log), "first,", "the forgiven store is refused again");
+      dataNode.forgiveStore = false;
+      await restoreAll();
+      await superviseAll(it, 5000);
+      await expectNoOldContent(it);
+    });
+  },
+
+  "a single machine goes on with an old copy of its DataNode, under an incarnation that it has not had": () =>
+    play(single, async (it) => {
+      const { volume } = it.node(1);
+      await it.fs.put(log, "first,");
+      const snapshot = volume.snapshot();
+      for (let starts = 0; starts < 8; starts += 1) {
+        await it.kill(1);
+        await it.restart(1);
+      }
+      await it.fs.append(log, "second,");
+      await it.kill(1);
+      volume.restore(snapshot);
+      await superviseAll(it, 3000);
+      assert.equal(await it.read(log), "first,", "the copy does not start");
+      assert.equal((await it.fs.status()).nodes[0].incarnation, 10);
+      assert((await eventKinds(it)).includes("node.restored"));
+    }),
+
+  "a single machine goes on with an old copy of its SuperNode, and with a DataNode that has lost its journal": () =>
+    play(single, async (it) => {
+      const { superNode } = it.cluster;
+      const snapshot = superNode.volume.snapshot();
+      await it.fs.buckets.create("later");
+      await it.fs.put("later/a", "kept");
+      superNode.kill("killed");
+      await loseJournal(it.node(1));
+      superNode.volume.restore(snapshot);
+      await superviseAll(it, 15_000);
+      await it.connect();
+      assert.equal((await it.fs.status()).condition, "ready", "the copy does not start");
+      assert.equal(await it.read("later/a"), "kept");
+      assert((await eventKinds(it)).includes("supernode.reseeded"));
+    }),
+
+  "a single machine goes on with disks that were copied at different moments": () =>
+    onOneMachine(async (it) => {
+      const snapshots = [];
+      for (const { volume } of it.cluster.dataNodes) {
+        await it.fs.append(log, "more,");
+        await it.world.sleep(2000);
+        snapshots.push(volume.snapshot());
+      }
+      await it.kill(1, 2, 3);
+      for (const { volume } of it.cluster.dataNodes) volume.restore(snapshots.shift());
+      await superviseAll(it, 15_000);
+      assert.match(await it.read(log), /^more,more,/, "the copy does not start");
+    }),
+
+  "a single machine replaces one old disk, although its other disks start late": () =>
+    onOneMachine(async (it) => {
+      // By then, the SuperNode has stored the node's commits.
+      await forgetAnAppend(it, { meanwhile: () => it.world.sleep(11_000) });
+      for (const server of [it.cluster.superNode, it.node(1), it.node(3)]) void server.supervise();
+      await it.world.sleep(20_000);
+      await expectAppendSurvives(it);
+    }),
+
+  "a copy from when the cluster was one machine is not forgiven": () =>
+    play(single, async (it) => {
+      await it.fs.put(log, "first,");
+      const snapshot = it.node(1).volume.snapshot();
+      await it.add(1);
+      await it.kill(1);
+      await it.restart(1);
+      await it.kill(1);
+      it.node(1).volume.restore(snapshot);
+      await superviseAll(it, 10_000);
+      await expectNoOldContent(it);
+    }),
+
+  "a store that knows of other machines is not forgiven by a SuperNode from before them": () =>
+    play(single, async (it) => {
+      const { superNode } = it.cluster;
+      const snapshot = superNode.volume.snapshot();
+      await it.add(1);
+      await it.world.sleep(2000);
+      superNode.kill("killed");
+      await it.kill(2);
+      await loseJournal(it.node(1));
+      superNode.volume.restore(snapshot);
+      for (const server of [superNode, it.node(1)]) void server.supervise();
+      await it.world.sleep(10_000);
+      assert.equal(it.node(1).running, undefined, "the old store has started");
+    }),
+
+  "a SuperNode from when the cluster was one machine waits for the operator": () =>
+    play(single, async (it) => {
+      const { superNode } = it.cluster;
+      const snapshot = superNode.volume.snapshot();
+      await it.add(1);
+      await it.world.sleep(2000);
+      superNode.kill("killed");
+      superNode.volume.restore(snapshot);
+      await superviseAll(it, 20_000);
+      await it.connect();
+      assert((await it.fs.status()).outdated, "the old store was reseeded");
+    }),
 
   "an idle cluster stores no statements": () =>
     play(three, async (it) => {

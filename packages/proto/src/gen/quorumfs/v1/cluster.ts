@@ -217,6 +217,10 @@ export interface JoinRequest {
   wentBack?:
     | boolean
     | undefined;
+  /** The DataNode knows that its store is an old copy, and goes on with it because the cluster has no better one. */
+  forgiven?:
+    | boolean
+    | undefined;
   /** Lineage.epoch of the last Cluster that the DataNode knows; absent if that has none. */
   epoch?:
     | number
@@ -741,6 +745,7 @@ function createBaseJoinRequest(): JoinRequest {
     disk: undefined,
     history: undefined,
     wentBack: undefined,
+    forgiven: undefined,
     epoch: undefined,
     refusedEpoch: undefined,
   };
@@ -810,6 +815,9 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     }
     if (message.wentBack !== undefined) {
       writer.uint32(408).bool(message.wentBack);
+    }
+    if (message.forgiven !== undefined) {
+      writer.uint32(440).bool(message.forgiven);
     }
     if (message.epoch !== undefined) {
       writer.uint32(320).uint64(message.epoch);
@@ -1001,6 +1009,14 @@ export const JoinRequest: MessageFns<JoinRequest> = {
             message.wentBack = reader.bool();
             continue;
           }
+          case 55: {
+            if (tag !== 440) {
+              break;
+            }
+
+            message.forgiven = reader.bool();
+            continue;
+          }
           case 40: {
             if (tag !== 320) {
               break;
@@ -1057,6 +1073,7 @@ export const JoinRequest: MessageFns<JoinRequest> = {
       ? StoreHistory.fromPartial(object.history)
       : undefined;
     message.wentBack = object.wentBack ?? undefined;
+    message.forgiven = object.forgiven ?? undefined;
     message.epoch = object.epoch ?? undefined;
     message.refusedEpoch = object.refusedEpoch ?? undefined;
     return message;

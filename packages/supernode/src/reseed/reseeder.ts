@@ -1,6 +1,14 @@
-/** Serves `quorumfs supernode reseed`: rebuilds the store of a running leader, and with it those of its followers. */
-import { parseEndpoint, QuorumError, type Route, type Semaphore, unaryRoute } from "@quorumfs/core";
-import { NodeRole, type ReseedRequest, type ReseedResponse, SuperNodeServiceService } from "@quorumfs/proto";
+/** Rebuilds the store of a running leader, and with it those of its followers: `quorumfs supernode reseed`. */
+import {
+  isSingleMachine,
+  parseEndpoint,
+  pause,
+  QuorumError,
+  type Route,
+  type Semaphore,
+  unaryRoute,
+} from "@quorumfs/core";
+import { NodeRole, type ReseedResponse, SuperNodeServiceService } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { dataNodes } from "../layout/reason.js";
@@ -8,32 +16,70 @@ import { fetchMemories, type NodeMemory } from "./memory.js";
 import { knowsAll } from "./merge.js";
 import { planSeed, type ReseedOptions, storeSeed } from "./reseed.js";
 
-interface ReseedRouteOptions extends Omit<ReseedOptions, "addresses" | "generation" | "lost"> {
+interface ReseederOptions extends Omit<ReseedOptions, "addresses" | "generation" | "lost"> {
   readonly state: ClusterState;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
-  readonly onReseeded: () => Promise<void>;
+  readonly onReseeded: (warnings: readonly string[]) => Promise<void>;
+  readonly stopping: AbortSignal;
 }
 
-export function reseedRoute(options: ReseedRouteOptions): Route {
-  const { state, changes, onReseeded } = options;
-  let result: ReseedResponse | undefined;
-  return unaryRoute(SuperNodeServiceService.reseed, async (request, call) => {
-    checkCallersCluster(call, state.clusterId);
-    const memories = await findMemories(request.addresses.map(parseEndpoint), options);
-    // After a rebuild, `state` no longer describes the store, so concurrent calls share the first result.
-    const isRebuilder = await changes.run(async () => {
-      if (result) return false;
-      result = await rebuild(memories, request, options);
-      return result !== undefined;
+/** The DataNodes of one machine start within moments of each other. */
+const retryMs = 1000;
+
+export class Reseeder {
+  readonly route: Route;
+  readonly #options: ReseederOptions;
+  #result: ReseedResponse | undefined;
+  #isMending = false;
+
+  constructor(options: ReseederOptions) {
+    this.#options = options;
+    this.route = unaryRoute(SuperNodeServiceService.reseed, async (request, call) => {
+      checkCallersCluster(call, options.state.clusterId);
+      return this.#reseed(await findMemories(request.addresses.map(parseEndpoint), options), request.lostNodes);
     });
-    if (isRebuilder) await onReseeded();
-    return result ?? { rebuilt: false, warnings: [] };
-  });
+  }
+
+  /**
+   * Brings the outdated store of a single machine up to date without an operator (PROTOCOL.md, "A single machine"). A
+   * copy of a running machine has one if its SuperNode was copied before its DataNodes. Never rejects.
+   */
+  async mendIfSingleMachine(): Promise<void> {
+    const { state, stopping, clock, log } = this.#options;
+    if (this.#isMending) return;
+    this.#isMending = true;
+    let loggedReason = "";
+    while (!stopping.aborted && !this.#result && state.isOutdated && isSingleMachine(state.cluster)) {
+      try {
+        const memories = await findMemories([], this.#options);
+        // The cluster may have grown since the copy.
+        if (stopping.aborted || !memories.every(({ cluster }) => isSingleMachine(cluster))) break;
+        await this.#reseed(memories, []);
+      } catch (thrown) {
+        const { message: reason } = QuorumError.from(thrown);
+        if (reason !== loggedReason) log.warn("reseed.waiting", { reason });
+        loggedReason = reason;
+      }
+      await pause(clock, retryMs, stopping);
+    }
+  }
+
+  async #reseed(memories: readonly NodeMemory[], lost: readonly number[]): Promise<ReseedResponse> {
+    const { changes, onReseeded } = this.#options;
+    // After a rebuild, `state` no longer describes the store, so concurrent calls share the first result.
+    const warnings = await changes.run(async () => {
+      if (this.#result) return undefined;
+      this.#result = await rebuild(memories, lost, this.#options);
+      return this.#result?.warnings;
+    });
+    if (warnings) await onReseeded(warnings);
+    return this.#result ?? { rebuilt: false, warnings: [] };
+  }
 }
 
 /** Asks the named DataNodes, which must answer, the members, and all others that any of them knows. */
-async function findMemories(named: readonly string[], options: ReseedRouteOptions): Promise<readonly NodeMemory[]> {
+async function findMemories(named: readonly string[], options: ReseederOptions): Promise<readonly NodeMemory[]> {
   const { state, network } = options;
   const memories = [...(await fetchMemories(network, named, options))];
   const asked = new Set(named);
@@ -58,8 +104,8 @@ async function findMemories(named: readonly string[], options: ReseedRouteOption
 /** @returns undefined if the store is up to date */
 async function rebuild(
   memories: readonly NodeMemory[],
-  { lostNodes: lost }: ReseedRequest,
-  options: ReseedRouteOptions,
+  lost: readonly number[],
+  options: ReseederOptions,
 ): Promise<ReseedResponse | undefined> {
   const { state } = options;
   const addresses = memories.map(({ address }) => address);
