@@ -1,5 +1,5 @@
 /** Decides how each process starts: whether it founds the cluster, joins with a token, or reopens its store. */
-import { type Clock, noop, pause } from "@quorumfs/core";
+import { type Clock, invalidArgument, noop, pause } from "@quorumfs/core";
 import type { DataDirectory } from "./adapters/data-directory.js";
 import type { Launch } from "./adapters/role-process.js";
 import type { Changes } from "./changes.js";
@@ -34,11 +34,19 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
     return { args, join: joinWithToken(role, options, { stopping: signal, patience }), mayServe };
   }
   const atOnce = (join: string) => ({ join: Promise.resolve(join), mayServe: Promise.resolve() });
-  // The SuperNode joins nobody if it founds the cluster, rebuilds its store, or has a store (`control`) to reopen.
-  if (!directory.isSuperNodeJoining && (directory.isFounding || config.reseeds || directory.has(role, "control"))) {
+  // A single machine has nobody to join. With its authority, the SuperNode says how to rebuild a store that is gone.
+  const hasStore = directory.hasSuperNodeStore || (config.peers.length === 1 && directory.isEnrolled(role));
+  // The SuperNode joins nobody if it founds the cluster, rebuilds its store, or has a store to reopen.
+  if (!directory.isSuperNodeJoining && (directory.isFounding || config.reseeds || hasStore)) {
     // A crash may have interrupted the founding. The founding is complete once the authority is stored.
     const isFounding = !config.reseeds && !directory.has(role, "authority", "cluster-id");
     return { args: commandLine(role, config, { isFounding, secretFile }), ...atOnce("") };
+  }
+  if (config.peers.length === 1 && !directory.isSuperNodeJoining) {
+    throw invalidArgument(
+      `${directory.path(role)} is missing or empty, although this machine has been in use. Restore it from a backup, ` +
+        `or get the files with: quorumfs salvage ${config.dataDirectory} OUT. If the machine is one of several, set --peers`,
+    );
   }
   // A SuperNode that already has the cluster's authority needs only the addresses of the others.
   const join = directory.isEnrolled(role)

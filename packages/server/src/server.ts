@@ -93,7 +93,7 @@ export class Server {
     if (signal.aborted) return;
     const isNewCluster = directory.isFounding;
     // A SuperNode that is no longer among the first peers may still be a voter, so it runs until it is removed.
-    if (config.superNodes.includes(config.self) || directory.has("supernode", "control")) this.#start("supernode");
+    if (config.superNodes.includes(config.self) || directory.hasSuperNodeStore) this.#start("supernode");
     this.#start("datanode");
     // In a new cluster, all wait for the SuperNode. The gateway is needed last, so it leaves the processor to the others.
     if (isNewCluster) await once(this.#changes.next, "abort");

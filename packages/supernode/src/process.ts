@@ -1,4 +1,5 @@
 /** The parts of the `quorumfs-supernode` command. The command itself is in packages/server, which adds the console. */
 export { type DemandedTls, demandedTls, keepAdminLogin, nextSteps, openTls } from "./authority/adapters/open-tls.js";
 export { ControlStore } from "./cluster/control-store.js";
+export { lostError, openStore } from "./copy/adapters/open-store.js";
 export { readVoter } from "./group/voter-record.js";

@@ -23,7 +23,7 @@ test("a reseed disables the keys that were withdrawn after the snapshot, but not
   const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
   await using cluster = await SecureCluster.start({ nodes: 1 });
   const login = await cluster.login();
-  const store = join(cluster.directory, "supernode/control");
+  const store = join(cluster.directory, "supernode");
   const admin = await cluster.client(login);
   const deleted = await admin.keys.create("deleted", { allow: ["read:files"] });
   for (const name of ["anonymous", "disabled", "kept", "limited", "rotated", "widened"]) {
@@ -37,7 +37,7 @@ test("a reseed disables the keys that were withdrawn after the snapshot, but not
     await admin.keys.create(name, { groups: [name] });
   }
   await cluster.stop("supernode");
-  await cp(store, `${store}-copy`, { recursive: true });
+  await cp(store, `${store}-snapshot`, { recursive: true });
   await cluster.startSuperNode();
   await cluster.ready();
   const { keys, access } = await cluster.client(login);
@@ -52,10 +52,14 @@ test("a reseed disables the keys that were withdrawn after the snapshot, but not
 
   await cluster.stop("supernode");
   await rm(store, { recursive: true });
-  await rename(`${store}-copy`, store);
+  await rename(`${store}-snapshot`, store);
   await cluster.startSuperNode();
+  // With one DataNode, it reseeds by itself.
+  await cluster.program("supernode").said("WORKS AGAIN");
+  await cluster.ready(login);
   const operator = await cluster.client(login);
-  const warnings = (await operator.superNodes.reseed()).warnings.join("\n");
+  const { events } = await operator.events();
+  const warnings = events.find(({ kind }) => kind === "supernode.reseeded")?.message.replaceAll("; ", "\n");
   expect(warnings).toMatch(/key deleted .* is now disabled/);
   expect(warnings).toMatch(/key admin .* WORKS AGAIN/);
   const enabled = (await operator.keys.list()).filter((key) => key.enabled);
@@ -216,7 +220,8 @@ describe("the certificate authority", () => {
     const reseed = ["--reseed-from", cluster.addressOf(1)];
 
     await cluster.stop("supernode", "SIGKILL");
-    await rm(join(directory, "control"), { recursive: true });
+    for (const name of ["control", "control-copy"]) await rm(join(directory, name), { recursive: true });
+    await expect(cluster.startSuperNode()).rejects.toThrow("--reseed-from");
     await cluster.startSuperNode(...reseed);
     await cluster.ready();
     const after = await cluster.client(await cluster.login());

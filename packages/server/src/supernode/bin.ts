@@ -5,12 +5,20 @@ import { exposureWarning, installedVersion, ownDirectory, processClock, systemRa
 import { createLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
 import { processFacts, runBinary } from "@quorumfs/service/process";
-import { openLmdbDisk } from "@quorumfs/storage";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { ClusterSecret } from "@quorumfs/security";
 import { startSuperNode } from "@quorumfs/supernode";
 import { binaryConfigOf, flags } from "@quorumfs/supernode/config";
-import { ControlStore, demandedTls, keepAdminLogin, nextSteps, openTls, readVoter } from "@quorumfs/supernode/process";
+import {
+  ControlStore,
+  demandedTls,
+  keepAdminLogin,
+  lostError,
+  nextSteps,
+  openStore,
+  openTls,
+  readVoter,
+} from "@quorumfs/supernode/process";
 import { consoleCertificate, consoleHosts, openConsole, reachable } from "./adapters/open-console.js";
 import { consoleFlags } from "./console-flags.js";
 import { consoleSettingsOf } from "./console-settings.js";
@@ -44,11 +52,9 @@ await runBinary({
     const exposure = config.secretFile && exposureWarning(config.secretFile);
     if (exposure) log.warn("secret.exposed", { reason: exposure });
     let fail: (error: QuorumError) => void = noop;
-    const disk = openLmdbDisk({
-      directory: join(config.dataDirectory, "control"),
-      log,
-      onDamage: (error) => fail(error),
-    });
+    const system = { clock: processClock(), random: systemRandom(), log };
+    const { dataDirectory } = config;
+    const { disk, repair } = await openStore({ ...system, dataDirectory, onDamage: (error) => fail(error) });
     let leave: () => void = noop;
     const ended = new Promise<void>((onLeft, reject) => {
       leave = onLeft;
@@ -56,18 +62,22 @@ await runBinary({
     });
     // An error during startup fails the start itself, so this rejection may have no other handler.
     ended.catch(noop);
-    const system = { clock: processClock(), random: systemRandom(), log };
     // The SuperNodes that this one knows from its store. Without such a record, only `--join` tells of others.
     const { group } = readVoter(disk);
     const hasPeers = group ? group.members.length > 1 : (config.superNode.join ?? []).length > 0;
+    const isNewCluster = ControlStore.identityOn(disk) === undefined && !hasPeers;
     const security = await openTls({
       ...system,
       settings: { ...config.tls, names: [...config.tls.names, ...consoleHosts(config.console)] },
       host: config.superNode.host,
       advertise: config.superNode.advertise,
-      isNewCluster: ControlStore.identityOn(disk) === undefined && !hasPeers,
+      isNewCluster,
       hasPeers,
     });
+    // A new cluster stores its identity before its authority.
+    if (isNewCluster && config.superNode.reseedFrom.length === 0 && (await security?.tls.openKnown())) {
+      throw lostError(dataDirectory, "is missing");
+    }
     if (!security && config.tls.names.length > 0) {
       log.warn("tls.name-unused", { reason: "--tls-name has no effect, because this cluster has no TLS" });
     }
@@ -82,6 +92,7 @@ await runBinary({
       config: config.superNode,
       metrics,
       disk,
+      repair,
       processFacts,
       security: security && {
         tlsMode: security.tlsMode,

@@ -158,7 +158,7 @@ export class ControlStore {
    *
    * @throws QuorumError `corrupt`
    */
-  static identityOn(disk: Disk): Identity | undefined {
+  static identityOn(disk: Pick<Disk, "table">): Identity | undefined {
     const bytes = new SealedTable(disk.table("meta")).get(identityKey);
     return bytes && decodeIdentity(bytes);
   }

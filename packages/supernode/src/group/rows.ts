@@ -10,7 +10,7 @@ const recentBytesMax = 4 * 1024 * 1024;
 /** The lowest key that is not empty, so a range that starts here covers a whole table. */
 const firstKey = new Uint8Array(1);
 
-export function allRows(disk: Disk, tables: readonly string[]): ControlRow[] {
+export function allRows(disk: Pick<Disk, "table">, tables: readonly string[]): ControlRow[] {
   return tables.flatMap((table) =>
     Array.from(disk.table(table).range({ start: firstKey }), ({ key, value }) => ({
       table,

@@ -27,7 +27,7 @@ export function newMemberId(random: Random): number {
 }
 
 /** @throws QuorumError `corrupt` */
-export function readVoter(disk: Disk): VoterState {
+export function readVoter(disk: Pick<Disk, "table">): VoterState {
   const bytes = tableOn(disk).get(recordKey);
   return voterState(bytes && VoterRecord.decode(bytes));
 }
@@ -36,6 +36,6 @@ export function voterWrite(disk: Disk, state: VoterState): TableWrite {
   return tableOn(disk).write(recordKey, VoterRecord.encode(state).finish());
 }
 
-function tableOn(disk: Disk): SealedTable {
+function tableOn(disk: Pick<Disk, "table">): SealedTable {
   return new SealedTable(disk.table("voter"));
 }

@@ -1,0 +1,103 @@
+/**
+ * Opens a SuperNode's store, `control/`. A SuperNode on its own has the only copy of keys and policies, and a part of
+ * them is no good: a lost Deny lets the wrong people in. So it keeps a second copy in `control-copy/`, and at each start
+ * rebuilds the one that is damaged or behind from the other.
+ */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { type Clock, type Disk, type Log, QuorumError } from "@quorumfs/core";
+import { hasLostCommits, lostCommitsWrite, openLmdbDisk, setStoreAside } from "@quorumfs/storage";
+import { asTables, compareAges, type Contents, contentsOf, isWhole } from "../contents.js";
+import { CopiedDisk } from "./copied-disk.js";
+import { CopyFile, isUnreadable } from "./copy-file.js";
+
+const storeName = "control";
+const copyName = "control-copy";
+
+export interface StoreOptions {
+  /** The caller must hold its lock. */
+  readonly dataDirectory: string;
+  /** Called if damage is found later. The process must stop, and its next start rebuilds the store. */
+  readonly onDamage: (error: QuorumError) => void;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export interface OpenStore {
+  readonly disk: Disk;
+  /** Set if the store had to be rebuilt: what to tell the operator. */
+  readonly repair: string | undefined;
+}
+
+/** @throws QuorumError `corrupt` if the store is damaged and has no copy; `unavailable` if it is in use */
+export async function openStore(options: StoreOptions): Promise<OpenStore> {
+  const { dataDirectory, log } = options;
+  mkdirSync(join(dataDirectory, copyName), { recursive: true });
+  const file = new CopyFile(join(dataDirectory, copyName, "rows"));
+  let store: Disk | undefined;
+  try {
+    const rows = await file.read();
+    if (rows === "damaged") log.warn("supernode.copy-damaged", { file: file.path });
+    let copy = typeof rows === "string" ? undefined : contentsOf(asTables(rows));
+    let found = await openWhole(options);
+    let repair: string | undefined;
+    if (typeof found === "string") {
+      if (!copy) throw lostError(dataDirectory, `is damaged (${found})`);
+      const { directory } = setStoreAside({ dataDirectory, store: storeName });
+      repair = `the SuperNode's store was damaged (${found}), and was rebuilt from its copy; the old one is in ${directory}`;
+      found = await openWhole(options);
+      if (typeof found === "string") throw lostError(dataDirectory, `cannot be created (${found})`);
+    } else if (!found.contents.identity && copy?.identity) {
+      repair = "the SuperNode's store was missing or empty, and was rebuilt from its copy";
+    }
+    const { contents } = found;
+    store = found.store;
+    if (!contents.identity && rows === "damaged") throw lostError(dataDirectory, "is empty");
+    if (contents.identity && copy?.identity && copy.identity.clusterId !== contents.identity.clusterId) {
+      await file.moveTo(`${file.path}-of-${copy.identity.clusterId}`);
+      copy = undefined;
+    }
+    const disk = new CopiedDisk({ ...options, store, file });
+    // The copy has every commit that was acknowledged, also those of a journal that is gone.
+    if (!copy || compareAges(copy, contents) < 0) await disk.start(contents, []);
+    else await disk.start(copy, hasLostCommits(store) ? [lostCommitsWrite(store, false)] : []);
+    if (repair !== undefined) log.error("supernode.repaired", { reason: repair });
+    return { disk, repair };
+  } catch (error) {
+    await store?.close();
+    throw error;
+  }
+}
+
+/** @returns what is wrong with the store, if it is damaged */
+async function openWhole(options: StoreOptions): Promise<{ store: Disk; contents: Contents } | string> {
+  const { dataDirectory, log } = options;
+  let store: Disk | undefined;
+  let isOpen = false;
+  try {
+    const onDamage = (error: QuorumError) => isOpen && options.onDamage(error);
+    store = openLmdbDisk({ directory: join(dataDirectory, storeName), log, onDamage });
+    const contents = contentsOf(store);
+    // This row is not copied, and may be the damaged one.
+    hasLostCommits(store);
+    isOpen = isWhole(contents);
+    return isOpen ? { store, contents } : "its rows are not those that were written";
+  } catch (thrown) {
+    const { code, message, cause } = QuorumError.from(thrown);
+    // What follows a semicolon is advice for a store that has no copy.
+    if (code === "corrupt" || isUnreadable(cause)) return message.replace(/;.*/, "");
+    throw thrown;
+  } finally {
+    if (!isOpen) await store?.close();
+  }
+}
+
+/** @param what completes a sentence that begins with the store */
+export function lostError(dataDirectory: string, what: string): QuorumError {
+  const message =
+    `the SuperNode's store in ${dataDirectory} ${what}, and has no intact copy. The DataNodes' files are not affected. ` +
+    `Restore that directory from a backup, or move ${storeName} and ${copyName} out of it, keep them, and start once ` +
+    "with --reseed-from and the HOST:PORT of each DataNode, which brings back the buckets, but no keys or policies. " +
+    "One of several SuperNodes needs only --join instead";
+  return new QuorumError({ code: "corrupt", message });
+}

@@ -1,0 +1,46 @@
+/**
+ * The text of the store's copy: a line with all rows, and then a line for each commit. Each line begins with its
+ * checksum. Pure.
+ *
+ * It only grows, so whenever it is read, also by `tar` or after a crash, it holds a state that the store has had. A
+ * second LMDB store would not: its pages are overwritten in place, and have no checksums.
+ */
+import { crc32 } from "node:zlib";
+import type { ControlRow } from "@quorumfs/proto";
+import { merged } from "./contents.js";
+
+/** A row without a value deletes its key. */
+export function copyLine(rows: readonly ControlRow[]): string {
+  const fields = rows.map(({ table, key, value }) => `${table}:${base64(key)}${value ? `:${base64(value)}` : ""}`);
+  const body = fields.join(" ");
+  return `${checksumOf(body)} ${body}\n`;
+}
+
+/** @returns undefined if the text is damaged. Its end may be: a crash cuts off a line that was never acknowledged */
+export function parseCopy(text: string): readonly ControlRow[] | undefined {
+  const lines = text.split("\n").map(parseLine);
+  const intact = lines.slice(0, lines.findLastIndex((rows) => rows !== undefined) + 1);
+  if (intact.length === 0 || intact.includes(undefined)) return undefined;
+  return merged(intact.flatMap((rows) => rows ?? [])).filter(({ value }) => value);
+}
+
+function parseLine(line: string): ControlRow[] | undefined {
+  const body = line.slice(line.indexOf(" ") + 1);
+  if (!line.startsWith(`${checksumOf(body)} `)) return undefined;
+  return body.split(" ").map((field) => {
+    const [table = "", key = "", value] = field.split(":");
+    return { table, key: bytesOf(key), value: value === undefined ? undefined : bytesOf(value) };
+  });
+}
+
+function checksumOf(body: string): string {
+  return crc32(body).toString(16).padStart(8, "0");
+}
+
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("base64");
+}
+
+function bytesOf(text: string): Uint8Array {
+  return Buffer.from(text, "base64");
+}
