@@ -11,6 +11,7 @@ import {
   openContentFiles,
   openDiskProbe,
   openLmdbDisk,
+  openVolumeProbe,
   setAsideStoresIn,
   setStoreAside,
 } from "@quorumfs/storage";
@@ -165,9 +166,13 @@ async function startRun(
     mayBlock: config.blockingJournal && config.metadataDirectory === undefined,
     keys: keyRing?.keys,
   });
+  const volumes = {
+    records: openVolumeProbe(join(storesDirectory, store)),
+    chunks: openVolumeProbe(join(config.dataDirectory, "chunks")),
+  };
   const probe = processProbe();
   const closeStores = async (): Promise<void> => {
-    probe.close();
+    for (const one of [probe, volumes.records, volumes.chunks]) one.close();
     await Promise.all([disk.close(), content.close()]);
   };
   try {
@@ -180,6 +185,7 @@ async function startRun(
       encryption: keyRing && { records: disk, chunks: content, keyRing, meter: storeMeter },
       disk,
       content,
+      volumes,
       setAsideStores: setAsideStoresIn(config.dataDirectory, storesDirectory),
       hasMetadataDirectory: config.metadataDirectory !== undefined,
       auditFiles: await openAuditFilesWithKeyCopy({

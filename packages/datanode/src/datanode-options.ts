@@ -18,6 +18,7 @@ import type { Checkup } from "./maintain/checkup-routes.js";
 import type { EarlierEvent } from "./observe/event-outbox.js";
 import type { StoreMeter } from "./observe/store-meter.js";
 import type { Probe } from "./serve/admission/load-meter.js";
+import type { VolumeProbes } from "./store/disk-watch.js";
 
 /** The settings and dependencies of a DataNode. */
 export interface DataNodeOptions {
@@ -37,6 +38,8 @@ export interface DataNodeOptions {
   readonly content: ContentFiles;
   /** If set, capacity and free space are those of `content`, and `disk` is reported apart. Default: false. */
   readonly hasMetadataDirectory?: boolean;
+  /** The caller closes them. Without them, the node does not notice a disk that hangs. */
+  readonly volumes?: VolumeProbes;
   /** The stores that earlier runs have set aside. Without it, they do not count as part of the quarantine. */
   readonly setAsideStores?: SetAsideStores;
   /** Audit log files. Without them the node refuses operations that a bucket requires to be audited. */

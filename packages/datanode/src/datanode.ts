@@ -18,7 +18,7 @@ import { Jobs } from "./jobs/jobs.js";
 import { Maintenance } from "./maintain/maintain.js";
 import { Digests } from "./maintain/resync/digests.js";
 import { startReencryption } from "./maintain/scrub/reencryption.js";
-import { checkupRoutes } from "./maintain/checkup-routes.js";
+import { checkupRoutes, healthRoute } from "./maintain/checkup-routes.js";
 import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
 import { AuditHeads } from "./observe/audit/audit-heads.js";
 import { AuditLog } from "./observe/audit/audit-log.js";
@@ -30,6 +30,7 @@ import { Feed } from "./serve/feed/feed.js";
 import { Serving } from "./serve/serve.js";
 import { OwedFiles } from "./store/chunks/debts/owed-files.js";
 import { stopOnDiskFailure } from "./store/disk-failure.js";
+import { DiskWatch } from "./store/disk-watch.js";
 import { ChangeLog } from "./store/feed/change-log.js";
 import { ChangedBuckets } from "./store/records/changed-buckets.js";
 import { Conflicts } from "./store/records/conflicts.js";
@@ -88,6 +89,14 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const observe = new Observability({ earlierEvents: options.earlierEvents ?? [], isBucket, isFull, sync, ...ports });
   const { events, activity, lanes } = observe;
   const { disk, onDiskFailure } = stopOnDiskFailure({ disk: options.disk, events, onFatal });
+  const diskWatch = new DiskWatch({
+    volumes: options.volumes,
+    disk: options.disk,
+    content: options.content,
+    onChange: () => cluster.sendHeartbeatNow(),
+    ...ports,
+  });
+  const diskFault = () => diskWatch.fault;
 
   const commitsAtStart = disk.commits;
   const local = await openLocalState({
@@ -199,6 +208,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     serve,
     conflicts,
     digests,
+    diskFault,
     setAsideStores: options.setAsideStores,
   });
 
@@ -207,6 +217,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     audit,
     time,
     ...store.metrics,
+    diskWatch,
     ...cluster.metrics,
     ...vote.metrics,
     ...serve.metrics,
@@ -217,6 +228,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   let listener: Listener | undefined;
   const closeAll = async () => {
     observe.close();
+    diskWatch.close();
     time.close();
     await cluster.stop();
     serve.close();
@@ -245,6 +257,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       ...maintain.routes,
       jobsRoute(jobs),
       time.route,
+      healthRoute(diskFault),
     ]);
     const openRoutes = [...cluster.routes, ...checkupRoutes(options.checkup, clock.machine, time)];
     listener = await network.listen({
@@ -274,6 +287,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
           diskFreeBytes: shareOfVolume(load.diskFreeBytes),
         };
       },
+      diskFault,
       activity,
       events,
       metricsAddress: options.metricsAddress ?? "",
@@ -298,6 +312,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const clocksRead = time.start();
   cluster.start(() => {
     observe.start();
+    diskWatch.start();
     auditHeads?.start();
     feed.start();
     maintain.start();

@@ -8,6 +8,7 @@ export { isEncrypted, requireRoomToEncrypt } from "./adapters/open-tables.js";
 export { type FileSystem, nodeFileSystem, type OpenFile } from "./adapters/released-file-system.js";
 export { type SetAside, type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters/set-aside.js";
 export { syncDirectory } from "./adapters/sync-directory.js";
+export { openVolumeProbe, type VolumeProbe } from "./adapters/volume-probe.js";
 export type { DiskProbe } from "./content/disk-probe.js";
 export type { OpenDirectory } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";

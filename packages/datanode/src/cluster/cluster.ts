@@ -71,6 +71,7 @@ export interface JoinOptions extends Omit<
   | "peersGoneBack"
   | "witnessWaitMs"
   | "onJoined"
+  | "peers"
   | "clock"
   | "random"
   | "log"
@@ -201,6 +202,7 @@ export class Cluster {
       peersGoneBack: check.witnesses.goneBack,
       witnessWaitMs,
       check,
+      peers: this.peers,
       clock,
       random,
       log,

@@ -4,6 +4,7 @@ import type { ActivityReport } from "../observe/activity-report.js";
 import type { EventOutbox } from "../observe/event-outbox.js";
 import type { ClusterStore } from "./cluster-store.js";
 import type { LocalNode } from "./local-node.js";
+import type { Peers } from "./peers.js";
 import type { SuperNode } from "./super-node.js";
 
 export const heartbeatMs = 500;
@@ -15,6 +16,9 @@ export interface HeartbeatsOptions {
   readonly disk: Pick<Disk, "commits">;
   readonly clock: Clock;
   readonly load: () => Load;
+  /** Undefined while its writes complete. */
+  readonly diskFault: () => string | undefined;
+  readonly peers: Pick<Peers, "unreached">;
   readonly activity: Pick<ActivityReport, "take" | "skip">;
   readonly events: Pick<EventOutbox, "due" | "delivered" | "undelivered">;
   /** Partitions that this node is joining and has finished copying. */
@@ -23,7 +27,10 @@ export interface HeartbeatsOptions {
   readonly onAnswered: () => void;
 }
 
-/** Reports this node's liveness and status to the SuperNode twice a second, or less often while both rest. */
+/**
+ * Reports this node's liveness and status to the SuperNode twice a second, or less often while both rest. A node whose
+ * disk hangs says so once and then falls silent, which a SuperNode of an earlier release understands too.
+ */
 export class Heartbeats {
   readonly #options: HeartbeatsOptions;
   #sendNow: () => void = noop;
@@ -46,12 +53,14 @@ export class Heartbeats {
   /** Sends heartbeats until the stream ends. @throws QuorumError if the stream fails */
   run(signal: AbortSignal): Promise<void> {
     const { superNode, self, store, disk, clock, load, activity, events, synced, onAnswered } = this.#options;
+    const { diskFault, peers } = this.#options;
     const stream = superNode.heartbeat(signal);
     return new Promise((resolve, reject) => {
       let cancelNext: CancelTimer | undefined;
       let isWritable = true;
       let isAnswered = false;
       let mayRest = false;
+      let reportedFault: string | undefined;
       const setMayRest = (value: boolean): void => {
         if (mayRest && !value) clock.pace?.use();
         mayRest = value;
@@ -63,9 +72,12 @@ export class Heartbeats {
         const { id: node, incarnation } = self;
         // Only a heartbeat that announces a rest may be followed by one.
         const pace = isWritable && events.undelivered === 0 && clock.pace?.isResting ? clock.pace : undefined;
+        const fault = diskFault();
         // Skip the heartbeat under backpressure; the next one supersedes it.
-        if (isWritable) {
+        if (isWritable && (fault === undefined || fault !== reportedFault)) {
+          reportedFault = fault;
           const { revision } = store.view;
+          const ranges = peers.unreached().map((id) => ({ first: id, last: id }));
           isWritable = stream.write({
             nodeId: node,
             incarnation,
@@ -78,6 +90,8 @@ export class Heartbeats {
             agreedTimeMs: clock.isInDoubt === false ? clock.wallMs() : undefined,
             needsNoReply: isAnswered && events.undelivered === 0,
             restMs: pace && restTickMs,
+            fault,
+            unreached: ranges.length > 0 ? { ranges } : undefined,
           });
         }
         cancelNext = (pace ?? clock).after(heartbeatMs, send);

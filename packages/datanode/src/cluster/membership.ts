@@ -9,7 +9,7 @@ import type { ClusterStore } from "./cluster-store.js";
 import { ClusterWatch, type ClusterWatchOptions } from "./cluster-watch.js";
 import { fileRules } from "./file-rules.js";
 import { givenUpError } from "./given-up.js";
-import { Heartbeats, type HeartbeatsOptions } from "./heartbeats.js";
+import { heartbeatMs, Heartbeats, type HeartbeatsOptions } from "./heartbeats.js";
 import { endForgiveness, type Identity, isFinalFault, storeMember } from "./identity.js";
 import {
   foreignClusterError,
@@ -35,7 +35,7 @@ const restoredMessage =
 
 export interface MembershipOptions
   extends
-    Pick<HeartbeatsOptions, "load" | "activity" | "synced">,
+    Pick<HeartbeatsOptions, "load" | "activity" | "synced" | "diskFault" | "peers">,
     Pick<ClusterWatchOptions, "onLoads">,
     Pick<RefusalsOptions, "onRefused" | "onLeft" | "isForgiven" | "mayForgive" | "peersGoneBack" | "witnessWaitMs"> {
   readonly superNode: SuperNode;
@@ -274,6 +274,11 @@ export class Membership {
     const { log } = this.#options;
     const { signal } = this.#stop;
     while (!signal.aborted) {
+      // A Join would make the node count as up.
+      if (this.#options.diskFault() !== undefined) {
+        await pause(this.#options.clock, heartbeatMs, signal);
+        continue;
+      }
       try {
         // After a disconnect, the SuperNode may have forgotten this node's state or address.
         if (!this.#isJoined) await this.#join();

@@ -36,6 +36,8 @@ export class Peer {
   readonly latency = new PeerLatency();
   /** Bytes of content in calls to this peer that are not answered yet. */
   contentBytes = 0;
+  /** Whether a value was not sent to this peer, which the next frame tells it. */
+  hasDroppedVotes = false;
   /** Whether the peer has announced support for `AcceptVote.record` on the current stream. */
   takesRecords = false;
   /** Whether it has announced support for `ReplicaRequest.create`. */
@@ -74,7 +76,11 @@ export class Peer {
     this.votes = new Lane({
       peer,
       open: () => channel.duplex(ReplicaServiceService.exchange, {}),
-      pack: (requests) => ({ requests }),
+      pack: (requests) => {
+        if (!this.hasDroppedVotes) return { requests };
+        this.hasDroppedVotes = false;
+        return { requests, droppedVotes: true };
+      },
       unpack: (frame) => {
         this.takesRecords = frame.takesRecords ?? false;
         this.takesCreates = frame.takesCreates ?? false;
@@ -154,6 +160,11 @@ export class Peers {
 
   all(): Iterable<Peer> {
     return this.#peers.values();
+  }
+
+  /** The peers to which no vote can be sent at the moment. */
+  unreached(): readonly NodeId[] {
+    return [...this.#peers.values()].flatMap(({ id, votes }) => (votes.up ? [] : id));
   }
 
   /** Whether a peer is about as fast as the fastest one. */

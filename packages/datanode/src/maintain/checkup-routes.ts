@@ -35,4 +35,9 @@ export function checkupRoutes(
   ];
 }
 
+/** MaintenanceService: CheckHealth. It belongs behind the same gates as the routes for files. */
+export function healthRoute(diskFault: () => string | undefined): Route {
+  return unaryRoute(MaintenanceServiceService.checkHealth, async () => ({ fault: diskFault() ?? "" }));
+}
+
 const emptyProcessFacts: ProcessFacts = { runtimeVersion: "", filesOpen: 0, filesMax: 0 };

@@ -25,6 +25,7 @@ export interface MaintenanceOptions {
   readonly digests: Digests;
   readonly conflicts: Conflicts;
   readonly setAsideStores: SetAsideStores | undefined;
+  readonly diskFault: () => string | undefined;
   readonly uploadLeaseMs: number;
   readonly quarantineMs: number;
   readonly scrubPeriodMs: number;
@@ -41,11 +42,11 @@ export type Parts<Name extends keyof ReturnType<typeof partsOf>> = Readonly<Pick
 
 export function partsOf(options: MaintenanceOptions) {
   const { cluster, local, observe } = options;
-  const { context, replica, links, coordinator, isLocal, onPeerConnected } = options.vote;
+  const { context, replica, links, coordinator, isLocal, onVotesMissed } = options.vote;
   const { large, lister, history } = options.serve;
   return {
     ...options,
-    ...{ context, replica, links, coordinator, isLocal, onPeerConnected, large, lister, history },
+    ...{ context, replica, links, coordinator, isLocal, onVotesMissed, large, lister, history },
     self: local.self,
     /** Holds the cluster view; `options.store` holds the node's chunks. */
     store: local.store,

@@ -8,6 +8,7 @@ export interface StoreSources {
   readonly replica: { readonly recordCount: number };
   readonly chunks: ChunkStore;
   readonly disk: Disk;
+  readonly diskWatch: { readonly fault: string | undefined };
   /** The volume of the data directory. */
   readonly dataVolume: Pick<Disk, "space">;
   /** Undefined if this store is not metered. */
@@ -74,6 +75,11 @@ export function storeMetrics(metrics: Metrics, sources: () => StoreSources | und
     name: "quorumfs_datanode_store_reusable_bytes",
     help: "Bytes that are free inside the store. Until it has shrunk, only records and small files can use them.",
     read: one(({ disk }) => disk.space().reusableBytes ?? 0),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_disk_fault",
+    help: "1 while a disk of this node hangs or fails, which makes the node count as down.",
+    read: one(({ diskWatch }) => (diskWatch.fault === undefined ? 0 : 1)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_full",

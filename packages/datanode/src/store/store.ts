@@ -10,7 +10,7 @@ export interface StoreOptions extends ChunkStoreOptions, Pick<StoreSources, "dat
 /** A node's stored data. Records are available as soon as the disk is open; the chunk store is opened separately. */
 export class Store {
   readonly chunks: ChunkStore;
-  readonly metrics: Omit<StoreSources, "replica">;
+  readonly metrics: Omit<StoreSources, "replica" | "diskWatch">;
 
   private constructor(chunks: ChunkStore, { disk, dataVolume, storeMeter }: StoreOptions) {
     this.chunks = chunks;

@@ -69,7 +69,7 @@ export class Voting {
 
   readonly isLocal = (node: NodeId): boolean => this.links.isLocal(node);
 
-  readonly onPeerConnected: ReplicaRoutes["onPeerConnected"] = (listener) => this.#service.onPeerConnected(listener);
+  readonly onVotesMissed: ReplicaRoutes["onVotesMissed"] = (listener) => this.#service.onVotesMissed(listener);
 
   /** Answers other nodes' pending requests, and ends their streams. Idempotent. */
   drain(): Promise<void> {

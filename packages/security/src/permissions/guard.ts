@@ -40,6 +40,7 @@ const routinePaths: ReadonlySet<string> = new Set([
   "/quorumfs.v1.AccessService/ListRevocations",
   "/quorumfs.v1.AccessService/ReportGateway",
   "/quorumfs.v1.AuditService/RecordAuditHead",
+  "/quorumfs.v1.MaintenanceService/CheckHealth",
 ]);
 
 type RouteOf<Kind extends Route["kind"]> = Extract<Route, { kind: Kind }>;

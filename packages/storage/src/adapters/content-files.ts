@@ -179,6 +179,10 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
       });
   }
 
+  get published(): number {
+    return this.#publisher.published;
+  }
+
   create(name: string): ContentDraft {
     assert(namePattern.test(name), "the name of a content file must be 1 to 64 lower-case hexadecimal digits");
     this.#draftCount += 1;

@@ -25,6 +25,8 @@ export interface PublisherOptions {
 }
 
 export class Publisher {
+  /** How many files have become durable. */
+  published = 0;
   readonly #options: PublisherOptions;
   readonly #waiting: SyncedFile[] = [];
   #isPublishing = false;
@@ -56,6 +58,7 @@ export class Publisher {
         batch = this.#takeBatch(shelf, first);
         await this.#move(batch, shelf);
         await trust.sync(() => shelf.handle.sync());
+        this.published += batch.length;
         for (const { name, resolve } of batch) resolve(`${shelf.name}/${name}`);
       } catch (error) {
         const refusal = error instanceof QuorumError ? error : trust.refusalOf(error);

@@ -26,10 +26,12 @@ import {
   type HeartbeatRequest,
   type Load,
   type Node,
+  type NodeRanges,
   NodeState,
   type ShardTables,
   type StoredBucketSettings,
   type SuperNodeAddresses,
+  SyncState,
   TlsMode,
 } from "@quorumfs/proto";
 import { type Change, isUnderWay } from "../layout/change.js";
@@ -46,6 +48,10 @@ import { ForeignNodes } from "./foreign-nodes.js";
 interface Observation {
   readonly health: Health;
   readonly sinceMs: number;
+  /** The revision that published `health`. */
+  readonly sinceRevision: number;
+  /** Why it is down although it has not stopped. */
+  readonly fault?: string | undefined;
   readonly load: Load | undefined;
   /** The revision that the node has confirmed. */
   readonly revision: number;
@@ -77,6 +83,8 @@ export class ClusterState {
   readonly #store: ControlStore;
   readonly #members = new Map<NodeId, Member>();
   readonly #observations = new Map<NodeId, Observation>();
+  /** For each node that is up and cannot send votes to some others: those others. */
+  readonly #unreached = new Map<NodeId, NodeRanges>();
   readonly #formers = new Map<NodeId, FormerNode>();
   readonly #layoutChanges = new Map<number, Change>();
   readonly #buckets = new Map<string, Bucket>();
@@ -115,7 +123,7 @@ export class ClusterState {
     this.#wasConfirmed = !layout;
     for (const member of members) {
       this.#members.set(member.id, member);
-      this.#observations.set(member.id, { ...noHeartbeatYet, health: "suspect", sinceMs: wallMs });
+      this.#observations.set(member.id, { ...noHeartbeatYet, health: "suspect", sinceMs: wallMs, sinceRevision: 0 });
     }
     for (const former of formers) this.#formers.set(former.id, former);
     for (const change of changes) this.#layoutChanges.set(change.id, change);
@@ -298,6 +306,7 @@ export class ClusterState {
     for (const former of change.retired ?? []) {
       this.#members.delete(former.id);
       this.#observations.delete(former.id);
+      this.#unreached.delete(former.id);
       this.#membersWithNewCommits.delete(former.id);
       this.#formers.set(former.id, former);
     }
@@ -347,21 +356,24 @@ export class ClusterState {
     this.#publish();
   }
 
-  setHealth(id: NodeId, health: Health, wallMs: number): void {
+  setHealth(id: NodeId, health: Health, wallMs: number, fault?: string): void {
     if (!this.#members.has(id)) return;
     const before = this.#observations.get(id) ?? noHeartbeatYet;
     const load = health === "down" ? undefined : before.load;
-    this.#observations.set(id, { ...before, health, sinceMs: wallMs, load });
+    if (health !== "up") this.#unreached.delete(id);
+    this.#observations.set(id, { ...before, health, sinceMs: wallMs, sinceRevision: this.#nextRevision, fault, load });
     this.#publish();
   }
 
   /** Does not publish a revision: watchers get loads on their own schedule. */
-  setBeat(id: NodeId, beat: Pick<HeartbeatRequest, "load" | "revision" | "synced" | "commits">): void {
+  setBeat(id: NodeId, beat: Pick<HeartbeatRequest, "load" | "revision" | "synced" | "commits" | "unreached">): void {
     const before = this.#observations.get(id);
     if (!before) return;
     const { load = before.load, revision, commits } = beat;
     const synced = new Map(beat.synced.map(({ partition, layout }) => [partition, layout]));
     this.#observations.set(id, { ...before, load, revision, synced });
+    if (beat.unreached) this.#unreached.set(id, beat.unreached);
+    else this.#unreached.delete(id);
     this.noteCommits(id, commits);
   }
 
@@ -373,8 +385,22 @@ export class ClusterState {
     this.#membersWithNewCommits.add(id);
   }
 
+  /** The node's last report, without a claim to be in sync that others have reason to doubt. */
   loadOf(id: NodeId): Load | undefined {
-    return this.#observations.get(id)?.load;
+    const observation = this.#observations.get(id);
+    if (observation?.load?.sync?.state !== SyncState.SYNC_STATE_IN_SYNC) return observation?.load;
+    const { health, revision, sinceRevision, load } = observation;
+    const comparing = (obstacle: string): Load => ({
+      ...load,
+      sync: load.sync && { ...load.sync, state: SyncState.SYNC_STATE_COMPARING, obstacle },
+    });
+    // A node compares again once it learns that it was away.
+    if (health !== "up" || revision < sinceRevision) return comparing("");
+    for (const [peer, { ranges }] of this.#unreached) {
+      if (ranges.some(({ first, last }) => first <= id && id <= last))
+        return comparing(`DataNode ${peer} cannot reach it`);
+    }
+    return load;
   }
 
   /** The cluster as watchers get it. Returns the same object until something changes. */
@@ -435,7 +461,8 @@ export class ClusterState {
       version,
       state: stateToWire[this.healthOf(id)],
       stateSinceMs: observation?.sinceMs ?? 0,
-      load: observation?.load,
+      fault: observation?.fault && holdersOf(this.#layout).has(id) ? observation.fault : undefined,
+      load: this.loadOf(id),
       role: roleToWire[role],
       metricsAddress,
       fileRules,
@@ -451,8 +478,12 @@ export class ClusterState {
     this.#layoutRevisions.set(number, this.#revision);
   }
 
+  get #nextRevision(): number {
+    return Math.max(this.#revision + 1, this.#store.durableChanges * revisionsPerChange);
+  }
+
   #publish(): void {
-    this.#revision = Math.max(this.#revision + 1, this.#store.durableChanges * revisionsPerChange);
+    this.#revision = this.#nextRevision;
     this.#cluster = undefined;
     this.changed.announce();
   }

@@ -37,7 +37,7 @@ export class HealthEvents {
   }
 
   /** Records an event unless this health was the last one reported. */
-  changed(node: NodeId, health: Health): void {
+  changed(node: NodeId, health: Health, fault?: string): void {
     const { state, events, clock } = this.#options;
     const member = state.member(node);
     const reported = events.reportedHealth(node);
@@ -60,7 +60,10 @@ export class HealthEvents {
         events.notice("node.suspected", `${nameOf(member)} is missing heartbeats`, { node, fields: { address, zone } });
         break;
       case "down":
-        events.notice("node.down", `${nameOf(member)} is down`, { node, fields: { address, zone } });
+        events.notice("node.down", `${nameOf(member)} is down${fault === undefined ? "" : `: ${fault}`}`, {
+          node,
+          fields: { address, zone },
+        });
         break;
     }
     events.setReportedHealth(node, health);

@@ -22,6 +22,10 @@ type BeatStream = Duplex<HeartbeatResponse, HeartbeatRequest>;
 /** A timer that fires this late means that this process was paused, and that heartbeats are waiting to be read. */
 const pauseThresholdMs = 300;
 
+/** A process that ends closes its stream. One that waits for a disk on its main thread cannot say so. */
+const silenceFault = "it has stopped answering: its disk or its process hangs, or it is cut off";
+const faultCharsMax = 500;
+
 export interface HeartbeatsOptions {
   readonly state: ClusterState;
   readonly history: ActivityHistory;
@@ -40,6 +44,8 @@ export class Heartbeats {
   /** Nodes that the previous leader reported as up, and that have not been heard from since. */
   readonly #presumedUp = new Set<NodeId>();
   readonly #heardFrom = new Set<NodeId>();
+  /** Nodes that were running, and whose stream has not ended since. */
+  readonly #running = new Set<NodeId>();
   #isClosed = false;
   #received = 0;
   #timer: { readonly dueMs: number; readonly cancel: CancelTimer } | undefined;
@@ -82,7 +88,9 @@ export class Heartbeats {
   /** Records that the node has joined: for the first time, after a restart, or again within the same run. */
   joined(node: NodeId, how: "new" | "restarted" | "again"): void {
     this.#presumedUp.delete(node);
-    if (how !== "again") this.#healthEvents.started(node, how);
+    // A node that has just started may still be waiting for its witnesses.
+    if (how === "again") this.#running.add(node);
+    else this.#healthEvents.started(node, how);
     this.#applyHealthChanges(this.#membership.heard(node, this.#options.clock.nowMs()));
     this.#scheduleTick();
   }
@@ -121,6 +129,7 @@ export class Heartbeats {
       }
       sender = node;
       this.#streams.set(node, stream);
+      this.#running.add(node);
       if ((isResting && !beat.restMs) || (beat.activity && !isQuiet(beat.activity))) clock.pace?.use();
       this.#onHeartbeat(node, beat);
       // The timer that was set during the rest would be late.
@@ -136,6 +145,7 @@ export class Heartbeats {
       cancelCheck?.();
       if (sender === undefined || this.#streams.get(sender) !== stream) return;
       this.#streams.delete(sender);
+      this.#running.delete(sender);
       if (isResting) {
         clock.pace?.use();
         this.#membership.endRest(sender, clock.nowMs());
@@ -173,7 +183,8 @@ export class Heartbeats {
     history.addHeartbeat(node, beat);
     // The silence of a node that rests counts from the end of its rest.
     const restMs = Math.min(beat.restMs ?? 0, restTickMs);
-    this.#applyHealthChanges(this.#membership.heard(node, clock.nowMs() + restMs));
+    if (beat.fault === undefined) this.#applyHealthChanges(this.#membership.heard(node, clock.nowMs() + restMs));
+    else this.#applyHealthChanges(this.#membership.failed(node), beat.fault.slice(0, faultCharsMax));
     state.heartbeatReceived.announce();
     if (!this.#timer) this.#scheduleTick();
   }
@@ -201,7 +212,7 @@ export class Heartbeats {
     this.#scheduleTick();
   }
 
-  #applyHealthChanges(changes: readonly HealthChange[]): void {
+  #applyHealthChanges(changes: readonly HealthChange[], reportedFault?: string): void {
     const { state, events, clock, log } = this.#options;
     for (const { node, from, to } of changes) {
       if (!state.member(node)) {
@@ -209,10 +220,11 @@ export class Heartbeats {
         events.forget(node);
         continue;
       }
-      this.#healthEvents.changed(node, to);
+      const fault = reportedFault ?? (to === "down" && this.#running.has(node) ? silenceFault : undefined);
+      this.#healthEvents.changed(node, to, fault);
       if (state.healthOf(node) === to) continue;
-      log.info("node.health", { node, from, to });
-      state.setHealth(node, to, clock.wallMs());
+      log.info("node.health", { node, from, to, fault });
+      state.setHealth(node, to, clock.wallMs(), fault);
     }
   }
 }

@@ -1,8 +1,8 @@
 /**
  * The failure detector for DataNodes. Pure: the caller supplies the time.
  *
- * A node is `up` while its heartbeats arrive, `suspect` when they stop or its stream breaks, and `down` a while later.
- * Safety does not depend on this: it only tells clients which node to try first, and operators what is wrong.
+ * A node is `up` while its heartbeats arrive, `suspect` when they stop or its stream breaks, and `down` a while later,
+ * or as soon as it reports that its disk hangs. Safety does not depend on this: it only tells clients which node to try first, and operators what is wrong.
  */
 import type { NodeId } from "@quorumfs/core";
 
@@ -64,6 +64,12 @@ export class Membership {
   lost(node: NodeId): readonly HealthChange[] {
     const status = this.#nodes.get(node);
     return status?.health === "up" ? change(node, status, "suspect") : [];
+  }
+
+  /** Records that the node has reported a fault of its disk. It is down until it is heard from again. */
+  failed(node: NodeId): readonly HealthChange[] {
+    const status = this.#nodes.get(node);
+    return status ? change(node, status, "down") : [];
   }
 
   /** Applies the timeouts. */

@@ -97,6 +97,35 @@ describe("health", () => {
     expect(await fixture.health()).toEqual(["1 up", "2 down", "3 up"]);
   });
 
+  const nodeTwo = async () => (await fixture.channel.unary(AdminServiceService.listNodes, {}, {})).nodes[1];
+
+  test("a DataNode that reports a fault is down at once, with that reason, until it reports none", async () => {
+    fixture.node(2).reports = { fault: "the disk of /data hangs" };
+    await fixture.clock.advance(600);
+    expect(await nodeTwo()).toMatchObject({ state: 3, fault: "the disk of /data hangs" });
+    fixture.node(2).reports = {};
+    await fixture.clock.advance(600);
+    expect(await nodeTwo()).toMatchObject({ state: 1, fault: undefined });
+  });
+
+  test("a DataNode's claim to be in sync does not count before it knows that it was away, or while votes miss it", async () => {
+    const node = fixture.node(2);
+    const syncAfterABeat = async () => fixture.clock.advance(1100).then(async () => (await nodeTwo())?.load?.sync);
+    node.load = Load.fromPartial({ sync: { state: SyncState.SYNC_STATE_IN_SYNC } });
+    node.reports = { revision: node.cluster?.revision };
+    node.freeze();
+    await fixture.clock.advance(3000);
+    node.beat();
+    expect(await syncAfterABeat()).toMatchObject({ state: SyncState.SYNC_STATE_COMPARING });
+    node.reports = {};
+    expect(await syncAfterABeat()).toMatchObject({ state: SyncState.SYNC_STATE_IN_SYNC });
+    fixture.node(1).reports = { unreached: { ranges: [{ first: 2, last: 2 }] } };
+    expect(await syncAfterABeat()).toMatchObject({
+      state: SyncState.SYNC_STATE_COMPARING,
+      obstacle: "DataNode 1 cannot reach it",
+    });
+  });
+
   test("the status reports the lost quorum when two of three nodes are down", async () => {
     await fixture.node(2).kill();
     await fixture.node(3).kill();

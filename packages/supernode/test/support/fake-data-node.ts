@@ -83,6 +83,8 @@ export class FakeDataNode {
   forgets = true;
   /** The acknowledgements that it has received, in order. */
   readonly acknowledged: number[] = [];
+  /** Overrides for fields of its heartbeats. */
+  reports: Partial<HeartbeatRequest> = {};
   commits = 1;
   /** 0 takes any free port. */
   port = 0;
@@ -171,7 +173,17 @@ export class FakeDataNode {
       const load = Load.fromPartial({ inFlight: this.id, diskFreeBytes: 1e9, sync, ...this.load });
       const synced = this.takesOver && this.follows ? this.#joining() : [];
       const { activity, events } = this;
-      stream?.write({ nodeId, incarnation, load, revision, synced, commits, activity, events: [...events] });
+      stream?.write({
+        nodeId,
+        incarnation,
+        load,
+        revision,
+        synced,
+        commits,
+        activity,
+        events: [...events],
+        ...this.reports,
+      });
       this.#cancelBeat = this.#clock.after(500, next);
     };
     next();

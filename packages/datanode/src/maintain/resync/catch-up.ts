@@ -7,7 +7,7 @@
  * sub-range only if it differs twice, some seconds apart, because writes in flight also show as differences. They run:
  *
  * - when a peer has returned (it is still catching up itself),
- * - when a peer connects (it could not send its votes here until then),
+ * - when votes of a peer may have been missed, as before it connected; until then, this node is not in sync,
  * - after a comparison that fetched something, until nothing is missing,
  * - and once a minute.
  */
@@ -37,20 +37,21 @@ const connectIntervalMsMin = 10_000;
 
 const retryBounds = { firstMs: 1000, longestMs: 60_000 };
 
-export interface CatchUpOptions extends ReplicaComparisonOptions, Parts<"store" | "refresh"> {
-  /** Calls `listener` when another DataNode opens a vote stream to this one. */
-  readonly onPeerConnected: (listener: (node: NodeId) => void) => void;
-}
+export interface CatchUpOptions
+  extends ReplicaComparisonOptions, Parts<"store" | "refresh" | "onVotesMissed" | "diskFault"> {}
 
 interface ScheduledReplica extends ComparedReplica {
   dueMs: number;
   /**
-   * When an extra comparison is due because the peer has connected; Infinity if none is planned or it has already
+   * When an extra comparison is due because votes may have been missed; Infinity if none is planned or it has already
    * started.
    */
   extraDueMs: number;
   /** The earliest time of the next extra comparison. */
   extraNotBeforeMs: number;
+  /** Whether the last comparison proves nothing any more, and the extra one has yet to start. */
+  isOutdated: boolean;
+  returnedAtMs: number;
   failures: number;
 }
 
@@ -64,13 +65,13 @@ export class CatchUp {
   #hasCaughtUp = false;
 
   constructor(options: CatchUpOptions) {
-    const { store, digests, onPeerConnected } = options;
+    const { store, digests, onVotesMissed } = options;
     this.#options = options;
     this.#worker = options.jobs.get("catch-up").worker({ work: (signal) => this.#compareIfDue(signal) });
     this.#comparison = new ReplicaComparison(options);
     store.onInstalled((view, before) => this.#onViewChange(view, before));
     digests.onRebuilt = () => this.#worker.wake();
-    onPeerConnected((node) => this.#onConnected(node));
+    onVotesMissed((node) => this.#onVotesMissed(node));
   }
 
   get status(): Pick<
@@ -83,7 +84,7 @@ export class CatchUp {
       behindBytes: this.#comparison.left.bytes,
       remainingMs: this.#options.jobs.get("catch-up").status.remainingMs,
       inSyncAtMs: this.#inSyncAtMs,
-      obstacle: this.#comparison.obstacle,
+      obstacle: this.#options.diskFault() ?? this.#comparison.obstacle,
     };
   }
 
@@ -104,7 +105,10 @@ export class CatchUp {
     }
     // Before `start`, no replica is known and none has been compared.
     const isAllCompared =
-      this.#isStarted && this.#options.digests.isReady && liveReplicas.every(({ state }) => state === "in-sync");
+      this.#isStarted &&
+      this.#options.digests.isReady &&
+      this.#options.diskFault() === undefined &&
+      liveReplicas.every(({ state, isOutdated }) => state === "in-sync" && !isOutdated);
     // A node whose peers are all down cannot know what it lacks.
     return isAllCompared && (liveReplicas.length > 0 || this.#replicas.size === 0)
       ? SyncState.SYNC_STATE_IN_SYNC
@@ -138,6 +142,8 @@ export class CatchUp {
         hasPulledRecent: false,
         extraDueMs: Infinity,
         extraNotBeforeMs: -Infinity,
+        isOutdated: false,
+        returnedAtMs: -Infinity,
         failures: 0,
       } as const;
       this.#replicas.set(node, { node, ...initialState, dueMs: clock.nowMs(), seenDifferences, chunks, ...options });
@@ -175,11 +181,16 @@ export class CatchUp {
     replica.dueMs = replica.state === "unknown" ? nowMs : nowMs + delayAfterReturnMs;
     replica.extraDueMs = Infinity;
     replica.extraNotBeforeMs = replica.dueMs;
+    replica.isOutdated = false;
+    replica.returnedAtMs = nowMs;
   }
 
-  #onConnected(node: NodeId): void {
+  #onVotesMissed(node: NodeId): void {
     const replica = this.#replicas.get(node);
-    if (replica?.extraDueMs !== Infinity) return;
+    if (!replica) return;
+    // A peer that has just returned connects anew, but it is the one that has missed votes.
+    if (this.#options.clock.nowMs() - replica.returnedAtMs >= delayAfterReturnMs) replica.isOutdated = true;
+    if (replica.extraDueMs !== Infinity) return;
     replica.extraDueMs = Math.max(this.#options.clock.nowMs() + delayAfterConnectMs, replica.extraNotBeforeMs);
     replica.extraNotBeforeMs = replica.extraDueMs + connectIntervalMsMin;
     this.#worker.wake();
@@ -207,7 +218,11 @@ export class CatchUp {
   async #compareWith(replica: ScheduledReplica, signal: AbortSignal): Promise<void> {
     const { jobs, clock, random, log, refresh } = this.#options;
     const { node } = replica;
-    if (replica.extraDueMs <= clock.nowMs()) replica.extraDueMs = Infinity;
+    if (replica.extraDueMs <= clock.nowMs()) {
+      replica.extraDueMs = Infinity;
+      if (replica.isOutdated && replica.state === "in-sync") replica.state = "unknown";
+      replica.isOutdated = false;
+    }
     try {
       const delayMs = await this.#comparison.compare(replica, signal);
       replica.failures = 0;
@@ -219,6 +234,7 @@ export class CatchUp {
       // A peer that is starting or stopping fails once or twice.
       if (replica.state === "lacking" || replica.failures >= 2) {
         jobs.get("catch-up").fail(`DataNode ${node}: ${this.#comparison.obstacle || reason}`);
+        if (replica.state === "in-sync") replica.state = "unknown";
       }
       log.debug("catch-up.peer-failed", { peer: node, code, reason });
       replica.dueMs = clock.nowMs() + backOffMs(replica.failures + 1, retryBounds, random);

@@ -94,6 +94,7 @@ export class VoteLinks {
     const contentBytes = contentBytesOf(vote.request);
     const refusal = refusalOf(peer, node, contentBytes);
     if (!peer || refusal !== undefined) {
+      if (peer) peer.hasDroppedVotes = true;
       this.#options.clock.endOfTurn(() => onAnswer(undefined, refusal ?? ""));
       return;
     }
@@ -118,6 +119,7 @@ export class VoteLinks {
     peer.contentBytes += contentBytes;
     peer.votes.call(message, { timeoutMs: voteTimeoutMs }, (error, response) => {
       peer.contentBytes -= contentBytes;
+      if (error?.details.mayHaveRun === false && vote.request.kind === "accept") peer.hasDroppedVotes = true;
       // The lane may retain an unsent message, so release its content.
       if (error && contentBytes > 0) message.vote = undefined;
       if (sampleStartMs !== undefined) this.#recordLatency(peer, sampleStartMs, error);

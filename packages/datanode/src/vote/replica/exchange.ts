@@ -26,6 +26,8 @@ export function dispatchVote(options: {
   readonly log: Log;
   readonly message: RequestMessage;
   readonly reply: (response: ResponseMessage) => void;
+  /** Called if a value is refused, which the other replicas may have stored. */
+  readonly onMissed: () => void;
 }): void {
   const { replica, from, operations, tracer, clock, log, message, reply } = options;
   const { id, target, request, requestId } = requestFromWire(message);
@@ -43,6 +45,7 @@ export function dispatchVote(options: {
     if (answer.kind === "refused") {
       const { code, reason } = answer;
       log.debug("vote.refused", { from, vote: request.kind, code, reason, requestId: new Hex(requestId) });
+      if (request.kind === "accept") options.onMissed();
     }
     const tookMs = sinceMs === undefined ? 0 : clock.nowMs() - sinceMs;
     if (tookMs > slowVoteMs) operations.slowVote({ vote: request.kind, from, path: target.path, requestId }, tookMs);

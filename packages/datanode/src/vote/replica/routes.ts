@@ -54,8 +54,11 @@ export interface ReplicaRoutesOptions {
 
 export interface ReplicaRoutes {
   readonly routes: readonly Route[];
-  /** Calls `listener` when another DataNode opens a vote stream. Returns an unsubscribe function. */
-  onPeerConnected(listener: (node: NodeId) => void): () => void;
+  /**
+   * Calls `listener` when this node may have missed votes of another: that one has only now connected or has dropped
+   * some, or this one has refused a value. Returns an unsubscribe function.
+   */
+  onVotesMissed(listener: (node: NodeId) => void): () => void;
   /** Answers pending requests and ends the vote streams, which would otherwise stay open. Idempotent. */
   drain(): Promise<void>;
 }
@@ -78,7 +81,7 @@ export function replicaRoutes(options: ReplicaRoutesOptions): ReplicaRoutes {
         return { counts: await replica.scans.counts(countedBucketsFromWire(request), request.weights) };
       }),
     ],
-    onPeerConnected: (listener) => service.onPeerConnected(listener),
+    onVotesMissed: (listener) => service.onVotesMissed(listener),
     drain: () => service.drain(),
   };
 }
@@ -96,9 +99,15 @@ class ReplicaService {
     const { replica, context, operations, tracer, clock } = this.#options;
     const from = votingCaller(call, context);
     const log = this.#options.log.child({ from });
+    const onMissed = (): void => {
+      for (const listener of this.#listeners) listener(nodeId(from));
+    };
     // The `takes...` flags tell the peer that this node understands requests that older releases do not.
     const lane = serveLane(stream, {
-      unpack: (frame: ExchangeRequest) => frame.requests,
+      unpack: (frame: ExchangeRequest) => {
+        if (frame.droppedVotes) onMissed();
+        return frame.requests;
+      },
       pack: (responses): ExchangeResponse => ({
         responses,
         takesRecords: true,
@@ -109,7 +118,7 @@ class ReplicaService {
       bytesOf: responseBytes,
       dispatch: (message, reply) => {
         if (message.vote?.$case !== "range") {
-          return dispatchVote({ replica, from, operations, tracer, clock, log, message, reply });
+          return dispatchVote({ replica, from, operations, tracer, clock, log, message, reply, onMissed });
         }
         const { id, vote } = message;
         if (id === 0 || vote.value.limit > laneRangeLimitMax) {
@@ -127,10 +136,10 @@ class ReplicaService {
     });
     this.#lanes.add(lane);
     call.signal.addEventListener("abort", () => this.#lanes.delete(lane), { once: true });
-    for (const listener of this.#listeners) listener(nodeId(from));
+    onMissed();
   }
 
-  onPeerConnected(listener: (node: NodeId) => void): () => void {
+  onVotesMissed(listener: (node: NodeId) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }

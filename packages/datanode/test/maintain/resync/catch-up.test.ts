@@ -206,6 +206,21 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     expect(await recordsOf(cluster, 1)).toEqual(await recordsOf(cluster, 0));
   });
 
+  test("the node does not claim to be in sync before it has fetched them", async () => {
+    await startAndSettle();
+    cluster.network.gate = ({ to, path }) => to !== addressOf(1) || !path.endsWith("/Exchange");
+    await change(10, "a");
+    cluster.network.gate = () => true;
+    cluster.network.interrupt(addressOf(1));
+    await cluster.clock.advance(1000);
+    while (Object.keys(await recordsOf(cluster, 1)).length < 10) {
+      expect(statusOf(1)?.state).not.toBe(SyncState.SYNC_STATE_IN_SYNC);
+      await cluster.clock.advance(250);
+    }
+    await cluster.clock.advance(15_000);
+    expect(statusOf(1)?.state).toBe(SyncState.SYNC_STATE_IN_SYNC);
+  });
+
   test("a break every second causes only one comparison every ten seconds", async () => {
     await startAndSettle();
     const comparisons = countComparisons({ by: 1, with: 0 });

@@ -338,6 +338,8 @@ export interface ReportGatewayRequest {
   usedKeys: string[];
   /** Removes the gateway from the list. */
   stopping: boolean;
+  /** Why it cannot serve reads, or writes; absent if it can. */
+  fault?: string | undefined;
 }
 
 export interface ReportGatewayResponse {
@@ -357,6 +359,8 @@ export interface Gateway {
   /** Whether the gateway has reported within the last 10 seconds. */
   up: boolean;
   lastSeenAtMs: number;
+  /** See ReportGatewayRequest.fault. Only for a gateway that is up. */
+  fault?: string | undefined;
 }
 
 export interface CreateLinkRequest {
@@ -3331,7 +3335,7 @@ export const AccessChanges: MessageFns<AccessChanges> = {
 };
 
 function createBaseReportGatewayRequest(): ReportGatewayRequest {
-  return { address: "", url: "", version: "", usedKeys: [], stopping: false };
+  return { address: "", url: "", version: "", usedKeys: [], stopping: false, fault: undefined };
 }
 
 export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
@@ -3350,6 +3354,9 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     }
     if (message.stopping !== false) {
       writer.uint32(40).bool(message.stopping);
+    }
+    if (message.fault !== undefined) {
+      writer.uint32(642).string(message.fault);
     }
     return writer;
   },
@@ -3407,6 +3414,14 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
             message.stopping = reader.bool();
             continue;
           }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            message.fault = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3429,6 +3444,7 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     message.version = object.version ?? "";
     message.usedKeys = object.usedKeys?.map((e) => e) || [];
     message.stopping = object.stopping ?? false;
+    message.fault = object.fault ?? undefined;
     return message;
   },
 };
@@ -3575,7 +3591,7 @@ export const ListGatewaysResponse: MessageFns<ListGatewaysResponse> = {
 };
 
 function createBaseGateway(): Gateway {
-  return { address: "", url: "", version: "", up: false, lastSeenAtMs: 0 };
+  return { address: "", url: "", version: "", up: false, lastSeenAtMs: 0, fault: undefined };
 }
 
 export const Gateway: MessageFns<Gateway> = {
@@ -3594,6 +3610,9 @@ export const Gateway: MessageFns<Gateway> = {
     }
     if (message.lastSeenAtMs !== 0) {
       writer.uint32(40).uint64(message.lastSeenAtMs);
+    }
+    if (message.fault !== undefined) {
+      writer.uint32(642).string(message.fault);
     }
     return writer;
   },
@@ -3651,6 +3670,14 @@ export const Gateway: MessageFns<Gateway> = {
             message.lastSeenAtMs = reader.safeUint64();
             continue;
           }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            message.fault = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3673,6 +3700,7 @@ export const Gateway: MessageFns<Gateway> = {
     message.version = object.version ?? "";
     message.up = object.up ?? false;
     message.lastSeenAtMs = object.lastSeenAtMs ?? 0;
+    message.fault = object.fault ?? undefined;
     return message;
   },
 };

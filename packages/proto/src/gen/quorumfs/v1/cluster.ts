@@ -389,7 +389,15 @@ export interface HeartbeatRequest {
     | boolean
     | undefined;
   /** The node rests, so its next heartbeat may come this much later than usual. */
-  restMs?: number | undefined;
+  restMs?:
+    | number
+    | undefined;
+  /** What is wrong with its disk. The node is down from now on, and sends no further heartbeat until that is over. */
+  fault?:
+    | string
+    | undefined;
+  /** The DataNodes to which it cannot send votes at the moment; absent means none. */
+  unreached?: NodeRanges | undefined;
 }
 
 /** Reports that a node durably holds all of a partition that the given layout assigned to it. */
@@ -440,7 +448,11 @@ export interface Node {
     | boolean
     | undefined;
   /** See JoinRequest.disk. */
-  disk?: string | undefined;
+  disk?:
+    | string
+    | undefined;
+  /** Why a node that holds files is down although it has not stopped, such as a disk that hangs. */
+  fault?: string | undefined;
 }
 
 /** The DataNodes that vote on each partition. Numbered; a higher number supersedes a lower one. */
@@ -2164,6 +2176,8 @@ function createBaseHeartbeatRequest(): HeartbeatRequest {
     agreedTimeMs: undefined,
     needsNoReply: undefined,
     restMs: undefined,
+    fault: undefined,
+    unreached: undefined,
   };
 }
 
@@ -2201,6 +2215,12 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
     if (message.restMs !== undefined) {
       writer.uint32(576).uint32(message.restMs);
+    }
+    if (message.fault !== undefined) {
+      writer.uint32(642).string(message.fault);
+    }
+    if (message.unreached !== undefined) {
+      NodeRanges.encode(message.unreached, writer.uint32(650).fork()).join();
     }
     return writer;
   },
@@ -2306,6 +2326,22 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             message.restMs = reader.uint32();
             continue;
           }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            message.fault = reader.string();
+            continue;
+          }
+          case 81: {
+            if (tag !== 650) {
+              break;
+            }
+
+            message.unreached = NodeRanges.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2336,6 +2372,10 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     message.agreedTimeMs = object.agreedTimeMs ?? undefined;
     message.needsNoReply = object.needsNoReply ?? undefined;
     message.restMs = object.restMs ?? undefined;
+    message.fault = object.fault ?? undefined;
+    message.unreached = (object.unreached !== undefined && object.unreached !== null)
+      ? NodeRanges.fromPartial(object.unreached)
+      : undefined;
     return message;
   },
 };
@@ -2505,6 +2545,7 @@ function createBaseNode(): Node {
     host: undefined,
     encrypts: undefined,
     disk: undefined,
+    fault: undefined,
   };
 }
 
@@ -2560,6 +2601,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.disk !== undefined) {
       writer.uint32(138).string(message.disk);
+    }
+    if (message.fault !== undefined) {
+      writer.uint32(642).string(message.fault);
     }
     return writer;
   },
@@ -2713,6 +2757,14 @@ export const Node: MessageFns<Node> = {
             message.disk = reader.string();
             continue;
           }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            message.fault = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2747,6 +2799,7 @@ export const Node: MessageFns<Node> = {
     message.host = object.host ?? undefined;
     message.encrypts = object.encrypts ?? undefined;
     message.disk = object.disk ?? undefined;
+    message.fault = object.fault ?? undefined;
     return message;
   },
 };

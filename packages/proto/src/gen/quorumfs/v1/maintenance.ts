@@ -84,6 +84,14 @@ export namespace TimeState {
   export type UNRECOGNIZED = typeof TimeState.UNRECOGNIZED;
 }
 
+export interface CheckHealthRequest {
+}
+
+export interface CheckHealthResponse {
+  /** What is wrong with its disk; empty while its writes complete. */
+  fault: string;
+}
+
 export interface StartScrubRequest {
   /** 0 means the rate at which a pass takes the configured period. */
   bytesPerSecond: number;
@@ -250,6 +258,104 @@ export interface PlaintextCaller {
   /** What it called last, such as `FileService/Session`. */
   method: string;
 }
+
+function createBaseCheckHealthRequest(): CheckHealthRequest {
+  return {};
+}
+
+export const CheckHealthRequest: MessageFns<CheckHealthRequest> = {
+  encode(_: CheckHealthRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckHealthRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckHealthRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CheckHealthRequest>, I>>(base?: I): CheckHealthRequest {
+    return CheckHealthRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckHealthRequest>, I>>(_: I): CheckHealthRequest {
+    const message = createBaseCheckHealthRequest();
+    return message;
+  },
+};
+
+function createBaseCheckHealthResponse(): CheckHealthResponse {
+  return { fault: "" };
+}
+
+export const CheckHealthResponse: MessageFns<CheckHealthResponse> = {
+  encode(message: CheckHealthResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.fault !== "") {
+      writer.uint32(10).string(message.fault);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckHealthResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckHealthResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.fault = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CheckHealthResponse>, I>>(base?: I): CheckHealthResponse {
+    return CheckHealthResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckHealthResponse>, I>>(object: I): CheckHealthResponse {
+    const message = createBaseCheckHealthResponse();
+    message.fault = object.fault ?? "";
+    return message;
+  },
+};
 
 function createBaseStartScrubRequest(): StartScrubRequest {
   return { bytesPerSecond: 0, restart: false };
@@ -2199,6 +2305,16 @@ export const MaintenanceServiceService = {
     responseSerialize: (value: ProbeDiskResponse): Buffer => asBuffer(ProbeDiskResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ProbeDiskResponse => ProbeDiskResponse.decode(value),
   },
+  /** Succeeds if this DataNode accepts the caller, and votes. It does no I/O, and does not count as a request. */
+  checkHealth: {
+    path: "/quorumfs.v1.MaintenanceService/CheckHealth" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CheckHealthRequest): Buffer => asBuffer(CheckHealthRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CheckHealthRequest => CheckHealthRequest.decode(value),
+    responseSerialize: (value: CheckHealthResponse): Buffer => asBuffer(CheckHealthResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CheckHealthResponse => CheckHealthResponse.decode(value),
+  },
   /** The callers that recently connected without TLS. SuperNodes answer it, too. */
   listPlaintextCallers: {
     path: "/quorumfs.v1.MaintenanceService/ListPlaintextCallers" as const,
@@ -2237,6 +2353,8 @@ export interface MaintenanceServiceServer extends UntypedServiceImplementation {
    * removes them. Only one probe runs at a time. After a few seconds it returns partial results.
    */
   probeDisk: handleUnaryCall<ProbeDiskRequest, ProbeDiskResponse>;
+  /** Succeeds if this DataNode accepts the caller, and votes. It does no I/O, and does not count as a request. */
+  checkHealth: handleUnaryCall<CheckHealthRequest, CheckHealthResponse>;
   /** The callers that recently connected without TLS. SuperNodes answer it, too. */
   listPlaintextCallers: handleUnaryCall<ListPlaintextCallersRequest, ListPlaintextCallersResponse>;
 }
@@ -2390,6 +2508,22 @@ export interface MaintenanceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ProbeDiskResponse) => void,
+  ): ClientUnaryCall;
+  /** Succeeds if this DataNode accepts the caller, and votes. It does no I/O, and does not count as a request. */
+  checkHealth(
+    request: CheckHealthRequest,
+    callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
+  ): ClientUnaryCall;
+  checkHealth(
+    request: CheckHealthRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
+  ): ClientUnaryCall;
+  checkHealth(
+    request: CheckHealthRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
   ): ClientUnaryCall;
   /** The callers that recently connected without TLS. SuperNodes answer it, too. */
   listPlaintextCallers(

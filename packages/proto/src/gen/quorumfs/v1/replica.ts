@@ -50,6 +50,8 @@ export namespace ScanPart {
 
 export interface ExchangeRequest {
   requests: ReplicaRequest[];
+  /** The sender has dropped votes for this replica since its last frame, so the replica may be behind. */
+  droppedVotes?: boolean | undefined;
 }
 
 export interface ReplicaRequest {
@@ -370,13 +372,16 @@ export interface WitnessStatement {
 }
 
 function createBaseExchangeRequest(): ExchangeRequest {
-  return { requests: [] };
+  return { requests: [], droppedVotes: undefined };
 }
 
 export const ExchangeRequest: MessageFns<ExchangeRequest> = {
   encode(message: ExchangeRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     for (const v of message.requests) {
       ReplicaRequest.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.droppedVotes !== undefined) {
+      writer.uint32(640).bool(message.droppedVotes);
     }
     return writer;
   },
@@ -402,6 +407,14 @@ export const ExchangeRequest: MessageFns<ExchangeRequest> = {
             message.requests.push(ReplicaRequest.decode(reader, reader.uint32()));
             continue;
           }
+          case 80: {
+            if (tag !== 640) {
+              break;
+            }
+
+            message.droppedVotes = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -420,6 +433,7 @@ export const ExchangeRequest: MessageFns<ExchangeRequest> = {
   fromPartial<I extends Exact<DeepPartial<ExchangeRequest>, I>>(object: I): ExchangeRequest {
     const message = createBaseExchangeRequest();
     message.requests = object.requests?.map((e) => ReplicaRequest.fromPartial(e)) || [];
+    message.droppedVotes = object.droppedVotes ?? undefined;
     return message;
   },
 };

@@ -44,7 +44,14 @@ export interface IssueCertificateRequest {
   /** Only used with a join token. */
   kind: NodeKind;
   /** For a gateway, its machine and port. A new gateway with the same ones replaces the old one. */
-  place?: string | undefined;
+  place?:
+    | string
+    | undefined;
+  /**
+   * For a gateway that is locked out and has a token: the id in its certificate. It gets a new one only if another
+   * gateway has taken its place, so that other lock-outs last.
+   */
+  displacedId?: string | undefined;
 }
 
 export interface IssueCertificateResponse {
@@ -112,7 +119,7 @@ export interface ShareAuthorityResponse {
 }
 
 function createBaseIssueCertificateRequest(): IssueCertificateRequest {
-  return { joinToken: "", publicKey: noBytes, hosts: [], kind: 0, place: undefined };
+  return { joinToken: "", publicKey: noBytes, hosts: [], kind: 0, place: undefined, displacedId: undefined };
 }
 
 export const IssueCertificateRequest: MessageFns<IssueCertificateRequest> = {
@@ -131,6 +138,9 @@ export const IssueCertificateRequest: MessageFns<IssueCertificateRequest> = {
     }
     if (message.place !== undefined) {
       writer.uint32(42).string(message.place);
+    }
+    if (message.displacedId !== undefined) {
+      writer.uint32(642).string(message.displacedId);
     }
     return writer;
   },
@@ -188,6 +198,14 @@ export const IssueCertificateRequest: MessageFns<IssueCertificateRequest> = {
             message.place = reader.string();
             continue;
           }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            message.displacedId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -210,6 +228,7 @@ export const IssueCertificateRequest: MessageFns<IssueCertificateRequest> = {
     message.hosts = object.hosts?.map((e) => e) || [];
     message.kind = object.kind ?? 0;
     message.place = object.place ?? undefined;
+    message.displacedId = object.displacedId ?? undefined;
     return message;
   },
 };
