@@ -31,6 +31,8 @@ export interface EnrolOptions {
   readonly hosts: readonly string[];
   /** For a gateway: its host name and address. The key of an earlier gateway with the same value is disabled. */
   readonly place?: string | undefined;
+  /** For a gateway that is locked out: the id in its certificate. It has one to start with, so it tries only once. */
+  readonly displacedId?: string | undefined;
   readonly networkFor: NetworkFor;
   readonly log: Log;
 }
@@ -43,10 +45,10 @@ export interface EnrolOptions {
  *   has expired or is for another cluster
  */
 export async function enrol(options: EnrolOptions): Promise<StoredCertificate> {
-  const { join, kind, hosts, place, log } = options;
+  const { join, kind, hosts, place, displacedId, log } = options;
   const { privateKey, publicKey } = newCertificateKeys();
   const nodeKind = kind === "datanode" ? NodeKind.NODE_KIND_DATANODE : NodeKind.NODE_KIND_GATEWAY;
-  const request = { publicKey, hosts: [...hosts], kind: nodeKind, place };
+  const request = { publicKey, hosts: [...hosts], kind: nodeKind, place, displacedId };
   const issued = await callWithToken(options, (channel, joinToken) =>
     channel.unary(TrustServiceService.issueCertificate, { ...request, joinToken }, { timeoutMs }),
   );
@@ -61,11 +63,11 @@ export function fetchSharedAuthority(options: TokenOptions): Promise<ShareAuthor
   );
 }
 
-type TokenOptions = Pick<EnrolOptions, "join" | "networkFor" | "log">;
+type TokenOptions = Pick<EnrolOptions, "join" | "displacedId" | "networkFor" | "log">;
 
 /** Calls the SuperNodes that the token names, and repeats the call until one answers or the token has expired. */
 async function callWithToken<Result>(
-  { join, networkFor, log }: TokenOptions,
+  { join, displacedId, networkFor, log }: TokenOptions,
   call: (channel: Channel, token: string) => Promise<Result>,
 ): Promise<Result> {
   const clock = systemClock();
@@ -78,7 +80,8 @@ async function callWithToken<Result>(
       return await withSuperNode({ address, network }, (channel) => call(channel, token));
     } catch (thrown) {
       const { code, message: reason } = QuorumError.from(thrown);
-      if ((code !== "unavailable" && code !== "unknown_outcome") || clock.wallMs() >= expiresAtMs) throw thrown;
+      const isTemporary = code === "unavailable" || code === "unknown_outcome";
+      if (!isTemporary || displacedId !== undefined || clock.wallMs() >= expiresAtMs) throw thrown;
       if (clock.nowMs() - warnedAtMs >= warnEveryMs) {
         log.warn("tls.enrolment-delayed", { reason });
         warnedAtMs = clock.nowMs();

@@ -1,11 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Clock, type Log, QuorumError, type Random } from "@quorumfs/core";
+import { type Clock, type Log, noop, QuorumError, type Random } from "@quorumfs/core";
+import { AccessServiceService } from "@quorumfs/proto";
 import { validityOf } from "../adapters/validity.js";
 import { CertificateKeeper, type StoredCertificate } from "./certificate-keeper.js";
-import { enrol, type EnrolOptions, renewCertificate } from "./enrol.js";
+import { enrol, type EnrolOptions, knownAuthority, renewCertificate, withSuperNode } from "./enrol.js";
 import { checkHosts } from "./hosts.js";
 import { parseJoin, readJoinToken } from "./join-token.js";
-import { fingerprintOf, hasAuthorityKeyIdentifier } from "./key-pair.js";
+import { certificateNameIn, fingerprintOf, hasAuthorityKeyIdentifier } from "./key-pair.js";
+
+/** A live SuperNode answers sooner, and a dead one must not delay a start for long. */
+const lockOutTimeoutMs = 3000;
 
 /** Durable, private storage for a node's certificate. */
 export interface CertificateFiles {
@@ -42,6 +46,8 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
   if (join !== undefined && !(isUsable && isForSameCluster(join, storedCertificate))) {
     certificate = { ...(await enrol({ ...options, join })), hosts };
     await files.write(certificate);
+  } else if (join !== undefined && storedCertificate && options.kind === "gateway") {
+    certificate = await replaceIfLockedOut(storedCertificate, { ...options, join });
   } else if (storedCertificate && !isUsable) {
     const message = `the certificate in ${files.directory} has expired; start once with --join and a token from \`quorumfs token\`, or correct this machine's clock`;
     throw new QuorumError({ code: "permission_denied", message });
@@ -70,6 +76,33 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
   }
   keeper.start();
   return keeper;
+}
+
+/**
+ * A gateway that starts once without its data directory gets a new key, and the cluster disables the old one. When the
+ * directory is back, its certificate is worthless. With a valid token, it then takes its place back.
+ */
+async function replaceIfLockedOut(
+  stored: StoredCertificate,
+  options: NodeCertificateOptions & { readonly join: string },
+): Promise<StoredCertificate> {
+  const { files, join, hosts, networkFor, clock, log } = options;
+  const { token, address } = parseJoin(join);
+  if (clock.wallMs() >= readJoinToken(token).expiresAtMs) return stored;
+  const refusal = await withSuperNode(
+    { address, network: networkFor(knownAuthority(stored.authority, stored)) },
+    (channel) => channel.unary(AccessServiceService.listGateways, {}, { timeoutMs: lockOutTimeoutMs }),
+  ).then(noop, (thrown: unknown) => QuorumError.from(thrown));
+  if (refusal?.code !== "permission_denied" || refusal.details.clockDiffers) return stored;
+  try {
+    const displacedId = certificateNameIn(stored.chain)?.id ?? "";
+    const certificate = { ...(await enrol({ ...options, displacedId })), hosts };
+    await files.write(certificate);
+    return certificate;
+  } catch (thrown) {
+    log.error("tls.locked-out", { reason: `${refusal.message}; ${QuorumError.from(thrown).message}` });
+    return stored;
+  }
 }
 
 function isForSameCluster(join: string, { authority }: StoredCertificate): boolean {

@@ -4,10 +4,10 @@
  *
  * A gateway that has lost its data directory joins as a new one, and cannot prove which key was its own. Whenever a
  * gateway joins, the key of the previous gateway at the same host and address is therefore disabled. That key is
- * deleted only when yet another gateway joins there, so that an operator can undo a wrong guess. Keys whose
- * certificates have expired are deleted.
+ * deleted only when yet another gateway joins there, so that an operator can undo a wrong guess. If the previous
+ * gateway returns with a token, it joins anew. Keys whose certificates have expired are deleted.
  */
-import type { CallContext, CancelSignal } from "@quorumfs/core";
+import { type CallContext, type CancelSignal, QuorumError } from "@quorumfs/core";
 import type { GatewayRecord } from "@quorumfs/proto";
 import { gatewayKeyName } from "@quorumfs/security";
 import type { AccessKeys } from "./access-keys.js";
@@ -69,6 +69,24 @@ export class GatewayKeys {
         if (this.#keys.has(otherName)) throw thrown;
       });
     }
+  }
+
+  /**
+   * Lets a gateway that is locked out join anew only if another one has taken its place. An operator's lock-out must
+   * last. And after this store has lost its keys, the gateway has their only copy, which new keys would overwrite.
+   *
+   * @throws QuorumError `permission_denied`
+   */
+  requireDisplaced(certificateId: string, place: string): void {
+    const keys = this.#keys.list();
+    const own = keys.find(({ name }) => name === gatewayKeyName(certificateId));
+    const places = [place, own?.gateway?.place];
+    const hasSuccessor = keys.some(
+      (key) => key !== own && key.enabled && key.gateway?.place && places.includes(key.gateway.place),
+    );
+    if (hasSuccessor && !own?.revokedAtMs) return;
+    const message = "no other gateway has taken its place, so it is not let in again automatically";
+    throw new QuorumError({ code: "permission_denied", message });
   }
 
   recordRenewal(certificateId: string, gateway: GatewayRecord): Promise<void> {

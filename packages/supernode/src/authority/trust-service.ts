@@ -92,6 +92,7 @@ class TrustService {
       const place = request.place ? `${request.place.slice(0, placeCharsMax)} from ${from}` : "";
       const record = { place, certificateExpiresAtMs: wallMs + days * dayMs };
       const by = `a gateway at ${from} with a join token`;
+      if (request.displacedId !== undefined) gateways.requireDisplaced(request.displacedId, place);
       if (isNew) await gateways.add(name.id, record, { by, wallMs: expiryTimeMs(clock) });
       else await gateways.recordRenewal(name.id, record);
     }

@@ -63,7 +63,7 @@ export function replacementDue(view: ReplacementView): Replacement {
     ({ id, displacedBy }) =>
       displacedBy !== 0 && targetNodes.has(id) && healthOf(id) === "down" && !view.isReplacementSuspended(id),
   );
-  const replacements = new Map(displaced.flatMap((member) => successorOf(view, member)));
+  const replacements = new Map(displaced.flatMap((member) => successorOf(view, member, from ?? destinations(layout))));
   const dead = view.dead.filter((id) => targetNodes.has(id) && !replacements.has(id));
   const nodesToReplace = [...dead, ...replacements.keys()];
   if (nodesToReplace.length > 0) {
@@ -146,9 +146,14 @@ function shortage({ layout, members, healthOf }: ReplacementView, holders: Reado
   return `each file needs ${replicas} ${unit}, and only ${count} are up`;
 }
 
-/** The node that has joined with an empty store at the address of `old`, and can take over all its partitions. */
-function successorOf({ layout, members, healthOf }: ReplacementView, old: Member): readonly [NodeId, NodeId][] {
+/**
+ * The node that has joined at the address of `old`, and can take over all its partitions. It has an empty store, or it
+ * is the earlier one that `old` was replacing, as after a boot without the volume.
+ */
+function successorOf(view: ReplacementView, old: Member, targets: Targets): readonly [NodeId, NodeId][] {
+  const { layout, members, healthOf } = view;
   const successor = members.find(({ id }) => id === old.displacedBy);
   if (!successor || successor.role !== "active" || healthOf(successor.id) !== "up") return [];
-  return holdersOf(layout).has(successor.id) ? [] : [[old.id, successor.id]];
+  const isBack = successor.id < old.id && !targets.some((ids) => ids.includes(old.id) && ids.includes(successor.id));
+  return isBack || !holdersOf(layout).has(successor.id) ? [[old.id, successor.id]] : [];
 }

@@ -174,6 +174,24 @@ describe("a DataNode joins with an empty store at the address of one that is dow
     expect(after).toEqual(before?.map((nodes) => nodes.map((id) => (id === 2 ? 5 : id))));
   });
 
+  test("if the old store comes back in the middle of that, it takes its partitions back at once", async () => {
+    await begin(3, { deadAfterMs: 900_000 });
+    const old = fixture.node(2);
+    old.port = Number(old.address.split(":")[1]);
+    await old.kill();
+    await fixture.clock.advance(4000);
+    const fresh = Object.assign(fixture.newNode(), { port: old.port, takesOver: false });
+    await fresh.start();
+    await fixture.clock.advance(2000);
+    expect(await fixture.change()).toMatchObject({ moving: 256 });
+    await fresh.kill();
+    await fixture.clock.advance(4000);
+    await old.start();
+    await fixture.clock.advance(10_000);
+    expect(await fixture.change()).toMatchObject({ state: done });
+    expect(await fixture.shares()).toBe("1:1024 2:1024 3:1024 4:0");
+  });
+
   test("it does not replace the old node if too few other nodes are up", async () => {
     await begin(3);
     const { address } = fixture.node(2);
