@@ -64,6 +64,8 @@ interface ContentFiles {
   list(): AsyncIterable<string>;
   /** Absent if the files can only be listed all at once; a DataNode then does that at each start. */
   readonly shelves?: ContentShelves | undefined;
+  /** How many files have been published since the start, which shows that a slow disk is still working. */
+  readonly published?: number;
   /** Free and total bytes of the volume. */
   space(): {
     readonly freeBytes: number;

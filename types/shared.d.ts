@@ -2292,10 +2292,12 @@ interface GatewayInfo {
   readonly version: string;
   /** `down`: it has not reported for 10 seconds. */
   readonly state: "up" | "down";
+  /** Why a gateway that is up cannot serve reads, or writes; absent if it can. */
+  readonly fault?: string | undefined;
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
-interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version"> {
+interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version" | "fault"> {
   /** The names of the access keys that were used since the last report. */
   readonly usedKeys: readonly string[];
   /** Removes the gateway from the list. */
@@ -2702,6 +2704,8 @@ interface NodeInfo {
   /** `suspect`: has missed heartbeats and may return at any moment. `down`: no longer gets requests. */
   readonly state: "up" | "suspect" | "down";
   readonly stateSince: WallDate;
+  /** Why a node that holds files is down although it has not stopped, such as a disk that hangs. */
+  readonly fault?: string;
   readonly role: NodeRole;
   readonly capacityBytes: number;
   /** How many times the node has started. */
@@ -2869,6 +2873,21 @@ type NodeDisk =
       readonly syncMs?: undefined;
       readonly error: QuorumError;
     };
+/** Whether one DataNode accepts this client and votes; if not, `error` says why. */
+interface NodeHealth {
+  readonly node: number;
+  readonly error?: QuorumError;
+  /** It answers, but its disk hangs or fails. */
+  readonly fault?: string;
+}
+/** Whether this client reaches a quorum of every partition, in at least one bucket. */
+interface QuorumHealth {
+  readonly canRead: boolean;
+  /** A full DataNode counts, since it still deletes. */
+  readonly canWrite: boolean;
+  /** The DataNodes that are missing; only complete if one of the above is false. */
+  readonly unhealthy: readonly NodeHealth[];
+}
 /** One kind of background work, on one DataNode or on all together. */
 interface JobInfo {
   /** Such as `chunks` or `scrub`. A later release may have others. */
@@ -3923,6 +3942,10 @@ interface Checkup {
   processes(options?: MaintenanceOptions): Promise<readonly NodeProcess[]>;
   /** Makes each DataNode write and fsync a few small files. This takes at most 3 seconds on each. */
   disks(options?: ProbeDisksOptions): Promise<readonly NodeDisk[]>;
+  /** Asks each DataNode whether it would serve this client. That costs it no I/O, and needs no SuperNode. */
+  health(options?: MaintenanceOptions): Promise<readonly NodeHealth[]>;
+  /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
+  quorums(options?: OperationOptions): Promise<QuorumHealth>;
 }
 /**
  * Controls which DataNodes hold which files. The SuperNode moves data while clients keep reading and writing. A change
@@ -4472,6 +4495,7 @@ export {
   type NodeActivity,
   type NodeChange,
   type NodeDisk,
+  type NodeHealth,
   type NodeInfo,
   type NodeJobs,
   type NodeLoadInfo,
@@ -4507,6 +4531,7 @@ export {
   type QuarantineInfo,
   QuorumError,
   type QuorumFs,
+  type QuorumHealth,
   Random,
   type ReadOptions,
   type ReadResult,

@@ -60,6 +60,24 @@ tests:
           - labels: ALERTS{alertname="QuorumFSS3Absent", alertstate="firing", severity="critical"}
             value: 1
 
+  - name: processes that answer but do not work raise DiskHangs and S3CannotServe
+    interval: 5s
+    input_series:
+      - series: quorumfs_datanode_disk_fault{node="1"}
+        values: 0x12 1x24
+      - series: quorumfs_s3_can_serve{instance="a:7180", requests="reads"}
+        values: 1x36
+      - series: quorumfs_s3_can_serve{instance="a:7180", requests="writes"}
+        values: 1x12 0x24
+    promql_expr_test:
+      - expr: ALERTS{alertname=~"QuorumFS(DiskHangs|S3CannotServe)"}
+        eval_time: 1m
+      - expr: count by (alertname) (ALERTS{alertname=~"QuorumFS(DiskHangs|S3CannotServe)", alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{alertname="QuorumFSDiskHangs"}', value: 1 }
+          - { labels: '{alertname="QuorumFSS3CannotServe"}', value: 1 }
+
   - name: no S3 alert fires without gateways, or with idle ones
     interval: 15s
     input_series:

@@ -35,6 +35,17 @@ export const alerts: readonly Alert[] = [
     todo: "Check with `quorumfs node list` whether the node is also down for the cluster. Start the service; it catches up by itself. If its disk has failed, see [A disk or a machine is lost](RECOVERY.md#a-disk-or-a-machine-is-lost). After `dead-after`, other nodes take over its files.",
   },
   {
+    name: "DiskHangs",
+    severity: "critical",
+    expr: "quorumfs_datanode_disk_fault > 0",
+    forAtLeast: "15s",
+    summary: "A disk of DataNode {{ $labels.node }} hangs or fails",
+    description: "Its writes do not complete, so the node counts as down.",
+    meaning:
+      "Clients avoid the node. If it has the only copy, writes fail. A disk that blocks the whole process raises [NodeDown](#quorumfsnodedown) instead.",
+    todo: "`quorumfs status` names the directory. Check the kernel's log, the storage behind it, and whether a backup has left it frozen. The node returns by itself once the disk works. After `dead-after`, other nodes take over its files.",
+  },
+  {
     name: "SuperNodeAbsent",
     severity: "critical",
     expr: 'absent(up{process="supernode"} == 1)',
@@ -305,6 +316,16 @@ export const alerts: readonly Alert[] = [
     description: "Prometheus has not been able to reach it for five minutes.",
     meaning: "The other gateways serve the same files. Clients that only know the address of this one get no answer.",
     todo: "Start the service `quorumfs-server` or `quorumfs-s3` on its machine. If the gateway was removed, remove it from `prometheus.yml` too.",
+  },
+  {
+    name: "S3CannotServe",
+    severity: "critical",
+    expr: "min by (instance) (quorumfs_s3_can_serve) == 0",
+    forAtLeast: "15s",
+    summary: "The S3 gateway at {{ $labels.instance }} cannot serve",
+    description: "It runs, but the cluster refuses it, or it reaches no quorum.",
+    meaning: "Its writes fail, and usually its reads too. Its [health checks](OPERATIONS.md#health-checks) answer 503.",
+    todo: "Its log gives the reason, as `s3.unhealthy`. If the cluster refuses it, look for [its key](SECURITY.md) in `quorumfs key list`. Otherwise, run `quorumfs doctor`.",
   },
   {
     name: "S3ErrorsMany",

@@ -220,7 +220,7 @@ export class Client implements QuorumFs {
     this.jobs = jobsOf({ control: this.#control, nodes });
     this.quarantine = quarantineOf(nodes);
     this.recovery = new ClusterRecovery({ control: this.#control, nodes });
-    this.checkup = checkupOf({ control: this.#control, clock, nodes });
+    this.checkup = checkupOf({ control: this.#control, view: () => this.#clusterWatch.view, clock, nodes });
     this.time = timeOf({ fs: this, nodes, clock });
     this.superNodes = superNodesOf(this.#control);
     this.workloadReports = workloadReportsOf(this.#control);

@@ -68,7 +68,15 @@ export {
   operationKinds,
 } from "./model/activity.js";
 export type { Time } from "./admin/cluster-time.js";
-export type { NodeDisk, NodeProcess, NodeTime, ProcessInfo, TimeInfo } from "./model/process.js";
+export type {
+  NodeDisk,
+  NodeHealth,
+  NodeProcess,
+  NodeTime,
+  ProcessInfo,
+  QuorumHealth,
+  TimeInfo,
+} from "./model/process.js";
 export type {
   BucketInfo,
   BucketSettingsInfo,

@@ -11,7 +11,7 @@ import type { WorkloadReports } from "./admin/workload-reports.js";
 import type { Access } from "./admin/access.js";
 import type { AccessKeys } from "./admin/access-keys.js";
 import type { ActivitySample } from "./model/activity.js";
-import type { NodeDisk, NodeProcess, ProcessInfo } from "./model/process.js";
+import type { NodeDisk, NodeHealth, NodeProcess, ProcessInfo, QuorumHealth } from "./model/process.js";
 import type { AuditSetting } from "./model/audit.js";
 import type {
   BucketInfo,
@@ -360,6 +360,10 @@ export interface Checkup {
   processes(options?: MaintenanceOptions): Promise<readonly NodeProcess[]>;
   /** Makes each DataNode write and fsync a few small files. This takes at most 3 seconds on each. */
   disks(options?: ProbeDisksOptions): Promise<readonly NodeDisk[]>;
+  /** Asks each DataNode whether it would serve this client. That costs it no I/O, and needs no SuperNode. */
+  health(options?: MaintenanceOptions): Promise<readonly NodeHealth[]>;
+  /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
+  quorums(options?: OperationOptions): Promise<QuorumHealth>;
 }
 
 /**

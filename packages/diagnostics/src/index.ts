@@ -1,7 +1,7 @@
 export { authorityFileName, clientCommands } from "./client-commands.js";
 export { deadMachines } from "./dead-machines.js";
 export { examine } from "./doctor/checks.js";
-export { type Facts, gatherFacts } from "./doctor/facts.js";
+export { type Facts, gatewaysOf, gatherFacts } from "./doctor/facts.js";
 export { type Finding, type FindingLevel, summaryOf, summaryText } from "./doctor/finding.js";
 export { describePlan, evennessText, percentText } from "./plan-description.js";
 export { behindText, emptyDownNodes, lacksOnlyCopies, type Obstacle, obstacleOf } from "./sync-obstacles.js";

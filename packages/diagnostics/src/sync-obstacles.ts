@@ -24,14 +24,17 @@ export async function emptyDownNodes(
 }
 
 /** Returns the reason to keep waiting for a node, or undefined if it is up and in sync. */
-export function obstacleOf({ id, state, load }: NodeInfo): Obstacle | undefined {
-  if (state === "down") return { what: `DataNode ${id} is down` };
+export function obstacleOf({ id, state, fault, load }: NodeInfo): Obstacle | undefined {
+  if (state === "down") return { what: `DataNode ${id} is down`, ...(fault !== undefined && { detail: fault }) };
   if (state === "suspect") return { what: `DataNode ${id} is missing heartbeats` };
   const sync = load?.sync;
   if (!sync) return { what: `DataNode ${id} has just started` };
   switch (sync.state) {
     case "comparing":
-      return { what: `DataNode ${id} is comparing its files with the others'` };
+      return {
+        what: `DataNode ${id} is comparing its files with the others'`,
+        ...(sync.obstacle && { detail: sync.obstacle }),
+      };
     case "catching_up":
       return { what: `DataNode ${id} is catching up`, detail: `${behindText(sync)} to fetch` };
     case "in_sync":

@@ -4,7 +4,15 @@ import { connect } from "@quorumfs/client";
 import { addressOf, type TlsSource } from "@quorumfs/core";
 import { installedVersion, processClock, systemRandom } from "@quorumfs/platform";
 import { CachedAccessKeys, privateFile } from "@quorumfs/service/access";
-import { allowsPlaintextDefault, healthRoute, type HttpServing, serveHttp } from "@quorumfs/service/http";
+import {
+  allowsPlaintextDefault,
+  askGateway,
+  healthRoute,
+  type HttpServing,
+  sendJson,
+  serveHttp,
+  SharedCheck,
+} from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics, metricsText, processMetrics } from "@quorumfs/service/metrics";
 import { runBinary, type Running } from "@quorumfs/service/process";
@@ -50,6 +58,7 @@ async function serveWithWorkers(config: BinaryConfig, log: ProcessLog, mayServe:
     tls: tls.forMetrics,
     text: async () => (await started.workers?.metricsText()) ?? "",
     status: () => (started.workers?.areServing === true ? "serving" : "starting"),
+    s3Port: () => started.workers?.port,
   });
   await mayServe;
   const workers = await startWorkers({ count: config.processes, log });
@@ -74,10 +83,16 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   const text = (): Promise<string> => metricsText([metrics]);
   if (isWorker) answerMetricsRequests(text);
   let status: "starting" | "serving" | "closing" = "starting";
+  const started: { port?: number } = {};
   const tls = await openGatewayTls(config, log);
   const page = isWorker
     ? undefined
-    : await openMetricsPage(config, log, { tls: tls.forMetrics, text, status: () => status });
+    : await openMetricsPage(config, log, {
+        tls: tls.forMetrics,
+        text,
+        status: () => status,
+        s3Port: () => started.port,
+      });
   const cacheFile = join(dataDirectory, "cluster.json");
   const fs = await connect({
     ...tls.connection,
@@ -121,6 +136,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
     metrics,
   });
   status = "serving";
+  started.port = Number(gateway.address.slice(gateway.address.lastIndexOf(":") + 1));
   return {
     ready: gateway.address,
     close: async () => {
@@ -145,14 +161,23 @@ async function openMetricsPage(
     tls,
     text,
     status,
+    s3Port,
   }: {
     readonly tls: TlsSource | undefined;
     readonly text: () => Promise<string>;
     readonly status: () => "starting" | "serving" | "closing";
+    /** Undefined until the gateway listens. */
+    readonly s3Port: () => number | undefined;
   },
 ): Promise<HttpServing | undefined> {
   if (!metrics) return undefined;
   const { host, port, anyPortDoes } = metrics;
+  const readiness = new SharedCheck(async () => {
+    const listening = s3Port();
+    return listening === undefined
+      ? { code: "starting", reason: "it is starting" }
+      : askGateway({ host: gateway.host, port: listening });
+  }, processClock());
   const serving = await serveHttp({
     host,
     port,
@@ -164,6 +189,10 @@ async function openMetricsPage(
         response.end(page);
       },
       "/healthz": healthRoute(status),
+      "/readyz": async (_request, response) => {
+        const fault = await readiness.verdict();
+        sendJson(response, fault ? { status: "failing", ...fault } : { status: "ready" }, fault ? 503 : 200);
+      },
     },
     tls,
     allowsPlaintext: (request) => gateway.allowsHttp || allowsPlaintextDefault(request),

@@ -189,7 +189,7 @@ export const flags = {
     type: "string",
     default: "",
     defaultDescription: `${metricsPortDefault}, or any if that is taken`,
-    describe: "HTTP port of /metrics and /healthz; 0: any free port, off: none",
+    describe: "HTTP port of /metrics, /healthz and /readyz; 0: any free port, off: none",
   },
   "metrics-host": { type: "string", default: "127.0.0.1", describe: "Address of /metrics" },
   "socket-dir": {

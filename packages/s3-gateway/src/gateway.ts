@@ -8,6 +8,7 @@ import type { Credentials } from "./auth/identity.js";
 import { BucketNames } from "./buckets/bucket-names.js";
 import { SettingsCache } from "./buckets/settings-cache.js";
 import type { S3GatewayConfig } from "./config.js";
+import { Health } from "./health.js";
 import { openS3Server } from "./http/adapters/s3-server.js";
 import { gatewayMetrics, type GatewayReadings } from "./metrics.js";
 import { UploadRecords } from "./multipart/upload-records.js";
@@ -65,11 +66,13 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     clock,
     log,
   });
-  const reports = new Reports(parts);
+  const health = new Health(parts);
+  const reports = new Reports({ ...parts, health });
   const handler = new RequestHandler({
     context,
     refusals,
     reports,
+    health,
     credentials,
     tokens: new TokenVerifier({ file: options.issuerKeysFile, clock, log }),
     config,
@@ -84,6 +87,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     connectionsRefused: server.connectionsRefused,
     ...server.traffic,
     keysUnconfirmedMs: credentials.unconfirmedMs,
+    health: health.last,
   });
   const abandonedAfterMs = config.uploadsAbandonedAfterMs;
   const upkeep = new UploadUpkeep({ fs, buckets, uploads, abandonedAfterMs, clock, random, log });
@@ -95,6 +99,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     address,
     close: async () => {
       await server.close();
+      health.close();
       await reports.close();
       await settings.close();
       await refusals.close();

@@ -1,5 +1,6 @@
 /** All of the gateway's metrics are declared here. */
 import { type Counter, exponentialBounds, type Histogram, type Metrics } from "@quorumfs/service/metrics";
+import type { Verdict } from "./health.js";
 import { operationNames } from "./operations/operations.js";
 import type { S3ErrorCode } from "./s3-error.js";
 
@@ -40,6 +41,7 @@ export interface GatewayReadings {
    * source.
    */
   readonly keysUnconfirmedMs: number | undefined;
+  readonly health: Verdict | undefined;
 }
 
 /** A small read takes half a millisecond, and a part over a slow link takes minutes. */
@@ -146,6 +148,19 @@ function declareReadings(metrics: Metrics, readings: () => GatewayReadings | und
     type: "counter",
     help: "Connections closed at once because too many were open.",
     read: () => readings()?.connectionsRefused,
+  });
+  metrics.gauge({
+    name: "quorumfs_s3_can_serve",
+    help: "1 while the gateway's health checks find that it can serve these requests: reads, or writes.",
+    labels: ["requests"],
+    read: () => {
+      const health = readings()?.health;
+      if (!health) return undefined;
+      return (["reads", "writes"] as const).map((requests) => ({
+        labels: { requests },
+        value: health[requests] ? 0 : 1,
+      }));
+    },
   });
   const keysUnconfirmedMs = (): number | undefined => readings()?.keysUnconfirmedMs;
   metrics.gauge({

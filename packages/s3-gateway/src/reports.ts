@@ -1,9 +1,10 @@
-/** Periodically reports to the SuperNode that this gateway is running, its URL, and the access keys used. */
+/** Periodically reports to the SuperNode that this gateway is running, its URL, its health, and the access keys used. */
 import { hostname } from "node:os";
 import type { GatewayReport, QuorumFs } from "@quorumfs/client";
 import { addressOf, type Clock, type Log, pause, QuorumError, routineOf } from "@quorumfs/core";
 import { installedVersion } from "@quorumfs/platform";
 import type { S3GatewayConfig } from "./config.js";
+import type { Health } from "./health.js";
 
 const reportEveryMs = 3_000;
 /** The first and the last report delay the gateway's start and stop by this much at most. */
@@ -11,13 +12,20 @@ const timeoutMs = 1_000;
 
 type Identity = Pick<GatewayReport, "address" | "url" | "version">;
 
+export interface ReportsOptions {
+  readonly fs: Pick<QuorumFs, "gateways">;
+  readonly health: Pick<Health, "check" | "last">;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
 export class Reports {
-  readonly #options: { readonly fs: Pick<QuorumFs, "gateways">; readonly clock: Clock; readonly log: Log };
+  readonly #options: ReportsOptions;
   readonly #closing = new AbortController();
   #usedKeys = new Set<string>();
   #running: Promise<void> | undefined;
 
-  constructor(options: { readonly fs: Pick<QuorumFs, "gateways">; readonly clock: Clock; readonly log: Log }) {
+  constructor(options: ReportsOptions) {
     this.#options = options;
   }
 
@@ -42,17 +50,20 @@ export class Reports {
     // Closing cuts the pause short, and one last report tells the SuperNode that this gateway is stopping.
     for (let stopping = false; !stopping;) {
       await pause(routineOf(this.#options.clock), reportEveryMs, signal);
+      if (!signal.aborted) await this.#options.health.check({ isRoutine: true });
       stopping = signal.aborted;
       await this.#send(identity, stopping);
     }
   }
 
   async #send(identity: Identity, stopping = false): Promise<void> {
-    const { fs, log } = this.#options;
+    const { fs, health, log } = this.#options;
+    const { writes } = health.last ?? {};
+    const fault = writes && `${writes.reason} (${writes.detail})`;
     const usedKeys = [...this.#usedKeys];
     this.#usedKeys = new Set();
     try {
-      await fs.gateways.report({ ...identity, usedKeys, stopping }, { timeoutMs });
+      await fs.gateways.report({ ...identity, usedKeys, stopping, fault }, { timeoutMs });
     } catch (thrown) {
       for (const name of usedKeys) this.#usedKeys.add(name);
       log.debug("s3.not-reported", { reason: QuorumError.from(thrown).message });

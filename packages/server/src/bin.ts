@@ -70,8 +70,8 @@ async function start(config: ServerConfig): Promise<Running> {
   for (const reason of config.minio?.notices ?? []) log.warn("server.minio-setting", { reason });
   const onReady = () => process.stdout.write(overview(config, directory));
   const server = new Server({ config, secret, directory, onReady, clock: systemClock(), random: systemRandom(), log });
-  const readyz: HttpHandler = (_request, response) => {
-    const { waitingFor } = server;
+  const readyz: HttpHandler = async (_request, response) => {
+    const waitingFor = await server.waitingFor();
     if (waitingFor === undefined) sendJson(response, { status: "ready" });
     else sendJson(response, { status: "waiting", waitingFor }, 503);
   };

@@ -1,5 +1,6 @@
-/** Decides whether this machine has caught up, so that the next one may be restarted. */
+/** Decides whether this machine has caught up, so that the next one may be restarted, and whether it still works. */
 import type { ClusterStatus, NodeInfo, QuorumFs } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
 import { emptyDownNodes, lacksOnlyCopies, obstacleOf } from "@quorumfs/diagnostics";
 import { addressAt, type Peer, portOffsets } from "./config.js";
 
@@ -39,6 +40,24 @@ export async function readinessObstacle(
   if (displacedNode) return `the files of DataNode ${displacedNode.id}, whose store was lost, to be rebuilt`;
   // While another machine is down, its shards are missing whatever this one does.
   return countedNodes.every(({ state }) => state === "up") ? shardObstacle(status) : undefined;
+}
+
+/**
+ * Asks the machine's own DataNodes, and needs no SuperNode. While one of several works, the machine is still of use.
+ *
+ * @returns a phrase that completes "waiting for ..."; undefined if one of them works
+ */
+export async function dataNodeObstacle(cluster: QuorumFs, nodes: readonly number[]): Promise<string | undefined> {
+  try {
+    const answers = await cluster.checkup.health({ ...shortTimeout, nodes });
+    // A node that refuses the key of the secret, as while that is being changed, does answer.
+    const reasons = answers.flatMap(
+      ({ fault, error }) => fault ?? (error?.code === "unavailable" ? error.message : []),
+    );
+    return reasons.length > 0 && reasons.length === nodes.length ? `its DataNodes: ${reasons.join("; ")}` : undefined;
+  } catch (thrown) {
+    return `its DataNodes: ${QuorumError.from(thrown).message}`;
+  }
 }
 
 /** What erasure coding still has to do. `coding` is absent while no bucket uses it. */

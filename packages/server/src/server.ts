@@ -8,6 +8,7 @@ import { once } from "node:events";
 import type { QuorumFs } from "@quorumfs/client";
 import { BackOff, type Clock, type Log, noop, pause, QuorumError, type Random } from "@quorumfs/core";
 import type { ClusterSecret } from "@quorumfs/security";
+import { askGateway, SharedCheck } from "@quorumfs/service/http";
 import { type Supervised, Supervisor } from "@quorumfs/service/process";
 import { redirectToConsole } from "./adapters/console-redirect.js";
 import type { DataDirectory } from "./adapters/data-directory.js";
@@ -21,7 +22,7 @@ import type { Role } from "./flags.js";
 import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
 import { prepareLaunch } from "./launcher.js";
 import { deliverEvents } from "./minio/webhooks.js";
-import { shortTimeout, readinessObstacle } from "./readiness.js";
+import { dataNodeObstacle, readinessObstacle, runsOnMachine, shortTimeout } from "./readiness.js";
 import { rebalanceIfNew } from "./rebalance.js";
 
 export interface ServerOptions {
@@ -61,7 +62,14 @@ export class Server {
   /** Aborted when the access key and the buckets in the settings have been created. */
   readonly #bootstrap = new AbortController();
   readonly #bootstrapped = once(this.#bootstrap.signal, "abort").then(noop);
+  readonly #health: SharedCheck<string | undefined>;
+  /** Undefined once the machine has caught up. */
   #waitingFor: string | undefined = "its start";
+  #hasBeenReady = false;
+  /** Its DataNodes, as of the last time that it caught up. */
+  #dataNodes: readonly number[] = [];
+  /** The gateway, if it had to start without a join token. */
+  #gatewayWithoutToken: Supervised | undefined;
   #loggedAtMs = 0;
   #deliveries: Promise<unknown> | undefined;
 
@@ -69,14 +77,16 @@ export class Server {
     const { config, secret, directory } = options;
     this.#options = options;
     this.#access = new ClusterAccess({ endpoints: endpointsOf(config), key: secret.key, directory });
+    this.#health = new SharedCheck(() => this.#checkHealth(), options.clock);
   }
 
   /**
-   * What the machine is waiting for; undefined if it is ready. It stays ready until one of its own processes fails,
-   * whatever its peers do.
+   * What the machine is waiting for; undefined if it is ready. Once it has caught up, it is ready while its gateway can
+   * serve, whatever its peers and the SuperNodes do. It has to catch up again after a process or its disks have failed.
    */
-  get waitingFor(): string | undefined {
-    return this.#closing.signal.aborted ? "its processes to stop" : this.#waitingFor;
+  async waitingFor(): Promise<string | undefined> {
+    if (this.#closing.signal.aborted) return "its processes to stop";
+    return this.#waitingFor ?? (await this.#health.verdict()) ?? this.#waitingFor;
   }
 
   get state(): PeerState {
@@ -101,6 +111,7 @@ export class Server {
     this.#start("s3");
     await this.#becomeReady({ isNewCluster });
     if (signal.aborted) return;
+    this.#hasBeenReady = true;
     if (!this.#states.has("supernode"))
       void redirectToConsole(await this.#access.client(), { ...this.#options, signal });
     onReady();
@@ -171,13 +182,15 @@ export class Server {
     this.#supervisors.push(supervisor);
     this.#states.set(role, "starting");
     supervisor.keepRunning(() => {
-      const child = spawnRole(role, (signal) =>
-        prepareLaunch(
+      const child = spawnRole(role, async (signal) => {
+        const launch = await prepareLaunch(
           role,
           { ...this.#options, access: this.#access, bootstrapped: this.#bootstrapped, changes: this.#changes },
           signal,
-        ),
-      );
+        );
+        if (role === "s3") void launch.join.then((join) => (this.#gatewayWithoutToken = join ? undefined : child));
+        return launch;
+      });
       child.ready.then(() => this.#onServing(role), noop);
       return child;
     });
@@ -193,14 +206,43 @@ export class Server {
 
   /** The process was removed from the cluster. If the settings still ask for it, it joins again at the next start. */
   #onLeft(role: Role): void {
-    const { directory, log } = this.#options;
-    this.#states.set(role, "left");
+    const { config, directory, log } = this.#options;
+    // It was removed while this directory was away, as when the machine has run without its volume. This is that start.
+    const rejoins = role === "supernode" && !this.#hasBeenReady && config.superNodes.includes(config.self);
+    this.#states.set(role, rejoins ? "starting" : "left");
     log.info("server.process-left", { process: role });
     if (role !== "supernode") return;
     // Only the SuperNode needs this: a DataNode moves its old store away by itself.
-    directory.archiveSuperNode().catch((thrown: unknown) => {
-      log.error("server.store-not-set-aside", { reason: errorOf(thrown).message });
-    });
+    directory.archiveSuperNode().then(
+      () => rejoins && !this.#closing.signal.aborted && this.#start(role),
+      (thrown: unknown) => {
+        this.#states.set(role, "left");
+        log.error("server.store-not-set-aside", { reason: errorOf(thrown).message });
+      },
+    );
+  }
+
+  /** Never rejects. */
+  async #checkHealth(): Promise<string | undefined> {
+    const nodes = this.#states.get("datanode") === "left" ? [] : this.#dataNodes;
+    const [ofGateway, ofDataNodes] = await Promise.all([
+      this.#gatewayObstacle(),
+      this.#access.client().then((cluster) => dataNodeObstacle(cluster, nodes), noop),
+    ]);
+    if (ofDataNodes && this.#waitingFor === undefined) {
+      this.#reportWaitingFor(ofDataNodes);
+      this.#changes.announce();
+    }
+    return ofDataNodes || ofGateway;
+  }
+
+  async #gatewayObstacle(): Promise<string | undefined> {
+    const { minio, listen, s3Port } = this.#options.config;
+    const fault = await askGateway({ host: minio?.s3Host ?? listen, port: s3Port });
+    // Its next start gets a token, with which it replaces the certificate. Once the machine has been ready, a lock-out
+    // is an operator's doing.
+    if (fault?.code === "locked_out" && !this.#hasBeenReady) void this.#gatewayWithoutToken?.stop();
+    return fault && `its S3 gateway: ${fault.reason}`;
   }
 
   async #becomeReady({ isNewCluster }: { readonly isNewCluster: boolean }): Promise<void> {
@@ -247,7 +289,11 @@ export class Server {
       if (!this.#bootstrap.signal.aborted) await createKeyAndBuckets(cluster, config, log);
       this.#bootstrap.abort();
       const localProcesses = { self: config.self, hasSuperNode: runs("supernode"), hasDataNode: runs("datanode") };
-      const obstacle = this.#processObstacle() ?? (await readinessObstacle(cluster, status, localProcesses));
+      this.#dataNodes = status.nodes.flatMap((node) => (runsOnMachine(config.self, node) ? node.id : []));
+      const obstacle =
+        this.#processObstacle() ??
+        (await readinessObstacle(cluster, status, localProcesses)) ??
+        (await this.#gatewayObstacle());
       if (obstacle !== undefined) return obstacle;
       // A process may have failed in the meantime.
       return this.#processObstacle();

@@ -11,6 +11,15 @@ groups:
           summary: DataNode {{ $labels.node }} does not answer
           description: Prometheus cannot reach {{ $labels.instance }} in zone {{ $labels.zone }}.
           runbook_url: docs/ALERTS.md#quorumfsnodedown
+      - alert: QuorumFSDiskHangs
+        expr: quorumfs_datanode_disk_fault > 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: A disk of DataNode {{ $labels.node }} hangs or fails
+          description: Its writes do not complete, so the node counts as down.
+          runbook_url: docs/ALERTS.md#quorumfsdiskhangs
       - alert: QuorumFSSuperNodeAbsent
         expr: absent(up{process="supernode"} == 1)
         for: 1m
@@ -234,6 +243,15 @@ groups:
           summary: The S3 gateway at {{ $labels.instance }} does not answer
           description: Prometheus has not been able to reach it for five minutes.
           runbook_url: docs/ALERTS.md#quorumfss3gatewaydown
+      - alert: QuorumFSS3CannotServe
+        expr: min by (instance) (quorumfs_s3_can_serve) == 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: The S3 gateway at {{ $labels.instance }} cannot serve
+          description: It runs, but the cluster refuses it, or it reaches no quorum.
+          runbook_url: docs/ALERTS.md#quorumfss3cannotserve
       - alert: QuorumFSS3ErrorsMany
         expr: sum(rate(quorumfs_s3_errors_total{code=~"InternalError|ServiceUnavailable|SlowDown"}[5m])) / sum(rate(quorumfs_s3_requests_total[5m])) > 0.01
         for: 5m

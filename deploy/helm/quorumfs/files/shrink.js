@@ -19,5 +19,5 @@ const removals = nodes.filter(isLeaving).map(({ id }) => `--remove=${id}`);
 if (removals.length > 0)
   run("layout", "apply", "--yes", ...removals, ...(replicas > pods ? [`--replicas=${pods}`] : []));
 // A DataNode leaves only after it has confirmed that the others hold all its data.
-while (ask("status").nodes.some(isLeaving)) execFileSync("sleep", ["1"]);
+while (ask("node", "list").some(isLeaving)) execFileSync("sleep", ["1"]);
 for (const { address } of ask("supernode", "list").filter(isLeaving)) run("supernode", "remove", address);

@@ -18,7 +18,13 @@ const list = command({
     const { printer } = context;
     const gateways = await (await context.cluster()).gateways.list(operationOptions(context));
     if (printer.format === "table") {
-      const cells = gateways.map((one) => [one.address, one.url, one.state, one.version, timeText(one.lastSeenAt)]);
+      const cells = gateways.map((one) => [
+        one.address,
+        one.url,
+        one.fault === undefined ? one.state : "failing",
+        one.version,
+        timeText(one.lastSeenAt),
+      ]);
       return printer.one({}, tableText(["ADDRESS", "URL", "STATE", "VERSION", "LAST SEEN"], cells));
     }
     const rows = printer.rows<GatewayInfo>({ line: () => "" });

@@ -1,19 +1,23 @@
 import type { ClusterStatus } from "@quorumfs/client";
-import { formatBytes, isInternalBucket } from "@quorumfs/core";
-import { costText, describeCoding, failuresText, quarantineText, schemeText } from "@quorumfs/diagnostics";
+import { formatBytes, isInternalBucket, QuorumError } from "@quorumfs/core";
+import { costText, describeCoding, failuresText, gatewaysOf, quarantineText, schemeText } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
-import { timeText } from "../output/wording.js";
+import { printable, timeText } from "../output/wording.js";
 import { bucketTable } from "./bucket.js";
 import { changeText } from "../layout/layout-text.js";
 import { nodeTable } from "../output/node-table.js";
 import { tableText } from "../output/table.js";
+import { Reported } from "../transfer/for-each-file.js";
 
 export const status = command({
   names: ["status"],
   operands: "",
   shape: "",
   describe: "Show whether the cluster is ready, its DataNodes and its buckets",
+  details:
+    "Exits with 1 if something runs but does not work: a DataNode or its disk hangs, or a gateway cannot serve.\n" +
+    "To catch every problem, also a process that has stopped, use quorumfs doctor.",
   options: {},
   examples: [
     ["$0 status", "The cluster at a glance"],
@@ -22,6 +26,17 @@ export const status = command({
   async run(_input, context) {
     const cluster = await context.cluster();
     const state = await cluster.status(operationOptions(context));
+    const gateways = await gatewaysOf(cluster, operationOptions(context));
+    const faults = [
+      ...state.nodes.flatMap(({ id, fault }) => (fault === undefined ? [] : `DataNode ${id} is down: ${fault}`)),
+      ...gateways.flatMap(({ address, fault }) =>
+        fault === undefined ? [] : `the S3 gateway at ${address} cannot serve: ${fault}`,
+      ),
+    ];
+    const downGateways = gateways.flatMap(({ address, state }) =>
+      state === "down" ? `the S3 gateway at ${address} is down` : [],
+    );
+    const problems = [...faults, ...downGateways].map((line) => `${printable(line)}\n`).join("");
     const { condition, clusterId, version, startedAt, replicas, layout, change, nodes, buckets } = state;
     const facts = `cluster ${clusterId}  N = ${replicas}  layout ${layout ?? "none yet"}`;
     const superNode = `SuperNode ${version} since ${timeText(startedAt)}`;
@@ -31,9 +46,10 @@ export const status = command({
     );
     const protection = protectionTable(state);
     await context.printer.one(
-      state,
-      `${condition}\n${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${quarantineLines.join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
+      { ...state, gateways },
+      `${condition}\n${problems}${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${quarantineLines.join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
     );
+    if (faults.length > 0) throw new Reported(new QuorumError({ code: "internal", message: faults.join("; ") }), 1);
   },
 });
 

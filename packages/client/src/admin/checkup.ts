@@ -1,23 +1,26 @@
 import { type Clock, invalidArgument } from "@quorumfs/core";
 import { AdminServiceService, MaintenanceServiceService, type ProcessFacts } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
+import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type NodeDisk, type NodeProcess, toProcessInfo } from "../model/process.js";
 import { required } from "../model/required.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { Checkup } from "../quorumfs.js";
+import { checkNodes, checkQuorums } from "./health.js";
 
 /** The most files that one call of `disks` writes on each node. */
 const filesMax = 100;
 
 export interface CheckupOptions {
   readonly control: ControlPlane;
+  readonly view: () => ClusterView | undefined;
   readonly clock: Clock;
   readonly nodes: NodeChannels;
 }
 
 /** Diagnostics that each machine of the cluster reports about itself. */
-export function checkupOf({ control, clock, nodes }: CheckupOptions): Checkup {
+export function checkupOf({ control, view, clock, nodes }: CheckupOptions): Checkup {
   const timedProcessInfo = async <Response>(
     send: () => Promise<Response>,
     factsOf: (response: Response) => ProcessFacts,
@@ -29,6 +32,8 @@ export function checkupOf({ control, clock, nodes }: CheckupOptions): Checkup {
     return toProcessInfo(factsOf(response), { roundTripMs, wallMs: sentAtWallMs + roundTripMs / 2 });
   };
   return {
+    health: (options = {}) => checkNodes(nodes, options),
+    quorums: (options = {}) => checkQuorums({ nodes, view: view() }, options),
     superNode: (options = {}) =>
       timedProcessInfo(
         () => control.channel.unary(AdminServiceService.getStatus, {}, toCallOptions(options)),

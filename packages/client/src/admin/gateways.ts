@@ -23,11 +23,13 @@ export interface GatewayInfo {
   readonly version: string;
   /** `down`: it has not reported for 10 seconds. */
   readonly state: "up" | "down";
+  /** Why a gateway that is up cannot serve reads, or writes; absent if it can. */
+  readonly fault?: string | undefined;
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
 
-export interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version"> {
+export interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version" | "fault"> {
   /** The names of the access keys that were used since the last report. */
   readonly usedKeys: readonly string[];
   /** Removes the gateway from the list. */
@@ -117,8 +119,9 @@ export function gatewaysOf(control: ControlPlane): Gateways {
   return {
     async list(options = {}) {
       const { gateways } = await control.ask(AccessServiceService.listGateways, {}, toCallOptions(options));
-      return gateways.map(({ up, lastSeenAtMs, ...gateway }) => ({
+      return gateways.map(({ up, lastSeenAtMs, fault, ...gateway }) => ({
         ...gateway,
+        ...(fault !== undefined && { fault }),
         state: up ? "up" : "down",
         lastSeenAt: wallDate(lastSeenAtMs),
       }));

@@ -19,7 +19,7 @@ export type NodeAnswer<Answer> =
 export async function askNodes<Answer>(
   nodes: NodeChannels,
   options: MaintenanceOptions,
-  ask: (channel: Channel, call: ReturnType<typeof toCallOptions>) => Promise<Answer>,
+  ask: (channel: Channel, call: ReturnType<typeof toCallOptions>, node: number) => Promise<Answer>,
 ): Promise<readonly NodeAnswer<Answer>[]> {
   const peers = nodes();
   // Use a signal of our own: every call adds a listener, and Node.js warns when the caller's signal has more than ten.
@@ -35,7 +35,7 @@ export async function askNodes<Answer>(
       throw invalidArgument(`there is no DataNode ${node}`);
     }
     try {
-      return { node, answer: await ask(peer.channel, call) };
+      return { node, answer: await ask(peer.channel, call, node) };
     } catch (thrown) {
       return { node, error: QuorumError.from(thrown) };
     }

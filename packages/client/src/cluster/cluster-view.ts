@@ -1,17 +1,22 @@
 import {
+  assignmentsOf,
   type BucketId,
   bucketId,
   type BucketStore,
   chunkAssignmentOf,
   chunkPartition,
   type ChunkPiece,
+  completeQuorum,
+  distinctQuorums,
   filePartition,
   firstQuorumsOf,
+  isInternalBucket,
   originFileRules,
   type PartitionTable,
   placesAtOnce,
   positionOf,
   QuorumError,
+  type QuorumSettings,
   quorumsFor,
   replicasOf,
   schemeOfChunk,
@@ -52,6 +57,8 @@ export class ClusterView {
   readonly #shardTables: readonly ShardTable[];
   /** The lowest feature level among the DataNodes. */
   readonly #fileRules: number;
+  /** Those of the users' buckets, each once; computed at their first use. */
+  #quorums: readonly QuorumSettings[] | undefined;
   readonly acceptsOrigins: boolean;
   /** Sorted by name. */
   readonly buckets: readonly BucketInfo[];
@@ -160,6 +167,25 @@ export class ClusterView {
   partitionOf(bucket: string, path: string): number | undefined {
     const id = this.bucketId(bucket);
     return id === undefined || !this.#table ? undefined : filePartition(this.#table, id, path);
+  }
+
+  /** Whether these nodes are a quorum of every partition, in at least one bucket. */
+  hasQuorums(kind: "read" | "write", present: ReadonlySet<number>): boolean {
+    if (this.layout === 0) return false;
+    const { replicas } = this;
+    this.#quorums ??= distinctQuorums(
+      [...this.#buckets.values()].flatMap((bucket) =>
+        isInternalBucket(bucket.name) ? [] : firstQuorumsOf(bucket, replicas),
+      ),
+    );
+    return (this.#quorums.length > 0 ? this.#quorums : [completeQuorum({ replicas })]).some((quorums) => {
+      const isQuorum = (group: readonly number[], needed = quorumsFor(quorums, group.length)[kind]): boolean =>
+        group.reduce((count, node) => count + Number(present.has(node)), 0) >= needed;
+      return assignmentsOf(this.#table).every(
+        ({ nodes, joining, survivors }) =>
+          isQuorum(nodes, survivors ? nodes.length : undefined) && (joining.length === 0 || isQuorum(joining)),
+      );
+    });
   }
 
   /** @throws QuorumError `unavailable` while too few DataNodes have joined for a first layout */

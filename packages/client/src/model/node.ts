@@ -78,6 +78,8 @@ export interface NodeInfo {
   /** `suspect`: has missed heartbeats and may return at any moment. `down`: no longer gets requests. */
   readonly state: "up" | "suspect" | "down";
   readonly stateSince: WallDate;
+  /** Why a node that holds files is down although it has not stopped, such as a disk that hangs. */
+  readonly fault?: string;
   readonly role: NodeRole;
   readonly capacityBytes: number;
   /** How many times the node has started. */
@@ -100,6 +102,7 @@ export function toNodeInfo(node: Node): NodeInfo {
     ...(node.disk !== undefined && { disk: node.disk }),
     state: toNodeState(node.state),
     stateSince: wallDate(node.stateSinceMs),
+    ...(node.fault !== undefined && { fault: node.fault }),
     role: toRole(node.role),
     capacityBytes: node.capacityBytes,
     incarnation: node.incarnation,

@@ -38,6 +38,23 @@ export type NodeDisk =
   | { readonly node: number; readonly syncMs: readonly number[]; readonly error?: undefined }
   | { readonly node: number; readonly syncMs?: undefined; readonly error: QuorumError };
 
+/** Whether one DataNode accepts this client and votes; if not, `error` says why. */
+export interface NodeHealth {
+  readonly node: number;
+  readonly error?: QuorumError;
+  /** It answers, but its disk hangs or fails. */
+  readonly fault?: string;
+}
+
+/** Whether this client reaches a quorum of every partition, in at least one bucket. */
+export interface QuorumHealth {
+  readonly canRead: boolean;
+  /** A full DataNode counts, since it still deletes. */
+  readonly canWrite: boolean;
+  /** The DataNodes that are missing; only complete if one of the above is false. */
+  readonly unhealthy: readonly NodeHealth[];
+}
+
 const timeStates: Readonly<Record<WireState, TimeState>> = {
   [WireState.TIME_STATE_UNSPECIFIED]: "starting",
   [WireState.TIME_STATE_AGREED]: "agreed",

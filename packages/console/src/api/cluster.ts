@@ -193,6 +193,8 @@ export interface SuperNodeView {
 }
 
 export interface GatewayView {
+  /** Why it cannot serve although it is up. */
+  readonly fault?: string;
   readonly address: string;
   /** For S3 clients. */
   readonly url: string;

@@ -15,8 +15,15 @@ export async function fetchServices(
   ]);
   return {
     superNodes,
-    gateways: gateways.map(({ address, url, version, state, lastSeenAt }) => {
-      return { address, url, version, state, lastSeenAtMs: lastSeenAt.getTime() };
+    gateways: gateways.map(({ address, url, version, state, fault, lastSeenAt }) => {
+      return {
+        address,
+        url,
+        version,
+        state,
+        ...(fault !== undefined && { fault }),
+        lastSeenAtMs: lastSeenAt.getTime(),
+      };
     }),
   };
 }
@@ -37,6 +44,7 @@ export function serviceProblems(services: Services, reported: readonly object[] 
       .filter(isUnreported)
       .map(({ address, role }) => `The SuperNode at ${address} is down${role === "voter" ? risk : ""}.`),
     ...gateways.filter(isUnreported).map(({ address }) => `The S3 gateway at ${address} is down.`),
+    ...gateways.flatMap(({ address, fault }) => (fault ? `The S3 gateway at ${address} cannot serve: ${fault}.` : [])),
   ];
   return texts.map((text) => ({ level: "warning", text }));
 }

@@ -1,4 +1,4 @@
-/** Checks of the cluster's members: SuperNodes, DataNodes, reachability, versions and runtimes. */
+/** Checks of the cluster's members: SuperNodes, DataNodes, gateways, reachability, versions and runtimes. */
 import type { NodeInfo } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { deadMachines } from "../dead-machines.js";
@@ -53,6 +53,11 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
           ),
         ];
       case "down": {
+        if (node.fault !== undefined) {
+          const advice =
+            "check its machine and its disks, and the kernel's log there; it returns by itself once they work";
+          return [error(`${nodeName(node)} has been down ${since}: ${node.fault}`, advice, node.id)];
+        }
         const machine = machines.find(({ nodes }) => nodes.includes(node));
         if (!machine)
           return [error(`${nodeName(node)} has been down ${since}`, downAdvice(node, status.nodes), node.id)];
@@ -78,6 +83,18 @@ function downAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[])
   if (successor)
     return `node ${successor.id} has taken its place; it leaves after --dead-after, or with quorumfs node remove ${id} --lost`;
   return `see the log on ${machine}; mount the disk again, or mount a new one and create ${disk}/join (with TLS, containing a token); ${lostAdvice}`;
+}
+
+export function checkGateways({ gateways = [] }: Facts): readonly CheckResult[] {
+  if (gateways.length === 0) return [];
+  const faults = gateways.flatMap(({ address, state, fault }): readonly CheckResult[] => {
+    const name = `the S3 gateway at ${address}`;
+    if (fault !== undefined) return [error(`${name} cannot serve: ${fault}`, "mend the DataNodes, or its way to them")];
+    const advice =
+      "check its log: it has crashed, hangs, or is cut off or locked out; one that is gone is forgotten after an hour";
+    return state === "down" ? [warning(`${name} does not report`, advice)] : [];
+  });
+  return faultsOrOk(faults, `${countText(gateways.length, "S3 gateway")}, all serving`);
 }
 
 /** Checks that there are enough DataNodes for the replica count. */

@@ -11,6 +11,7 @@ import {
 } from "./check-files.js";
 import {
   checkFileDescriptors,
+  checkGateways,
   checkLoad,
   checkNodes,
   checkPorts,
@@ -30,6 +31,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   supernode: checkSuperNode,
   nodes: checkNodes,
   ports: checkPorts,
+  gateways: checkGateways,
   replicas: checkReplicas,
   layout: checkLayout,
   copies: checkCopies,

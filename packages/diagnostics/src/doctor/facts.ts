@@ -2,10 +2,12 @@ import { QuorumError } from "@quorumfs/core";
 import type {
   ClusterEvent,
   ClusterStatus,
+  GatewayInfo,
   LayoutInfo,
   NodeDisk,
   NodeInfo,
   NodeProcess,
+  OperationOptions,
   PartitionInfo,
   PlaintextCallerInfo,
   ProcessInfo,
@@ -25,6 +27,7 @@ export interface Facts {
   readonly partitions?: readonly PartitionInfo[];
   readonly superNode: ProcessInfo;
   readonly superNodes?: readonly SuperNodeInfo[];
+  readonly gateways?: readonly GatewayInfo[];
   readonly processes: readonly NodeProcess[];
   /** Undefined if the disk measurement was skipped. */
   readonly disks: readonly NodeDisk[] | undefined;
@@ -86,12 +89,13 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
       onWaiting([...pendingQueries]);
     }
   };
-  const [status, layout, partitions, superNode, superNodes, processes, disks, errors] = await Promise.all([
+  const [status, layout, partitions, superNode, superNodes, gateways, processes, disks, errors] = await Promise.all([
     track("SuperNode", () => cluster.status(call)),
     track("layout", () => layoutOf(cluster, call)),
     track("partitions", () => cluster.layout.partitions(call)),
     track("clock of the SuperNode", () => cluster.checkup.superNode(call)),
     track("other SuperNodes", () => superNodesOf(cluster, call)),
+    track("gateways", () => gatewaysOf(cluster, call)),
     track("DataNodes", () => cluster.checkup.processes(call)),
     withDisks ? track("disks", () => cluster.checkup.disks(call)) : undefined,
     track("events", () => cluster.events({ ...call, severity: "error", limit: errorsMax })),
@@ -106,6 +110,7 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
     partitions,
     superNode,
     superNodes,
+    gateways,
     processes,
     disks,
     plaintextCallers,
@@ -119,6 +124,16 @@ async function superNodesOf(cluster: QuorumFs, call: GatherOptions["call"]): Pro
   } catch (thrown) {
     // Release 0.1.0 lacks this RPC, and always has a single SuperNode.
     if (QuorumError.from(thrown).code === "internal") return [];
+    throw thrown;
+  }
+}
+
+/** None if the SuperNode's release does not list them, or the caller may not see them. */
+export async function gatewaysOf(cluster: QuorumFs, call: OperationOptions): Promise<readonly GatewayInfo[]> {
+  try {
+    return await cluster.gateways.list(call);
+  } catch (thrown) {
+    if (["internal", "precondition_failed", "permission_denied"].includes(QuorumError.from(thrown).code)) return [];
     throw thrown;
   }
 }

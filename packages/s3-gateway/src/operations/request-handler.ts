@@ -28,7 +28,8 @@ import { answerSts, isStsRequest, stsErrorAnswer, stsBodyBytesMax } from "../sts
 import { Call, type GatewayContext } from "./call.js";
 import { FailureLog } from "./failure-log.js";
 import type { Reports } from "../reports.js";
-import { Health } from "./health.js";
+import type { Health } from "../health.js";
+import { answerHealth, healthPrefix } from "./health.js";
 import { type Operation, operationOf } from "./operations.js";
 import { checkHeaders, withoutEmptyHeaders } from "./request-headers.js";
 import { checkParameters } from "./request-parameters.js";
@@ -39,6 +40,7 @@ export interface RequestHandlerOptions {
   readonly tokens: TokenVerifier;
   readonly refusals: RefusalAudit;
   readonly reports: Pick<Reports, "keyUsed">;
+  readonly health: Health;
   readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins" | "transfersMax" | "trustedProxies">;
   /** If set, requests from other machines must use TLS. */
   readonly needsTls?: boolean;
@@ -48,7 +50,6 @@ export interface RequestHandlerOptions {
 export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #failures: FailureLog;
-  readonly #health: Health;
   readonly #running: RunningRequests;
   readonly #proxies: readonly IpRange[];
   #downloads = 0;
@@ -56,7 +57,6 @@ export class RequestHandler {
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
     this.#failures = new FailureLog(options.context);
-    this.#health = new Health(options.context);
     this.#running = new RunningRequests(options);
     this.#proxies = (options.config.trustedProxies ?? []).flatMap((range) => parseIpRange(range) ?? []);
   }
@@ -64,11 +64,12 @@ export class RequestHandler {
   /** Never rejects: an error is sent as the response, or cuts the connection if the response has started. */
   async handle(exchange: Exchange): Promise<void> {
     const { request, response } = exchange;
-    const { context, instruments } = this.#options;
+    const { context, health, instruments } = this.#options;
     const { clock, random } = context;
     const startedMs = clock.nowMs();
     const { inProgress } = instruments;
-    clock.pace?.use();
+    // Probes come day and night, and must not keep an unused server from resting.
+    if (!request.url?.startsWith(healthPrefix)) clock.pace?.use();
     inProgress.requests += 1;
     const requestId = Buffer.from(random.bytes(16)).toString("hex");
     const state: RequestState = { operation: "none", headers: { "x-amz-request-id": requestId } };
@@ -78,8 +79,13 @@ export class RequestHandler {
     let failure: S3Error | undefined;
     try {
       answer = await this.#answer(exchange, requestId, state);
+      health.noteSuccess(state.operation);
     } catch (thrown) {
       failure = S3Error.from(thrown);
+      // Looking for an unknown bucket fails while no SuperNode is up, which is no outage.
+      if (state.attempt && context.buckets.find(state.attempt.bucket)) {
+        health.noteFailure(state.operation, `${state.attempt.bucket}/${state.attempt.path}`, failure);
+      }
       if (failure.status === 403 && state.attempt) {
         this.#audit(exchange, { ...state.attempt, reason: failure.code, requestId });
       }
@@ -142,7 +148,7 @@ export class RequestHandler {
     const { remoteAddress = "" } = request.socket;
     const head = requestHeadOf(request);
     // Runs before the TLS check, because load balancers often probe over plain HTTP.
-    const health = this.#health.answer(head, config.domains);
+    const health = answerHealth(head, { health: this.#options.health, domains: config.domains });
     if (health) {
       state.operation = "Health";
       return health;

@@ -1,3 +1,4 @@
+export { askGateway, type GatewayFault } from "./adapters/ask-gateway.js";
 export {
   type HttpLimits,
   httpLimitsDefault,
@@ -14,4 +15,5 @@ export { Query } from "./query.js";
 export { Refusal } from "./refusal.js";
 export { httpStatusOf, sendError, sendJson } from "./replies.js";
 export { healthRoute, type HttpHandler, metricsRoute } from "./routes.js";
+export { SharedCheck } from "./shared-check.js";
 export { parseGatewayUrl } from "./gateway-url.js";

@@ -22,7 +22,7 @@ export function isEncrypted({ socket }: IncomingMessage): boolean {
 
 /** Allows local requests, and health checks, which load balancers send in plaintext and which reveal no secrets. */
 export function allowsPlaintextDefault({ peer, path }: PlaintextRequest): boolean {
-  return path === "/healthz" || isLoopback(peer.replace(/^::ffff:/, ""));
+  return path === "/healthz" || path === "/readyz" || isLoopback(peer.replace(/^::ffff:/, ""));
 }
 
 export interface PlaintextRefusal {

@@ -54,7 +54,7 @@ export interface ServeHttpOptions {
   readonly tls?: TlsSource | undefined;
   /**
    * With `tls`: which requests may use plaintext; others are redirected to `https`. Default: requests from this
-   * machine, and `/healthz`.
+   * machine, and health checks.
    */
   readonly allowsPlaintext?: (request: PlaintextRequest) => boolean;
   readonly log: Log;

@@ -1,0 +1,167 @@
+/**
+ * Whether this gateway can serve, by three kinds of evidence, none of which needs a SuperNode:
+ *
+ * - The DataNodes' answers over its own connections: they accept it, vote, and complete writes on their disks.
+ * - A listing, which needs a coordinator that reaches a read quorum of every partition. It counts as a request, so it
+ *   runs only for a health check of a cluster with several DataNodes, and after a read has failed.
+ * - Its clients' writes. A probe that wrote would need a bucket of its own, and keep every disk busy.
+ *
+ * A full cluster is healthy: a load balancer must let the deletes through that make room.
+ */
+import type { NodeHealth, QuorumFs } from "@quorumfs/client";
+import { type Clock, type ErrorCode, type Log, QuorumError } from "@quorumfs/core";
+import { SharedCheck } from "@quorumfs/service/http";
+import type { S3Error } from "./s3-error.js";
+
+const probeTimeoutMs = 5000;
+/** A failed request counts for this long, so that a gateway which has lost its clients gets another chance. */
+const failureCountsMs = 10_000;
+/** Writes fail if those of this many objects have, for this long and without a success. One object may be damaged. */
+const failedObjectsMin = 3;
+const failingForMsMin = 5000;
+
+/** Overload, a full disk and damage to single objects are not among them. */
+const outageCodes: readonly ErrorCode[] = ["unavailable", "quorum_unavailable", "unknown_outcome"];
+const reads = new Set(["GetObject", "HeadObject", "ListObjects", "ListObjectsV2"]);
+const writes = new Set(["PutObject", "DeleteObject"]);
+
+/** For anybody, so they name no node, address or path. */
+const reasons = {
+  locked_out: "the cluster refuses this gateway's certificate or key",
+  no_quorum: "too few DataNodes answer",
+  disk_fault: "too few DataNodes can write, because a disk hangs or fails",
+  reads_fail: "the DataNodes answer, but reads fail",
+  writes_fail: "the DataNodes answer, but writes fail",
+} as const;
+
+export interface Fault {
+  readonly code: keyof typeof reasons;
+  readonly reason: string;
+  /** For the log and for operators. */
+  readonly detail: string;
+}
+
+/** What keeps the gateway from serving each kind of request. Whatever stops reads stops writes too. */
+export interface Verdict {
+  readonly reads?: Fault | undefined;
+  readonly writes?: Fault | undefined;
+}
+
+export interface HealthOptions {
+  readonly fs: Pick<QuorumFs, "buckets" | "checkup" | "layout" | "list">;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export class Health {
+  readonly #options: HealthOptions;
+  readonly #closing = new AbortController();
+  readonly #quorums: SharedCheck<Verdict>;
+  readonly #listing: SharedCheck<Fault | undefined>;
+  #readFailedAtMs = -Infinity;
+  /** The writes that have failed since the last success. */
+  #failedWrites:
+    | { readonly objects: Set<string>; readonly sinceMs: number; lastMs: number; detail: string }
+    | undefined;
+  #last: Verdict | undefined;
+
+  constructor(options: HealthOptions) {
+    this.#options = options;
+    this.#quorums = new SharedCheck(() => this.#askDataNodes(), options.clock);
+    this.#listing = new SharedCheck(() => this.#list(), options.clock);
+  }
+
+  /** Undefined before the first {@link check}. */
+  get last(): Verdict | undefined {
+    return this.#last;
+  }
+
+  /** Cheap to call at any rate, and never rejects. @param isRoutine nobody has asked, so an idle cluster is left alone */
+  async check({ isRoutine = false } = {}): Promise<Verdict> {
+    const { fs, clock, log } = this.#options;
+    const isSuspect = clock.nowMs() - this.#readFailedAtMs < failureCountsMs || this.#listing.last !== undefined;
+    const lists = isSuspect || !(isRoutine || fs.layout.hasSingleNode());
+    const [quorums, listing] = await Promise.all([
+      this.#quorums.verdict(),
+      lists ? this.#listing.verdict() : undefined,
+    ]);
+    const readFault = quorums.reads ?? listing;
+    const verdict = { reads: readFault, writes: readFault ?? quorums.writes ?? this.#writeFault() };
+    if (verdict.writes?.code !== this.#last?.writes?.code && !this.#closing.signal.aborted) {
+      if (verdict.writes) log.warn("s3.unhealthy", { reason: verdict.writes.reason, detail: verdict.writes.detail });
+      else log.info("s3.healthy");
+    }
+    return (this.#last = verdict);
+  }
+
+  noteSuccess(operation: string): void {
+    if (this.#failedWrites && writes.has(operation)) this.#failedWrites = undefined;
+  }
+
+  /** @param object its bucket, which must exist, and its key */
+  noteFailure(operation: string, object: string, { code, cause }: S3Error): void {
+    if (code === "SlowDown" || !(cause instanceof QuorumError) || !outageCodes.includes(cause.code)) return;
+    const nowMs = this.#options.clock.nowMs();
+    if (reads.has(operation)) this.#readFailedAtMs = nowMs;
+    if (!writes.has(operation)) return;
+    const failed = (this.#failedWrites ??= { objects: new Set(), sinceMs: nowMs, lastMs: nowMs, detail: "" });
+    if (failed.objects.size < failedObjectsMin) failed.objects.add(object);
+    failed.lastMs = nowMs;
+    failed.detail = cause.code;
+  }
+
+  /** Ends the probes that are running. Idempotent. */
+  close(): void {
+    this.#closing.abort();
+  }
+
+  #writeFault(): Fault | undefined {
+    if (!this.#failedWrites) return undefined;
+    const { objects, sinceMs, lastMs, detail } = this.#failedWrites;
+    const isRecent = this.#options.clock.nowMs() - lastMs < failureCountsMs;
+    const isOutage = objects.size >= failedObjectsMin && lastMs - sinceMs >= failingForMsMin;
+    return isRecent && isOutage ? faultOf("writes_fail", detail) : undefined;
+  }
+
+  async #askDataNodes(): Promise<Verdict> {
+    const call = { timeoutMs: probeTimeoutMs, signal: this.#closing.signal };
+    const { canRead, canWrite, unhealthy } = await this.#options.fs.checkup.quorums(call);
+    if (canRead && canWrite) return {};
+    const fault = faultOfNodes(unhealthy, { canRead });
+    return { reads: canRead ? undefined : fault, writes: fault };
+  }
+
+  async #list(): Promise<Fault | undefined> {
+    const { fs } = this.#options;
+    try {
+      // Prefer a bucket that needs few DataNodes, and one without an audit log, which could record every probe.
+      const buckets = fs.buckets.known().toSorted((a, b) => a.readQuorum - b.readQuorum);
+      const bucket = buckets.find(({ audit }) => audit === "off") ?? buckets[0];
+      if (!bucket) return undefined;
+      const options = {
+        prefix: ".health-check/",
+        pageSize: 1,
+        timeoutMs: probeTimeoutMs,
+        signal: this.#closing.signal,
+      };
+      for await (const _entry of fs.list(bucket.name, options)) break;
+      return undefined;
+    } catch (thrown) {
+      const { code, message } = QuorumError.from(thrown);
+      if (code === "permission_denied") return faultOf("locked_out", message);
+      return outageCodes.includes(code) ? faultOf("reads_fail", message) : undefined;
+    }
+  }
+}
+
+function faultOf(code: Fault["code"], detail: string): Fault {
+  return { code, reason: reasons[code], detail };
+}
+
+function faultOfNodes(unhealthy: readonly NodeHealth[], { canRead }: { readonly canRead: boolean }): Fault {
+  const refusal = unhealthy.find(({ error }) => error?.code === "permission_denied")?.error;
+  if (refusal) return faultOf("locked_out", refusal.message);
+  const detail = unhealthy.slice(0, 3).map(({ node, error, fault }) => `DataNode ${node}: ${fault ?? error?.message}`);
+  const isDisk = canRead && unhealthy.some(({ fault }) => fault !== undefined);
+  return faultOf(isDisk ? "disk_fault" : "no_quorum", detail.join("; ") || "the cluster is still forming");
+}

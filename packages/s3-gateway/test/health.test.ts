@@ -1,0 +1,94 @@
+import { expect, test } from "@jest/globals";
+import { type ErrorCode, pause, QuorumError, silentLog } from "@quorumfs/core";
+import { VirtualClock } from "../../platform/test/virtual-clock.js";
+import { Health } from "../src/health.js";
+import { S3Error } from "../src/s3-error.js";
+
+const errorOf = (code: ErrorCode) => new QuorumError({ code, message: code });
+
+/** A gateway whose DataNodes all answer, after `tookMs`. */
+function gateway({ hasSingleNode = false } = {}) {
+  const clock = new VirtualClock();
+  const cluster = { probes: 0, listings: 0, tookMs: 0, listingFails: undefined as ErrorCode | undefined };
+  const fs = {
+    layout: { hasSingleNode: () => hasSingleNode },
+    buckets: { known: () => [{ name: "b", audit: "off", readQuorum: 2 }] },
+    checkup: {
+      quorums: async () => {
+        cluster.probes += 1;
+        if (cluster.tookMs > 0) await pause(clock, cluster.tookMs);
+        return { canRead: true, canWrite: true, unhealthy: [] };
+      },
+    },
+    async *list() {
+      cluster.listings += 1;
+      if (cluster.listingFails) throw errorOf(cluster.listingFails);
+      yield* [];
+    },
+  };
+  const health = new Health({ fs, clock, log: silentLog });
+  const failWrites = async (code: ErrorCode, objectOf: (second: number) => string): Promise<void> => {
+    for (let second = 0; second < 7; second += 1) {
+      health.noteFailure("PutObject", objectOf(second), S3Error.from(errorOf(code)));
+      await clock.advance(1000);
+    }
+  };
+  const codes = async () => {
+    const { reads, writes } = await clock.settle(health.check());
+    return [reads?.code, writes?.code];
+  };
+  return { clock, cluster, health, failWrites, codes };
+}
+
+const healthy = [undefined, undefined];
+
+test("any number of checks cause one probe a second", async () => {
+  const { clock, cluster, health } = gateway();
+  for (let tenth = 0; tenth < 30; tenth += 1) {
+    await Promise.all(Array.from({ length: 100 }, () => health.check()));
+    await clock.advance(100);
+  }
+  expect(cluster).toMatchObject({ probes: 3, listings: 3 });
+});
+
+test("a slow probe delays an answer by a second at most, unless the last verdict is old", async () => {
+  const { clock, cluster, codes } = gateway();
+  const tookMs = async (afterMs: number): Promise<number> => {
+    await clock.advance(afterMs);
+    const sinceMs = clock.nowMs();
+    await codes();
+    return clock.nowMs() - sinceMs;
+  };
+  await codes();
+  cluster.tookMs = 4000;
+  expect([await tookMs(2000), await tookMs(60_000)]).toEqual([1000, 4000]);
+});
+
+test("a single DataNode is asked for a listing only after a read has failed", async () => {
+  const { cluster, health, codes } = gateway({ hasSingleNode: true });
+  cluster.listingFails = "unavailable";
+  expect(await codes()).toEqual(healthy);
+  health.noteFailure("GetObject", "b/a", S3Error.from(errorOf("unavailable")));
+  expect(await codes()).toEqual(["reads_fail", "reads_fail"]);
+});
+
+test("writes that keep failing count although the probes succeed, until one works or they are old", async () => {
+  const { clock, health, failWrites, codes } = gateway();
+  await failWrites("quorum_unavailable", String);
+  expect(await codes()).toEqual([undefined, "writes_fail"]);
+  health.noteSuccess("PutObject");
+  expect(await codes()).toEqual(healthy);
+  await failWrites("unknown_outcome", String);
+  await clock.advance(10_000);
+  expect(await codes()).toEqual(healthy);
+});
+
+test.each([
+  ["the disks are full", "resource_exhausted", String],
+  ["some objects are damaged", "corrupt", String],
+  ["one object cannot be written", "quorum_unavailable", () => "b/a"],
+] as const)("a gateway is healthy although %s", async (_title, code, objectOf) => {
+  const { failWrites, codes } = gateway();
+  await failWrites(code, objectOf);
+  expect(await codes()).toEqual(healthy);
+});

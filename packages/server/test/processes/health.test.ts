@@ -1,0 +1,335 @@
+/** What `quorumfs-server` says of its health while a disk hangs, a quorum is lost, or its volume was away for a boot. */
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { ClusterSecret, formatLogin } from "@quorumfs/security";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { binary, buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { type FreezableVolume, freezableVolume } from "../../../storage/test/content/freezable-volume.js";
+
+jest.setTimeout(600_000);
+beforeAll(buildOnce, buildTimeoutMs);
+
+const portsEach = 182;
+const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
+const until = (what: string, condition: () => Promise<boolean>) =>
+  waitUntil({ what, condition, timeoutMs: 180_000, clock: systemClock() });
+
+class Machine {
+  readonly data: string;
+  readonly #port: number;
+  readonly #args: readonly string[];
+  readonly #s3: S3Client;
+  program: Program | undefined;
+
+  constructor(options: { readonly directory: string; readonly port: number; readonly args: readonly string[] }) {
+    const { directory, port, args } = options;
+    this.data = join(directory, `machine-${port}`);
+    this.#port = port;
+    const own = { port, "s3-port": port + 181, machine: `m${port}`, "data-dir": this.data, "log-dir": directory };
+    this.#args = [...Object.entries(own).map(([name, value]) => `--${name}=${value}`), ...args];
+    const endpoint = `http://127.0.0.1:${port + 181}`;
+    this.#s3 = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials, maxAttempts: 1 });
+  }
+
+  start(...args: readonly string[]): void {
+    this.program = new Program(`${clone}packages/server/bin/quorumfs-server.js`, [...this.#args, ...args], {
+      QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
+      QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
+      QUORUMFS_BUCKETS: "uploads",
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#s3.destroy();
+    await this.program?.[Symbol.asyncDispose]();
+  }
+
+  /** The status and the body, as one text. */
+  async ask(offset: number, path: string): Promise<string> {
+    const response = await fetch(`http://127.0.0.1:${this.#port + offset}${path}`).catch(() => undefined);
+    return response ? `${response.status} ${await response.text()}` : "no answer";
+  }
+
+  /** The answers of all checks that promise that writes work. */
+  readiness(): Promise<string[]> {
+    const ofS3 = ["ready", "cluster"].map((path) => this.ask(181, `/minio/health/${path}`));
+    return Promise.all([this.ask(90, "/readyz"), this.ask(180, "/readyz"), ...ofS3]);
+  }
+
+  async untilAll(expected: RegExp): Promise<void> {
+    let answers: string[] = [];
+    const areAsExpected = async () => (answers = await this.readiness()).every((answer) => expected.test(answer));
+    await until(`all checks match ${expected}`, areAsExpected).catch((cause: unknown) => {
+      throw new Error(`${answers.join("\n")}\n${this.program?.stderr.slice(-6000)}`, { cause });
+    });
+  }
+
+  ready(): Promise<void> {
+    return this.untilAll(/^200/);
+  }
+
+  async expectAlive(): Promise<void> {
+    const answers = [this.ask(90, "/healthz"), this.ask(180, "/healthz"), this.ask(181, "/minio/health/live")];
+    for (const answer of await Promise.all(answers)) expect(answer).toMatch(/^200/);
+    expect(this.program?.stderr).not.toContain("server.process-exited");
+  }
+
+  async put(key: string): Promise<void> {
+    await this.#s3.send(new PutObjectCommand({ Bucket: "uploads", Key: key, Body: key }));
+  }
+
+  async get(key: string): Promise<string | undefined> {
+    return (await this.#s3.send(new GetObjectCommand({ Bucket: "uploads", Key: key }))).Body?.transformToString();
+  }
+
+  /** Boots on an empty directory until `isFarEnough` resolves, and stops with the real one back in place. */
+  async bootWithoutVolume(isFarEnough: () => Promise<void>): Promise<void> {
+    await this.stop();
+    renameSync(this.data, `${this.data}.real`);
+    this.start();
+    await isFarEnough();
+    await this.stop();
+    rmSync(this.data, { recursive: true });
+    renameSync(`${this.data}.real`, this.data);
+  }
+}
+
+/** Machines on loopback that share a secret. */
+class Site {
+  readonly directory = mkdtempSync(join(tmpdir(), "quorumfs-health-"));
+  readonly machines: Machine[] = [];
+  readonly #volumes: FreezableVolume[] = [];
+  readonly #secretFile = join(this.directory, "secret");
+  #endpoints: readonly string[] = [];
+  #admin: QuorumFs | undefined;
+
+  async create(count: number): Promise<void> {
+    writeFileSync(this.#secretFile, ClusterSecret.generate(systemRandom()), { mode: 0o600 });
+    const first = await freePorts({ host: "127.0.0.1", count: count * portsEach, random: systemRandom() });
+    const ports = Array.from({ length: count }, (_, index) => first + index * portsEach);
+    this.#endpoints = ports.map((port) => `127.0.0.1:${port}`);
+    const args = [`--secret-file=${this.#secretFile}`, ...(count > 1 ? [`--peers=${this.#endpoints.join()}`] : [])];
+    for (const port of ports) this.machines.push(new Machine({ directory: this.directory, port, args }));
+  }
+
+  mount(path: string): FreezableVolume | undefined {
+    const volume = freezableVolume(path);
+    if (volume) this.#volumes.push(volume);
+    else console.warn("SKIPPED: disks that hang. This needs root and a loop device.");
+    return volume;
+  }
+
+  thaw(): void {
+    for (const volume of this.#volumes) volume.thaw();
+  }
+
+  async logIn(): Promise<QuorumFs> {
+    await Promise.all(this.machines.map((machine) => machine.ready()));
+    const login = await logIn(this.#endpoints[0], ClusterSecret.read(this.#secretFile).key);
+    writeFileSync(join(this.directory, "login.json"), formatLogin({ ...login, endpoints: this.#endpoints }), {
+      mode: 0o600,
+    });
+    return (this.#admin = await connect({ endpoints: this.#endpoints, login }));
+  }
+
+  async quorumfs(...args: readonly string[]): Promise<{ code: number | null; said: string }> {
+    const environment = { QUORUMFS_LOGIN: join(this.directory, "login.json"), XDG_CONFIG_HOME: this.directory };
+    await using program = new Program(binary("client"), ["-e", this.#endpoints.join(), ...args], environment);
+    return { code: (await program.ended).code, said: program.stdout + program.stderr };
+  }
+
+  async close(): Promise<void> {
+    this.thaw();
+    await this.#admin?.close();
+    await Promise.all(this.machines.map((machine) => machine.stop()));
+    for (const volume of this.#volumes) volume.remove();
+    rmSync(this.directory, { recursive: true, force: true });
+  }
+}
+
+describe("one machine", () => {
+  const site = new Site();
+  let machine: Machine;
+  let volumes: Record<"chunks" | "records", FreezableVolume | undefined>;
+
+  beforeAll(async () => {
+    await site.create(1);
+    [machine] = site.machines;
+    const metadata = join(site.directory, "metadata");
+    volumes = { chunks: site.mount(join(machine.data, "datanode")), records: site.mount(metadata) };
+    machine.start(`--metadata-dir=${metadata}`);
+    await site.logIn();
+  });
+  afterEach(() => site.thaw());
+  afterAll(() => site.close());
+
+  test("that is idle reports a disk of chunks that hangs, and is ready again after the thaw", async () => {
+    if (!volumes.chunks) return;
+    await machine.put("a");
+    volumes.chunks.freeze();
+    await machine.untilAll(/^503 .*(hangs|down)/);
+    await machine.expectAlive();
+    expect(await machine.ask(181, "/minio/health/cluster/read")).toMatch(/^200/);
+    expect(await machine.get("a")).toBe("a");
+    expect(await machine.ask(101, "/metrics")).toMatch(/^quorumfs_datanode_disk_fault\S* 1$/m);
+    expect(await machine.ask(180, "/metrics")).toMatch(/^quorumfs_s3_can_serve.*"writes".* 0$/m);
+    await until("the gateway has reported", async () =>
+      /gateway .* cannot serve/.test((await site.quorumfs("status")).said),
+    );
+    const hangs = expect.stringMatching(/the disk of \S+chunks hangs/);
+    expect(await site.quorumfs("status")).toEqual({ code: 1, said: hangs });
+    expect(await site.quorumfs("doctor", "--no-disk")).toEqual({ code: 1, said: hangs });
+    expect(await site.quorumfs("wait", "--in-sync", "--timeout=3s")).toEqual({ code: 4, said: hangs });
+
+    volumes.chunks.thaw();
+    await machine.ready();
+    await machine.put("b");
+    await until("status is content", async () => (await site.quorumfs("status")).code === 0);
+  });
+
+  test("whose records hang under a write is not ready, and nothing is restarted", async () => {
+    if (!volumes.records) return;
+    volumes.records.freeze();
+    const writing = machine.put("c").catch(() => undefined);
+    await machine.untilAll(/^503/);
+    await machine.expectAlive();
+    expect(await site.quorumfs("status")).toEqual({
+      code: 1,
+      said: expect.stringMatching(/DataNode 1 is down: .*hangs/),
+    });
+
+    volumes.records.thaw();
+    await writing;
+    await machine.ready();
+    await machine.put("d");
+  });
+});
+
+test("a single machine serves its objects again after a boot without its volume", async () => {
+  const site = new Site();
+  try {
+    await site.create(1);
+    const [machine] = site.machines;
+    machine.start();
+    await machine.ready();
+    await machine.put("a");
+    await machine.bootWithoutVolume(() => machine.ready());
+    machine.start();
+    await machine.ready();
+    expect(await machine.get("a")).toBe("a");
+  } finally {
+    await site.close();
+  }
+});
+
+describe("three machines", () => {
+  const site = new Site();
+  let [first, second, third]: Machine[] = [];
+  let volume: FreezableVolume | undefined;
+  let admin: QuorumFs;
+
+  const threeVoters = () =>
+    until("three SuperNodes vote", async () => {
+      const all = await admin.superNodes.list().catch(() => []);
+      return all.length === 3 && all.every(({ role, state }) => role === "voter" && state === "up");
+    });
+  const expectWhole = async (key: string): Promise<void> => {
+    await third.ready();
+    await third.put(key);
+    expect(await third.get("kept")).toBe("kept");
+    await threeVoters();
+    expect(await site.quorumfs("wait", "--in-sync", "--timeout=3m")).toMatchObject({ code: 0 });
+  };
+
+  beforeAll(async () => {
+    await site.create(3);
+    [first, second, third] = site.machines;
+    volume = site.mount(first.data);
+    for (const machine of site.machines) machine.start();
+    admin = await site.logIn();
+    await threeVoters();
+    await first.put("kept");
+  });
+  afterEach(() => site.thaw());
+  afterAll(() => site.close());
+
+  test("route around the one whose volume hangs, which is in sync only once it has caught up", async () => {
+    if (!volume) return;
+    const frozenNode = async () =>
+      (await admin.nodes().catch(() => [])).find(({ machine }) => first.data.endsWith(`-${machine?.slice(1)}`));
+    volume.freeze();
+    await until("the node is down", async () => (await frozenNode())?.fault !== undefined);
+    const keys = Array.from({ length: 30 }, (_, index) => `missed-${index}`);
+    for (const key of keys) await second.put(key);
+    await until("its machine is not ready", async () => (await first.ask(90, "/readyz")).startsWith("503"));
+    await second.ready();
+    expect(await site.quorumfs("doctor", "--no-disk")).toEqual({ code: 1, said: expect.stringContaining("hangs") });
+
+    volume.thaw();
+    await until("the node is in sync", async () => (await frozenNode())?.load?.sync?.state === "in_sync");
+    for (const key of keys) {
+      const { votes } = await admin.explain(`uploads/${key}`);
+      expect(votes.filter(({ copy }) => copy?.version !== undefined)).toHaveLength(3);
+    }
+    await first.ready();
+  });
+
+  test("mend the gateway, the DataNode and the SuperNode of one that has booted without its volume", async () => {
+    await third.bootWithoutVolume(async () => {
+      await third.ready();
+      await threeVoters();
+    });
+    third.start();
+    await expectWhole("after-a-boot");
+  });
+
+  (isSoak ? test : test.skip)("do so too if that boot was cut short while files were moving", async () => {
+    await third.bootWithoutVolume(() => until("files move", async () => (await admin.status()).change !== undefined));
+    third.start();
+    await expectWhole("after-a-short-boot");
+  });
+
+  (isSoak ? test : test.skip)("do so too if no SuperNode answers when the volume is back", async () => {
+    await third.bootWithoutVolume(() => third.ready());
+    await Promise.all([first.stop(), second.stop()]);
+    third.start();
+    await third.program?.said("s3.started");
+    first.start();
+    second.start();
+    await expectWhole("after-a-late-start");
+  });
+
+  test("report a gateway that an operator has locked out, also after a restart", async () => {
+    const keys = (await admin.keys.list()).filter(({ name, enabled }) => enabled && name.startsWith("gateway-"));
+    const { name } = keys.reduce((a, b) => (a.createdAt > b.createdAt ? a : b));
+    await admin.keys.disable(name);
+    await third.untilAll(/^503 .*refuses this gateway's certificate or key/);
+    await second.ready();
+    await third.stop();
+    third.start();
+    await third.program?.said("tls.locked-out");
+    await third.untilAll(/^503 .*refuses this gateway's certificate or key/);
+    await admin.keys.enable(name);
+    await third.ready();
+  });
+
+  test("stay ready without one of them, but not without two", async () => {
+    await third.stop();
+    await second.ready();
+    await second.put("two-of-three");
+    await first.stop();
+    await second.untilAll(/^503 .*too few DataNodes answer/);
+    expect(await second.ask(181, "/minio/health/cluster/read")).toMatch(/^503/);
+    expect(await second.ask(90, "/healthz")).toMatch(/^200/);
+    third.start();
+    await second.ready();
+  });
+});
