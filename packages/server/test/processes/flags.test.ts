@@ -1,0 +1,423 @@
+/**
+ * Starts `quorumfs-server` with every flag of its help, and checks each one's effect. Flags that go together share a
+ * start, and each start continues on the data of the one before. Where the effect takes days or needs load, the check is
+ * that the running process has the setting; that process's own tests cover the rest.
+ */
+import { execFileSync } from "node:child_process";
+import { randomBytes, X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { get, type IncomingMessage } from "node:http";
+import { networkInterfaces, tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect as connectTls } from "node:tls";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import * as aws from "@aws-sdk/client-s3";
+import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+
+jest.setTimeout(300_000);
+
+/** A function is called once the ports are known. `true`: the flag takes no value. */
+type Value = string | true | (() => string);
+type Cases = Readonly<Record<string, readonly [value: Value, check: () => unknown]>>;
+
+const script = `${clone}packages/server/bin/quorumfs-server.js`;
+const directory = mkdtempSync(join(tmpdir(), "quorumfs-flags-"));
+const at = (name: string) => join(directory, name);
+const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
+const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
+/** A request to this machine's own outer address is treated like one from another machine. */
+const outerHost =
+  Object.values(networkInterfaces())
+    .flatMap((all = []) => all)
+    .find(({ family, internal }) => family === "IPv4" && !internal)?.address ?? "127.0.0.2";
+
+let port: number;
+let server: Program;
+let peer: Program | undefined;
+let cluster: QuorumFs;
+let s3: aws.S3Client;
+const s3Port = () => port + 181;
+const consolePort = () => port + 80;
+const peerPort = () => port + 200;
+const peers = () => `localhost:${port},127.0.0.1:${peerPort()}`;
+
+const oneMachine: Cases = {
+  host: ["localhost", () => expect(server.stdout).toContain(`ready localhost:${port}`)],
+  listen: ["0.0.0.0", () => expectStatus(200, { host: outerHost, port: port + 90, path: "/readyz" })],
+  port: [() => String(port), () => expectNodes({ address: `localhost:${port + 1}` })],
+  "s3-port": [() => String(s3Port()), () => expectStatus(200, { path: "/minio/health/cluster" })],
+  "s3-processes": [
+    "2",
+    async () =>
+      expect(await (await fetch(`http://127.0.0.1:${port + 180}/metrics`)).text()).toMatch(/worker="1"[^]*worker="2"/),
+  ],
+  "data-dir": [at("data"), () => expect(readdirSync(at("data"))).toContain("cluster-id")],
+  "secret-file": [at("secret"), () => expect(readdirSync(at("data"))).not.toContain("secret")],
+  "access-key": [
+    "app",
+    async () =>
+      expect(await cluster.keys.list()).toContainEqual(
+        expect.objectContaining({ name: "default", pairs: [expect.objectContaining({ accessKey: "app" })] }),
+      ),
+  ],
+  "secret-key": [credentials.secretAccessKey, () => put("small", "Bring milk.")],
+  buckets: [
+    "uploads,other",
+    async () => expect(await bucketNames()).toEqual(expect.arrayContaining(["uploads", "other"])),
+  ],
+  "first-bucket": ["false", async () => expect(await bucketNames()).not.toContain("files")],
+  "tls-name": [
+    "store.test",
+    async () => {
+      for (const served of [s3Port(), consolePort()])
+        expect((await certificateAt(served)).subjectAltName).toContain("DNS:store.test");
+    },
+  ],
+  "log-dir": [
+    at("logs"),
+    () =>
+      expect(readdirSync(at("logs"))).toEqual(
+        expect.arrayContaining([
+          "server.log",
+          `supernode-${port}.log`,
+          `datanode-${port + 1}.log`,
+          `s3-${s3Port()}.log`,
+        ]),
+      ),
+  ],
+  "log-level": ["debug", () => expectSettings("s3", { logLevel: "debug" })],
+  "log-format": ["json", () => expect(server.stderr.split("\n").filter((line) => !/^(\{|$)/.test(line))).toEqual([])],
+  config: [at("settings.json"), () => expectNodes({ zone: "from-the-file" })],
+  processes: ["2", async () => expect(await cluster.nodes()).toHaveLength(2)],
+  machine: ["box", () => expectNodes({ machine: "box" })],
+  capacity: [
+    "10GiB",
+    async () => expect((await cluster.nodes()).reduce((sum, node) => sum + node.capacityBytes, 0)).toBe(10 * 2 ** 30),
+  ],
+  "metadata-dir": [
+    at("metadata"),
+    () => expect(readdirSync(at("metadata"), { recursive: true }).join()).toContain("data.mdb"),
+  ],
+  "encrypt-with": [at("key"), () => expect(existsSync(at("data/datanode/data-keys.json"))).toBe(true)],
+  "direct-io": ["false", () => expectSettings("datanode", { directIo: false })],
+  "blocking-journal": ["false", () => expectSettings("datanode", { blockingJournal: false })],
+  "witness-wait": ["5s", () => expectSettings("datanode", { node: { witnessWaitMs: 5000 } })],
+  "scrub-period": ["3d", () => expectSettings("datanode", { node: { scrubPeriodMs: 3 * dayMs } })],
+  "upload-lease": ["2h", () => expectSettings("datanode", { node: { uploadLeaseMs: 2 * hourMs } })],
+  "retire-after": ["3m", () => expectSettings("datanode", { node: { retireAfterMs: 3 * minuteMs } })],
+  "quarantine-period": ["2d", () => expectSettings("datanode", { node: { quarantineMs: 2 * dayMs } })],
+  "full-below": ["1%", () => expectSettings("datanode", { node: { fullBelow: 0.01 } })],
+  "audit-keep": ["30d", () => expectSettings("datanode", { node: { auditKeepMs: 30 * dayMs } })],
+  "audit-size": ["1GiB", () => expectSettings("datanode", { node: { auditBytesMax: 2 ** 30 } })],
+  "dead-after": ["1h", () => expectSettings("supernode", { superNode: { deadAfterMs: hourMs } })],
+  "allow-http": [true, () => expectStatus(403, { host: outerHost, path: "/uploads/small" })],
+  "public-url": [
+    "https://files.test",
+    () =>
+      until("the gateway reports its URL", async () =>
+        (await cluster.gateways.list()).some(({ url }) => url === "https://files.test"),
+      ),
+  ],
+  region: [
+    "eu-west-1",
+    async () =>
+      expect(await s3.send(new aws.GetBucketLocationCommand({ Bucket: "uploads" }))).toMatchObject({
+        LocationConstraint: "eu-west-1",
+      }),
+  ],
+  "public-acls": [
+    "honor",
+    async () => {
+      await put("public", "x", { ACL: "public-read" });
+      await expectStatus(200, { path: "/uploads/public" });
+    },
+  ],
+  domain: ["s3.test", () => expectStatus(200, { path: "/public", headers: { host: "uploads.s3.test" } })],
+  "cors-origin": [
+    "https://app.test",
+    async () => {
+      const allowed = async (origin: string) =>
+        (await request({ path: "/uploads/public", headers: { origin } })).headers["access-control-allow-origin"];
+      expect([await allowed("https://app.test"), await allowed("https://other.test")]).toEqual([
+        "https://app.test",
+        undefined,
+      ]);
+    },
+  ],
+  "trusted-proxy": [
+    "127.0.0.1",
+    async () => {
+      const Condition = { IpAddress: { "aws:SourceIp": "192.0.2.7/32" } };
+      const Statement = [
+        { Effect: "Allow", Principal: "*", Action: "s3:ListBucket", Resource: "arn:aws:s3:::other", Condition },
+      ];
+      await s3.send(
+        new aws.PutBucketPolicyCommand({
+          Bucket: "other",
+          Policy: JSON.stringify({ Version: "2012-10-17", Statement }),
+        }),
+      );
+      await until(
+        "the policy holds",
+        async () => (await request({ path: "/other", headers: { "x-forwarded-for": "192.0.2.7" } })).statusCode === 200,
+      );
+      await expectStatus(403, { path: "/other" });
+    },
+  ],
+  "abandon-uploads": ["2d", () => expectSettings("s3", { gateway: { uploadsAbandonedAfterMs: 2 * dayMs } })],
+  "max-transfers": ["50", () => expectSettings("s3", { gateway: { transfersMax: 50 } })],
+  "pin-writes": ["false", () => expectSettings("s3", { pinWrites: false })],
+  "cache-size": ["1GiB", () => expectSettings("s3", { chunkCache: { bytesMax: 2 ** 30 } })],
+  "cache-dir": [
+    at("cache"),
+    async () => {
+      await put("large", randomBytes(300_000));
+      await until("a read is cached", async () => {
+        await read("large");
+        return (
+          existsSync(at("cache")) &&
+          readdirSync(at("cache"), { recursive: true, withFileTypes: true }).some((entry) => entry.isFile())
+        );
+      });
+    },
+  ],
+  "console-allow-http": [
+    true,
+    () => expectStatus(200, { host: outerHost, port: consolePort(), headers: { host: "console.test" } }),
+  ],
+  "console-name": ["console.test", () => expectStatus(403, { port: consolePort(), headers: { host: "other.test" } })],
+};
+
+const twoMachines: Cases = {
+  peers: [peers, () => expectNodes({ address: `127.0.0.1:${peerPort() + 1}`, state: "up" })],
+  supernodes: ["1", async () => expect(await cluster.superNodes.list()).toHaveLength(1)],
+  replicas: ["2", () => until("there are two copies", async () => (await cluster.status()).replicas === 2)],
+  rebalance: [
+    true,
+    () =>
+      until("the new machine has its share", async () => {
+        const [{ shares }, { change }] = [await cluster.layout.show(), await cluster.status()];
+        return !change && shares.some(({ node, partitions }) => node === 3 && partitions > 0);
+      }),
+  ],
+  zone: ["rack-1", () => expectNodes({ zone: "rack-1" })],
+  "old-key": [at("key"), async () => expect(await read("small")).toBe("Bring milk.")],
+  "tls-cert": [at("s3/public.crt"), () => expectCertificate(s3Port(), "s3")],
+  "tls-key": [at("s3/private.key"), () => expectCertificate(s3Port(), "s3")],
+  "console-cert": [at("console/public.crt"), () => expectCertificate(consolePort(), "console")],
+  "console-key": [at("console/private.key"), () => expectCertificate(consolePort(), "console")],
+};
+
+const secondMachine: Cases = {
+  disks: [at("disk"), () => expectNodes({ disk: at("disk") })],
+};
+
+const afterALoss: Cases = {
+  "reseed-from": [() => `localhost:${port + 1},localhost:${port + 2}`, () => server.said(/reseed\.done/)],
+  "reseed-lost": ["3", () => expectNodes({ id: 3, role: "lost" })],
+  generation: ["2", () => expectSettings("supernode", { superNode: { generation: 2 } })],
+  "forgive-store": [true, () => expectSettings("datanode", { node: { forgiveStore: true } })],
+};
+
+const likeMinio: Cases = {
+  address: [() => `127.0.0.1:${s3Port()}`, () => expectStatus(200, { path: "/minio/health/cluster" })],
+  "console-address": [() => `127.0.0.1:${port + 182}`, () => expectStatus(200, { port: port + 182 })],
+  "certs-dir": [at("s3"), () => expectCertificate(s3Port(), "s3")],
+  json: [true, () => expect(server.stderr).toMatch(/^\{.*server\.minio-setting/m)],
+  quiet: [true, () => expect(server.stderr).not.toContain('"level":"info"')],
+};
+
+const withoutAStart: Cases = {
+  help: [true, () => expect(output("--help")).toContain("Options:")],
+  version: [true, () => expect(output("--version")).toContain(installedVersion())],
+  "print-config": [
+    true,
+    () => expect(JSON.parse(output("--print-config", "--port=8000"))).toMatchObject({ self: { port: 8000 } }),
+  ],
+};
+
+beforeAll(async () => {
+  buildOnce();
+  port = await freePorts({ host: "127.0.0.1", count: 382, random: systemRandom() });
+  const endpoint = `http://127.0.0.1:${s3Port()}`;
+  s3 = new aws.S3Client({ endpoint, region: "eu-west-1", forcePathStyle: true, credentials });
+  for (const name of ["metadata", "disk", "s3", "console"]) mkdirSync(at(name));
+  for (const name of ["key", "new-key"]) writeFileSync(at(name), randomBytes(32).toString("hex"), { mode: 0o600 });
+  writeFileSync(at("secret"), ClusterSecret.generate(systemRandom()), { mode: 0o600 });
+  // Marks a plain directory as a disk.
+  writeFileSync(at("disk/join"), "");
+  writeFileSync(at("settings.json"), JSON.stringify({ zone: "from-the-file" }));
+  for (const name of ["s3", "console"]) {
+    const key = [
+      "-newkey",
+      "ec",
+      "-pkeyopt",
+      "ec_paramgen_curve:P-256",
+      "-nodes",
+      "-keyout",
+      at(`${name}/private.key`),
+    ];
+    execFileSync("openssl", ["req", "-x509", ...key, "-subj", `/CN=${name}`, "-out", at(`${name}/public.crt`)], {
+      stdio: "ignore",
+    });
+  }
+}, buildTimeoutMs);
+
+afterAll(() => {
+  s3.destroy();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+test("every flag in the help, and every flag of MinIO's that the manual lists as honored, has a case", () => {
+  const minioTable = readFileSync(`${clone}docs/FROM-MINIO.md`, "utf8").match(/^\| `--[^|]*/gm) ?? [];
+  const documented = [
+    ...Array.from(output("--help").matchAll(/^ {2}(?:-\w,| {3}) --([\w-]+)/gm), ([, name]) => name),
+    ...Array.from(minioTable.join().matchAll(/`--([\w-]+)/g), ([, name]) => name),
+  ];
+  const cases = [oneMachine, twoMachines, secondMachine, afterALoss, likeMinio, withoutAStart].flatMap(Object.keys);
+  expect(cases.sort()).toEqual(documented.sort());
+});
+
+describe("without a start", () => testEach(withoutAStart));
+
+// The checks read /proc, and use more loopback addresses than macOS has.
+(process.platform === "linux" ? describe : describe.skip)("a running server", () => {
+  const sameMachine = () => [
+    ...argumentsOf(oneMachine, ["host", "port", "s3-port", "data-dir", "secret-file", "metadata-dir", "machine"]),
+    `--encrypt-with=${at("new-key")}`,
+  ];
+
+  describeStart("on one machine", oneMachine, () => launch(argumentsOf(oneMachine)));
+
+  describeStart("with a second machine and new keys", { ...twoMachines, ...secondMachine }, () => {
+    const shared = [
+      ...argumentsOf(twoMachines, ["peers", "supernodes", "replicas", "rebalance"]),
+      `--secret-file=${at("secret")}`,
+    ];
+    const own = [
+      "--host=127.0.0.1",
+      `--port=${peerPort()}`,
+      `--s3-port=${peerPort() + 181}`,
+      `--data-dir=${at("peer")}`,
+    ];
+    peer = new Program(script, [...shared, ...own, ...argumentsOf(secondMachine)]);
+    return launch([...sameMachine(), ...argumentsOf(twoMachines)]);
+  });
+
+  describeStart("after the loss of that machine and of the SuperNode's store", afterALoss, () => {
+    for (const name of readdirSync(at("data/supernode"))) {
+      if (name !== "authority") rmSync(at(`data/supernode/${name}`), { recursive: true });
+    }
+    // It is not ready until an operator has started the recovery.
+    return launch([...sameMachine(), ...argumentsOf(afterALoss)], /node\.joined/);
+  });
+
+  describeStart("with MinIO's command", likeMinio, () =>
+    launch(["server", at("drive"), ...argumentsOf(likeMinio), ...argumentsOf(oneMachine, ["port", "secret-file"])]),
+  );
+});
+
+function describeStart(title: string, cases: Cases, start: () => Promise<void>): void {
+  describe(title, () => {
+    beforeAll(start);
+    afterAll(async () => {
+      await cluster.close();
+      await Promise.all([server[Symbol.asyncDispose](), peer?.[Symbol.asyncDispose]()]);
+    });
+    testEach(cases);
+    // A SuperNode that reseeds is started again until the DataNodes answer.
+    if (cases === afterALoss) return;
+    test("none of its processes has failed", () => expect(server.stderr).not.toMatch(/process-exited|worker-ended/));
+  });
+}
+
+function testEach(cases: Cases): void {
+  for (const [name, [, check]] of Object.entries(cases))
+    test(`--${name} has its effect`, async () => void (await check()));
+}
+
+function argumentsOf(cases: Cases, names = Object.keys(cases)): readonly string[] {
+  return Object.entries(cases)
+    .filter(([name]) => names.includes(name))
+    .map(([name, [value]]) =>
+      value === true ? `--${name}` : `--${name}=${typeof value === "string" ? value : value()}`,
+    );
+}
+
+async function launch(args: readonly string[], started = /^ready /m): Promise<void> {
+  server = new Program(script, args);
+  await Promise.race([
+    server.said(started),
+    server.said(/(process-exited[^]*?){6}/).then(() => Promise.reject(new Error(server.stderr))),
+  ]);
+  await peer?.said(/^ready /m);
+  const login = await logIn(`127.0.0.1:${port}`, ClusterSecret.read(at("secret")).key);
+  cluster = await connect({ endpoints: login.endpoints, login });
+}
+
+function output(...args: readonly string[]): string {
+  return execFileSync(process.execPath, [script, ...args], { encoding: "utf8" });
+}
+
+const printedSettings = new Map<string, unknown>();
+
+/** Compares with what the command line of the server's running process means to it. */
+function expectSettings(role: "supernode" | "datanode" | "s3", expected: Record<string, unknown>): void {
+  const children = readFileSync(`/proc/${server.pid}/task/${server.pid}/children`, "utf8").trim().split(" ");
+  const commandLines = children.map((pid) => readFileSync(`/proc/${pid}/cmdline`, "utf8"));
+  const commandLine = commandLines.find((line) => line.includes(`/quorumfs-${role}.js\0`)) ?? "";
+  if (!printedSettings.has(commandLine)) {
+    const args = [...commandLine.split("\0").slice(1, -1), "--print-config"];
+    printedSettings.set(commandLine, JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" })));
+  }
+  expect(printedSettings.get(commandLine)).toMatchObject(expected);
+}
+
+async function expectNodes(expected: Record<string, unknown>): Promise<void> {
+  expect(await cluster.nodes()).toContainEqual(expect.objectContaining(expected));
+}
+
+async function bucketNames(): Promise<readonly string[]> {
+  return (await cluster.buckets.list()).map(({ name }) => name);
+}
+
+function put(Key: string, Body: string | Buffer, options = {}) {
+  return s3.send(new aws.PutObjectCommand({ Bucket: "uploads", Key, Body, ...options }));
+}
+
+async function read(Key: string): Promise<string | undefined> {
+  return (await s3.send(new aws.GetObjectCommand({ Bucket: "uploads", Key }))).Body?.transformToString();
+}
+
+/** An anonymous GET over plain HTTP; by default to the gateway. */
+async function request(options: Record<string, unknown>): Promise<IncomingMessage> {
+  const [response] = await once(get({ host: "127.0.0.1", port: s3Port(), agent: false, ...options }), "response");
+  return response.resume();
+}
+
+async function expectStatus(status: number, options: Record<string, unknown>): Promise<void> {
+  expect((await request(options)).statusCode).toBe(status);
+}
+
+async function certificateAt(servedPort: number): Promise<X509Certificate> {
+  const socket = connectTls({ host: "127.0.0.1", port: servedPort, rejectUnauthorized: false });
+  await once(socket, "secureConnect");
+  const certificate = new X509Certificate(socket.getPeerCertificate().raw);
+  socket.destroy();
+  return certificate;
+}
+
+async function expectCertificate(servedPort: number, name: string): Promise<void> {
+  expect((await certificateAt(servedPort)).subject).toBe(`CN=${name}`);
+}
+
+function until(what: string, condition: () => Promise<boolean>) {
+  return waitUntil({ what, condition, timeoutMs: 240_000, clock: systemClock() });
+}
