@@ -4,7 +4,16 @@ import { installedVersion, ownDirectory, processClock, systemClock, systemRandom
 import type { HttpServing } from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
-import { keepHeapHeadroom, processFacts, processProbe, runBinary, type Running } from "@quorumfs/service/process";
+import {
+  hasParent,
+  keepBallast,
+  keepHeapHeadroom,
+  processFacts,
+  processProbe,
+  releaseBallastIfFull,
+  runBinary,
+  type Running,
+} from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import {
   type KeyRing,
@@ -76,7 +85,10 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot): Promise<
   const { dataDirectory, metadataDirectory } = config;
   // With `--disks`, the main process has already refused a disk that may only be unmounted.
   const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
+  releaseBallastIfFull(storesDirectory);
   ownDirectory(dataDirectory, { stores: [join(storesDirectory, store)] });
+  // One for each volume with a store. A parent keeps that of the data directory.
+  if (disk || (number === 1 && (metadataDirectory || !hasParent()))) void keepBallast(storesDirectory, log);
   const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, store, log });
   // Where the certificate is renewed: at the configured SuperNodes, and once the node runs, at those that it knows.
   let superNodes = (): readonly string[] => [config.node.supernode];

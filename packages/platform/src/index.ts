@@ -32,7 +32,7 @@ export { processClock, systemClock } from "./adapters/system-clock.js";
 export { systemRandom } from "./adapters/system-random.js";
 export { provedBy, TlsContexts } from "./adapters/tls-contexts.js";
 export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/tls-port.js";
-export { volumeSpace, type VolumeSpace } from "./adapters/volume-space.js";
+export { volumeSpace, type VolumeSpace, watchRoomForLogs } from "./adapters/volume-space.js";
 export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
 export { encodeShards } from "./erasure/encode.js";

@@ -1,5 +1,6 @@
 /** Decides how each process starts: whether it founds the cluster, joins with a token, or reopens its store. */
 import { type Clock, invalidArgument, noop, pause } from "@quorumfs/core";
+import { releaseBallastIfFull } from "@quorumfs/service/process";
 import type { DataDirectory } from "./adapters/data-directory.js";
 import type { Launch } from "./adapters/role-process.js";
 import type { Changes } from "./changes.js";
@@ -26,6 +27,7 @@ const enrolledWaitMs = 10_000;
 export async function prepareLaunch(role: Role, options: LaunchOptions, signal: AbortSignal): Promise<Launch> {
   const { config, directory, clock } = options;
   const { secretFile } = directory;
+  releaseBallastIfFull(config.dataDirectory);
   const args = commandLine(role, config, { isFounding: false, secretFile });
   const patience = directory.isEnrolled(role) ? [pause(clock, enrolledWaitMs, signal)] : [];
   if (role !== "supernode") {

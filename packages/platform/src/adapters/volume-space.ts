@@ -25,3 +25,28 @@ export function volumeSpace(path: string): VolumeSpace {
 export function spaceOf({ bavail, blocks, bsize, frsize = bsize }: VolumeBlocks): VolumeSpace {
   return { freeBytes: bavail * frsize, totalBytes: blocks * frsize };
 }
+
+/** What the stores need for deletes is small, so on a large volume, logs may use most of the reserve. */
+const lastRoomBytesMax = 256 * 2 ** 20;
+const sampleMs = 1000;
+
+/**
+ * For logs, which must leave the last room on a volume to the stores: half of their default reserve of 5 %.
+ *
+ * @returns a function that tells whether more than that is free, and asks the system at most once a second
+ */
+export function watchRoomForLogs(path: string): () => boolean {
+  let [sampledAtMs, hasRoom] = [-Infinity, true];
+  return () => {
+    if (performance.now() - sampledAtMs < sampleMs) return hasRoom;
+    sampledAtMs = performance.now();
+    try {
+      const { freeBytes, totalBytes } = volumeSpace(path);
+      hasRoom = freeBytes >= Math.min(lastRoomBytesMax, totalBytes / 40);
+    } catch {
+      // The write will tell what is wrong.
+      hasRoom = true;
+    }
+    return hasRoom;
+  };
+}

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { invalidArgument, type LogFields } from "@quorumfs/core";
 import { doubledFile, localError, privateFile, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
+import { releaseBallastIfFull } from "@quorumfs/service/process";
 import type { ServerConfig } from "../config.js";
 import type { Role } from "../flags.js";
 import { systemFiles } from "../minio/adapters/system-files.js";
@@ -116,6 +117,7 @@ export class DataDirectory {
       }
     }
     mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
+    releaseBallastIfFull(dataDirectory);
     await ownWhenFree(this.#config);
     // The DataNodes create it anew. Kubernetes may have opened it to a group, which would keep them from using it.
     await rm(this.path("sockets"), { recursive: true, force: true });

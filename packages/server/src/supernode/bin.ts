@@ -4,7 +4,7 @@ import { noop, type QuorumError } from "@quorumfs/core";
 import { exposureWarning, installedVersion, ownDirectory, processClock, systemRandom } from "@quorumfs/platform";
 import { createLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
-import { processFacts, runBinary } from "@quorumfs/service/process";
+import { hasParent, keepBallast, processFacts, releaseBallastIfFull, runBinary } from "@quorumfs/service/process";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { ClusterSecret } from "@quorumfs/security";
 import { startSuperNode } from "@quorumfs/supernode";
@@ -41,6 +41,7 @@ await runBinary({
   configOf: (values) => ({ ...binaryConfigOf(values), console: consoleSettingsOf(values) }),
   start: async (config) => {
     const secret = config.secretFile === undefined ? undefined : ClusterSecret.read(config.secretFile);
+    releaseBallastIfFull(config.dataDirectory);
     ownDirectory(config.dataDirectory, { stores: [join(config.dataDirectory, "control")] });
     const log = createLog({
       component: "supernode",
@@ -49,6 +50,8 @@ await runBinary({
       level: config.logLevel,
       console: config.logFormat,
     });
+    // A parent keeps one ballast for all its processes.
+    if (!hasParent()) void keepBallast(config.dataDirectory, log);
     const exposure = config.secretFile && exposureWarning(config.secretFile);
     if (exposure) log.warn("secret.exposed", { reason: exposure });
     let fail: (error: QuorumError) => void = noop;

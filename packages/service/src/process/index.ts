@@ -4,3 +4,5 @@ export { type ProcessFacts, processFacts } from "./adapters/process-facts.js";
 export { type ProcessProbe, processProbe, type ProcessSample } from "./adapters/process-probe.js";
 export { type Binary, runBinary, type Running } from "./adapters/run-binary.js";
 export { type Supervised, Supervisor } from "./supervisor.js";
+export { keepBallast, releaseBallastIfFull } from "./adapters/ballast.js";
+export { hasParent } from "./adapters/parent.js";

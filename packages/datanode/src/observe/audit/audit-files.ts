@@ -1,5 +1,7 @@
 /** The port through which the audit log reads and writes its files. */
 export interface AuditFiles {
+  /** False while the last room on the volume must be left to the store. Cheap. Absent: there is always room. */
+  readonly hasRoom?: () => boolean;
   /** Lists the files, sorted by name. */
   list(): Promise<readonly { readonly name: string; readonly bytes: number }[]>;
   /** Returns fewer bytes at the end of the file, and none if the file does not exist. */

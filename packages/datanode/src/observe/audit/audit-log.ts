@@ -81,6 +81,11 @@ export class AuditLog {
     return this.#blocks.bytes > waitingBytesMax ? "its disk is too slow" : undefined;
   }
 
+  /** Whether the log should take only what is needed to make room on its volume. */
+  get isShortOfRoom(): boolean {
+    return this.#options.files.hasRoom?.() === false;
+  }
+
   /** The durable end of the log; undefined if nothing was ever recorded. */
   get position(): AuditPosition | undefined {
     return this.#segments.length === 0 ? undefined : { log: this.#name, ...this.#durableEnd };
@@ -95,7 +100,7 @@ export class AuditLog {
 
   /** Appends an entry that callers can trigger without limit. If there is no room, it is only counted. */
   appendIfRoom(entry: string): void {
-    if (this.refusal === undefined) this.append(entry);
+    if (this.refusal === undefined && !this.isShortOfRoom) this.append(entry);
     else this.#droppedEntries += 1;
   }
 

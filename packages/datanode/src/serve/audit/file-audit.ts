@@ -51,7 +51,7 @@ export class FileAudit {
   begin(caller: AuditedCaller, operation: FileOperationMessage, names: OperationNames): RecordEnd | undefined {
     const bucket = this.#options.view().bucketNamed(operation.value.bucket);
     if (bucket && !isRecorded(bucket, operation.$case)) return undefined;
-    if (bucket) this.#requireLog(bucket.name);
+    if (bucket) this.#requireLog(bucket.name, { needsRoom: operation.$case === "get" });
     return (error, result) => {
       // Refused for overload or lack of space: nothing happened, and the client retries.
       if (error?.code === "resource_exhausted") return;
@@ -131,9 +131,11 @@ export class FileAudit {
     this.refused(new AuditedCaller(call), { operation, bucket, path });
   };
 
-  #requireLog(bucket: string): void {
+  /** On a nearly full volume, puts are refused anyway, and people need to list, stat and delete in order to make room. */
+  #requireLog(bucket: string, { needsRoom = false } = {}): void {
     const { audit } = this.#options;
-    const reason = audit ? audit.refusal : "it was started without one";
+    const lackOfRoom = needsRoom && audit?.isShortOfRoom ? "its volume is nearly full" : undefined;
+    const reason = audit ? (audit.refusal ?? lackOfRoom) : "it was started without one";
     if (reason === undefined) return;
     throw new QuorumError({
       code: "unavailable",

@@ -1,8 +1,7 @@
-import { join } from "node:path";
-import { type Log, type LogFields, noop, QuorumError } from "@quorumfs/core";
+import { type Log, type LogFields, noop } from "@quorumfs/core";
 import winston from "winston";
-import DailyRotateFile from "winston-daily-rotate-file";
 import { type LogLevel, logLevels } from "../log-flags.js";
+import { LogFile } from "./log-file.js";
 
 export interface ProcessLogOptions {
   /** `supernode`, `datanode` and so on. Appears in every line and in the file name. */
@@ -21,19 +20,15 @@ export interface ProcessLog extends Log {
   close(): Promise<void>;
 }
 
-// A busy node logs a few MiB a day at level info. These limits keep weeks of logs, and cap an error storm.
-const fileBytesMax = "20m";
-const filesMax = 5;
-
 /** A disk that takes longer than this to write the last lines must not hold up the end of the process. */
 const closeTimeoutMs = 2000;
 
 /** Creates a winston log that writes JSON lines to a rotated file, and lines to stderr. */
 export function createLog(options: ProcessLogOptions): ProcessLog {
-  const fileTransport = options.directory === undefined ? undefined : fileTransportOf(options, options.directory);
+  const file = options.directory === undefined ? undefined : logFileOf(options, options.directory);
   const transports: winston.transport[] = [];
   if (options.console !== "none") transports.push(consoleTransportOf(options.console));
-  if (fileTransport) transports.push(fileTransport);
+  if (file) transports.push(new winston.transports.Stream({ stream: file, format: winston.format.json({ replacer }) }));
   const logger = winston.createLogger({
     level: options.level,
     silent: transports.length === 0,
@@ -44,7 +39,7 @@ export function createLog(options: ProcessLogOptions): ProcessLog {
   let closing: Promise<void> | undefined;
   return {
     ...wrap(logger, logLevels.indexOf(options.level)),
-    close: () => (closing ??= closeLogger(logger, fileTransport)),
+    close: () => (closing ??= closeLogger(logger, file)),
   };
 }
 
@@ -63,41 +58,10 @@ function wrap(logger: winston.Logger, levelIndex: number): Log {
   };
 }
 
-function fileTransportOf({ component, id }: ProcessLogOptions, directory: string): DailyRotateFile {
-  const name = id === undefined ? component : `${component}-${id}`;
-  try {
-    const file = rotatingFile(name, directory);
-    // A full disk or a deleted directory must not crash the process.
-    const onError = (error: unknown): void => reportOnce(directory, error);
-    file.on("error", onError);
-    file.logStream.on("error", onError);
-    return file;
-  } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorumError({ code: "unavailable", message: `cannot write logs to ${directory}: ${reason}`, cause });
-  }
-}
-
-const reportedDirectories = new Set<string>();
-
-function reportOnce(directory: string, error: unknown): void {
-  if (reportedDirectories.has(directory)) return;
-  reportedDirectories.add(directory);
-  process.stderr.write(`cannot write logs to ${directory}: ${String(error)}\n`);
-}
-
-function rotatingFile(name: string, directory: string): DailyRotateFile {
-  return new DailyRotateFile({
-    dirname: directory,
-    filename: `${name}.%DATE%`,
-    extension: ".log",
-    createSymlink: true,
-    symlinkName: `${name}.log`,
-    auditFile: join(directory, `.${name}.audit.json`),
-    maxSize: fileBytesMax,
-    maxFiles: filesMax,
-    format: winston.format.json({ replacer }),
-  });
+function logFileOf({ component, id }: ProcessLogOptions, directory: string): LogFile {
+  const gapLine = (lines: number) =>
+    JSON.stringify({ component, id, level: "warn", lines, message: "log.lines-left-out", timestamp: new Date() });
+  return new LogFile({ directory, name: id === undefined ? component : `${component}-${id}`, gapLine });
 }
 
 function consoleTransportOf(kind: "human" | "json"): winston.transport {
@@ -148,14 +112,14 @@ function describeError(error: Error): LogFields {
   };
 }
 
-async function closeLogger(logger: winston.Logger, file: DailyRotateFile | undefined): Promise<void> {
+async function closeLogger(logger: winston.Logger, file: LogFile | undefined): Promise<void> {
   const timeout = new Promise<void>((resolve) => void setTimeout(resolve, closeTimeoutMs).unref());
   await Promise.race([flush(logger, file), timeout]);
   logger.close();
 }
 
 /** The logger is finished when the transports have taken all lines, and the file when its stream has written them. */
-async function flush(logger: winston.Logger, file: DailyRotateFile | undefined): Promise<void> {
+async function flush(logger: winston.Logger, file: LogFile | undefined): Promise<void> {
   await new Promise<void>((resolve) => logger.once("finish", resolve).end());
-  if (file) await new Promise<void>((resolve) => file.logStream.end(() => resolve()));
+  if (file) await new Promise<void>((resolve) => file.end(() => resolve()));
 }

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { mkdir, open, readdir, rm, stat, truncate } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { Log } from "@quorumfs/core";
-import { doubledFile } from "@quorumfs/platform";
+import { doubledFile, watchRoomForLogs } from "@quorumfs/platform";
 import type { KeyRing } from "@quorumfs/storage";
 import { auditCipher, newAuditKey, unwrapAuditKey, wrapAuditKey } from "../audit-cipher.js";
 import type { AuditCipher, AuditFiles } from "../audit-files.js";
@@ -27,6 +27,7 @@ export function openAuditFiles(options: {
   const pathOf = (name: string): string => join(directory, name);
   return {
     cipher: keys && openCipher({ directory, keys, log }),
+    hasRoom: watchRoomForLogs(dirname(directory)),
     async list() {
       const names = (await unlessMissing(readdir(directory))) ?? [];
       const logs = names.filter((name) => name.endsWith(".log")).sort();

@@ -1,0 +1,151 @@
+/** A server on a small volume that another program fills to the last byte. It needs the right to mount a tmpfs. */
+import { randomBytes } from "node:crypto";
+import { appendFileSync, existsSync, readFileSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import {
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client,
+} from "@aws-sdk/client-s3";
+import { connect, logIn } from "@quorumfs/client";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom, volumeSpace } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { smallVolume } from "../../../storage/test/content/small-volume.js";
+
+jest.setTimeout(600_000);
+
+const mebibyte = 2 ** 20;
+const volume = smallVolume({ bytes: 256 * mebibyte });
+if (!volume) console.warn("SKIPPED: a server on a full volume. This needs the right to mount a tmpfs.");
+const testOnVolume = volume ? test : test.skip;
+const pathOf = (...names: readonly string[]) => join(volume?.path ?? "", ...names);
+
+const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
+const content = randomBytes(20 * mebibyte);
+const largeKeys = ["1", "2", "3", "4"];
+let port: number;
+let server: Program | undefined;
+let s3: S3Client;
+
+beforeAll(async () => {
+  buildOnce();
+  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+  const endpoint = `http://127.0.0.1:${port + 181}`;
+  s3 = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials, maxAttempts: 1 });
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  s3.destroy();
+  await server?.[Symbol.asyncDispose]();
+  volume?.remove();
+});
+
+async function start(): Promise<Program> {
+  const args = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${pathOf("data")}`, "--retire-after=1s"];
+  server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, [...args, "--buckets=plain,audited"], {
+    QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
+    QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
+  });
+  await server.said(/^ready /m);
+  return server;
+}
+
+async function admin() {
+  const login = await logIn(`127.0.0.1:${port}`, ClusterSecret.read(pathOf("data/secret")).key);
+  return connect({ endpoints: login.endpoints, login });
+}
+
+function fillVolume(): void {
+  expect(() => {
+    for (;;) appendFileSync(pathOf("other"), content);
+  }).toThrow("ENOSPC");
+}
+
+const until = (what: string, condition: () => boolean | Promise<boolean>) =>
+  waitUntil({ what, condition, timeoutMs: 240_000, clock: systemClock() });
+const succeeds = (request: () => Promise<unknown>) => () =>
+  request().then(
+    () => true,
+    () => false,
+  );
+const put = (Key: string, Body: Buffer | string, Bucket = "plain") =>
+  s3.send(new PutObjectCommand({ Bucket, Key, Body }));
+const remove = (Key: string, Bucket = "plain") => s3.send(new DeleteObjectCommand({ Bucket, Key }));
+const get = async (Key: string, Bucket = "plain") =>
+  Buffer.from((await (await s3.send(new GetObjectCommand({ Bucket, Key }))).Body?.transformToByteArray()) ?? []);
+const hasBallast = () => statSync(pathOf("data/ballast"), { throwIfNoEntry: false })?.size === 16 * mebibyte;
+
+testOnVolume("a server starts on a volume without a free byte, serves reads and deletes, and recovers", async () => {
+  const first = await start();
+  for (const key of largeKeys) await put(key, content);
+  await put("note", "Bring milk.");
+  await until("there is a ballast", hasBallast);
+  // Killed, so that its processes stop after it, and meet the full volume too.
+  fillVolume();
+  first.signal("SIGKILL");
+  await first.ended;
+  fillVolume();
+  expect(volumeSpace(pathOf()).freeBytes).toBe(0);
+
+  await start();
+  expect(String(await get("note"))).toBe("Bring milk.");
+  expect(content.equals(await get("1"))).toBe(true);
+  expect(existsSync(pathOf("data/ballast"))).toBe(false);
+  for (const key of largeKeys) await remove(key);
+  await until(
+    "it takes content again",
+    succeeds(() => put("new", content)),
+  );
+  await until("there is a ballast again", hasBallast);
+  expect(content.equals(await get("new"))).toBe(true);
+});
+
+testOnVolume("when the volume fills up under a running server, even audited deletes go on", async () => {
+  await using cluster = await admin();
+  await cluster.buckets.setAudit("audited", "all");
+  for (const key of ["a", "b", "c"]) await put(key, "x", "audited");
+  fillVolume();
+  await until("some of the ballast is given up", () => !hasBallast());
+  await until(
+    "a delete succeeds",
+    succeeds(() => remove("b", "audited")),
+  );
+});
+
+testOnVolume("logs and the audit log leave the last room to deletes, and go on when there is more", async () => {
+  await using cluster = await admin();
+  appendFileSync(pathOf("other"), content.subarray(0, volumeSpace(pathOf()).freeBytes - 4 * mebibyte));
+  const refusal = "cannot write its audit log (its volume is nearly full)";
+  const isRefused = () =>
+    cluster.get("audited/a", { timeoutMs: 3000 }).then(
+      () => false,
+      (error: Error) => error.message.includes(refusal),
+    );
+  await until("an audited read is refused", isRefused);
+  await s3.send(new ListObjectsV2Command({ Bucket: "audited" }));
+  await remove("c", "audited");
+  const logText = () => readFileSync(pathOf(`data/logs/supernode-${port}.log`), "utf8");
+  let count = 0;
+  const logSomething = () => cluster.buckets.create(`bucket-${(count += 1)}`);
+  await until("a line is left out", async () => {
+    await logSomething();
+    return (
+      server?.stderr.includes("logs: the volume is nearly full") === true && !logText().includes(`bucket-${count}`)
+    );
+  });
+
+  rmSync(pathOf("other"));
+  await until(
+    "an audited read succeeds",
+    succeeds(() => get("a", "audited")),
+  );
+  await expect(get("c", "audited")).rejects.toMatchObject({ name: "NoSuchKey" });
+  await until("the log names its gap", () => logSomething().then(() => logText().includes("log.lines-left-out")));
+});
