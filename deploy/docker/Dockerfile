@@ -19,6 +19,8 @@ ENV NODE_ENV=production \
     QUORUMFS_DATA_DIR=/var/lib/quorumfs \
     QUORUMFS_LOG_DIR=/var/lib/quorumfs/logs \
     QUORUMFS_LISTEN=0.0.0.0
+# The server uses whichever of them has a volume that outlasts the container.
+ENV QUORUMFS_IMAGE_VOLUMES=/var/lib/quorumfs,/data
 # A new volume that is mounted here gets its owner and mode from the image.
 RUN install -d -o node -g node -m 0700 /var/lib/quorumfs && install -d -m 1777 /data
 WORKDIR /var/lib/quorumfs

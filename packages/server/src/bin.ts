@@ -4,9 +4,10 @@ import { exposureWarning, installedVersion, systemClock, systemRandom } from "@q
 import { ClusterSecret } from "@quorumfs/security";
 import { healthRoute, type HttpHandler, sendJson, serveHttp } from "@quorumfs/service/http";
 import { createLog } from "@quorumfs/service/log";
-import { runBinary, type Running } from "@quorumfs/service/process";
+import { keepBallast, runBinary, type Running } from "@quorumfs/service/process";
 import { DataDirectory } from "./adapters/data-directory.js";
 import { handshakePath, handshakeRoute } from "./adapters/handshake.js";
+import { onMountedVolume } from "./adapters/mounted-volume.js";
 import { stopGraceMs } from "./adapters/role-process.js";
 import { addressAt, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
 import { flags } from "./flags.js";
@@ -43,7 +44,7 @@ await runBinary({
     minioSettings = translated.minio;
     return { args: command.ourArgs, environment: translated.environment };
   },
-  configOf: (values) => serverConfigOf(values, { name: hostname(), addresses }, minioSettings),
+  configOf: (values) => onMountedVolume(serverConfigOf(values, { name: hostname(), addresses }, minioSettings)),
   start,
 });
 
@@ -68,6 +69,8 @@ async function start(config: ServerConfig): Promise<Running> {
   const exposure = exposureWarning(directory.secretFile);
   if (exposure) log.warn("secret.exposed", { reason: exposure });
   for (const reason of config.minio?.notices ?? []) log.warn("server.minio-setting", { reason });
+  if (config.volumeNotice) log.warn("server.volume", { reason: config.volumeNotice });
+  void keepBallast(config.dataDirectory, log);
   const onReady = () => process.stdout.write(overview(config, directory));
   const server = new Server({ config, secret, directory, onReady, clock: systemClock(), random: systemRandom(), log });
   const readyz: HttpHandler = async (_request, response) => {

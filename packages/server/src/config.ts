@@ -47,6 +47,8 @@ export interface ServerConfig extends LogConfig {
   readonly buckets: readonly string[];
   readonly tlsNames: readonly string[];
   readonly dataDirectory: string;
+  /** In a container: why the data is not where the settings say, or is not safe there. */
+  readonly volumeNotice?: string | undefined;
   readonly disks: readonly string[];
   /** Whether the SuperNode is to rebuild its store from the DataNodes. */
   readonly reseeds: boolean;

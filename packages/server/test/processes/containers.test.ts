@@ -1,0 +1,101 @@
+/** The image and its volumes, in namespaces as a container engine makes them. It needs Linux and root. */
+import { execFileSync } from "node:child_process";
+import { chmodSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { canRunContainers, Container, credentials, imagePaths, newVolume } from "../support/container.js";
+
+jest.setTimeout(600_000);
+if (!canRunContainers) console.warn("SKIPPED: containers. This needs the right to make namespaces.");
+const testAsRoot = canRunContainers ? test : test.skip;
+
+const styles = {
+  ours: {
+    command: ["quorumfs-server"],
+    variables: { QUORUMFS_ACCESS_KEY: credentials.user, QUORUMFS_SECRET_KEY: credentials.password },
+  },
+  minio: {
+    command: ["server", "/data"],
+    variables: { MINIO_ROOT_USER: credentials.user, MINIO_ROOT_PASSWORD: credentials.password },
+  },
+  /** MinIO's variables without its command. */
+  bitnami: {
+    command: ["quorumfs-server"],
+    variables: { MINIO_ROOT_USER: credentials.user, MINIO_ROOT_PASSWORD: credentials.password },
+  },
+};
+const ready = /^ready /m;
+let scratch: string;
+
+beforeAll(() => {
+  buildOnce();
+  scratch = mkdtempSync(join(tmpdir(), "quorumfs-containers-"));
+}, buildTimeoutMs);
+
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+
+function run(style: keyof typeof styles, volumes: Readonly<Record<string, string>>): Container {
+  return new Container({ scratch, volumes, ...styles[style] });
+}
+
+async function storeNote(container: Container): Promise<void> {
+  await container.said(ready);
+  await container.s3("PUT", "notes");
+  await container.s3("PUT", "notes/a", "Bring milk.");
+}
+
+testAsRoot(
+  "a second container on a volume waits until the first has stopped, even if the lock files are deleted",
+  async () => {
+    const volume = newVolume(scratch, imagePaths.minio, "shared");
+    const volumes = { [imagePaths.minio]: volume };
+    await using first = run("minio", volumes);
+    await storeNote(first);
+    await using second = run("minio", volumes);
+    await second.said(/another server uses \/data\/_quorumfs \(process 1 on c\d+\)/);
+    await expect(second.s3("GET", "notes/a")).rejects.toThrow("onnect");
+    await second.stop("SIGTERM");
+
+    // To a newcomer, this is also what a server of 0.3.0 looks like: only its stores have kernel locks.
+    execFileSync("find", [volume, "-iname", "lock", "-delete"]);
+    await using third = run("minio", volumes);
+    await third.said(/another server uses/);
+    await first.s3("PUT", "notes/b", "Written while the other waits.");
+    expect(third.output).not.toMatch(/datanode|supernode/);
+    await first.stop("SIGKILL");
+    await third.said(ready);
+    expect(await third.s3("GET", "notes/[a-b]")).toBe("Bring milk.Written while the other waits.");
+  },
+);
+
+testAsRoot.each([
+  ["ours", imagePaths.minio],
+  ["bitnami", imagePaths.ours],
+] as const)("a recreated container with %s variables keeps its data on a volume at %s", async (style, path) => {
+  const volume = newVolume(scratch, path, style);
+  await using first = run(style, { [path]: volume });
+  await storeNote(first);
+  await first.stop("SIGTERM");
+  expect(first.output).toContain(`so the data is in ${path}/_quorumfs`);
+  expect(readdirSync(join(volume, "_quorumfs/logs"))).toContain("server.log");
+  await using second = run(style, { [path]: volume });
+  await second.said(ready);
+  expect(await second.s3("GET", "notes/a")).toBe("Bring milk.");
+  await second.stop("SIGTERM");
+  if (style === "ours") return;
+
+  // Our command runs as another user, who cannot even see that there is a store.
+  await using third = run("ours", { [path]: volume });
+  expect(await third.ended).toBe(2);
+  expect(third.output).toContain(`user 1000 may not write to ${path}/_quorumfs`);
+});
+
+testAsRoot("a container stops if it may not write to the only volume that is mounted", async () => {
+  const volume = newVolume(scratch, imagePaths.minio, "of-root");
+  chmodSync(volume, 0o755);
+  await using container = run("ours", { [imagePaths.minio]: volume });
+  expect(await container.ended).toBe(2);
+  expect(container.output).toContain("user 1000 may not write to /data");
+});
