@@ -4262,6 +4262,12 @@ interface ConnectOptions {
    * copies. Default: false.
    */
   readonly writeShards?: boolean;
+  /**
+   * For gateways: repeats a write that would end as `unknown_outcome` if, by the clocks, its file has not changed since
+   * the write began. If the clocks differ, and others write the file eight times within that difference, the write can
+   * take effect twice. Default: false.
+   */
+  readonly trustsClocks?: boolean;
 }
 /**
  * Connects to a cluster through its SuperNode, which is needed now and for administration, but not for reads and

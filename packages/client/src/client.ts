@@ -118,6 +118,7 @@ export interface ClientOptions {
   readonly actsFor?: OperationDeps["actsFor"];
   readonly pinWrites: boolean;
   readonly writeShards?: boolean | undefined;
+  readonly trustsClocks?: boolean | undefined;
   /** Called once when the client has closed. */
   readonly onClosed: () => Promise<void> | void;
 }
@@ -185,7 +186,12 @@ export class Client implements QuorumFs {
       onLoads: (loads) => dataNodes.updateLoads(loads),
     });
     const view = (): ClusterView => this.#requireView();
-    this.#calls = new FileCalls({ deps: this.#deps, seen: new SeenVersions(), view });
+    this.#calls = new FileCalls({
+      deps: this.#deps,
+      seen: new SeenVersions(),
+      view,
+      trustsClocks: options.trustsClocks,
+    });
     this.#versions = new Versions(this.#calls, random);
     this.#transfers = new Transfers({
       deps: this.#deps,

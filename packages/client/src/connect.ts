@@ -86,6 +86,12 @@ export interface ConnectOptions {
    * copies. Default: false.
    */
   readonly writeShards?: boolean;
+  /**
+   * For gateways: repeats a write that would end as `unknown_outcome` if, by the clocks, its file has not changed since
+   * the write began. If the clocks differ, and others write the file eight times within that difference, the write can
+   * take effect twice. Default: false.
+   */
+  readonly trustsClocks?: boolean;
 }
 
 // Long enough for a cluster that was started a moment ago, short enough for a person who mistyped the address.
@@ -137,6 +143,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
     writeShards: options.writeShards,
+    trustsClocks: options.trustsClocks,
     // Awaited, since a program that exits during a renewal would lose the only valid ticket.
     onClosed: () => closeLogin().finally(releaseProcess),
   });

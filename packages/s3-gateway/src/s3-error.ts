@@ -130,7 +130,8 @@ export class S3Error extends Error {
 const publicMessages: { readonly [code in S3ErrorCode]?: string } = {
   InternalError: "An internal error occurred, and a write may or may not have taken effect. Please try again.",
   ServiceUnavailable: "The cluster cannot serve this request now. Please try again.",
-  SlowDown: "The cluster is overloaded, and a write may or may not have taken effect. Please reduce your request rate.",
+  SlowDown:
+    "The cluster or the object is busy, and a write may or may not have taken effect. Please reduce your request rate.",
 };
 
 /** Hides the name of the internal bucket in which gateways record open uploads. */
@@ -138,8 +139,9 @@ function withoutRecordNames(message: string): string {
   return message.replaceAll(/(bucket )?"?\.s3-uploads\S*/g, "the records of open uploads");
 }
 
-function isOverload(cause: unknown): boolean {
-  return cause instanceof QuorumError && cause.code === "resource_exhausted";
+/** Whether an outcome is unknown because too many requests came at once, to the cluster or to one object. */
+function isOverload({ cause, details }: QuorumError): boolean {
+  return details.retryAfterMs !== undefined || (cause instanceof QuorumError && cause.code === "resource_exhausted");
 }
 
 /** Maps a cluster error to the code that makes SDKs react correctly: they retry only 500 and 503. */
@@ -161,7 +163,7 @@ function codeOf(error: QuorumError): S3ErrorCode {
       return error.details.quotaExceeded ? "QuotaExceeded" : "AccessDenied";
     // Safe to retry: the retry carries the same request id, and so finds its own write.
     case "unknown_outcome":
-      return isOverload(error.cause) ? "SlowDown" : "InternalError";
+      return isOverload(error) ? "SlowDown" : "InternalError";
     case "corrupt":
     case "internal":
       return "InternalError";

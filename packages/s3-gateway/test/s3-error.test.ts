@@ -17,6 +17,11 @@ describe("a cluster error as reported to clients", () => {
     if (status >= 500) expect(error.message).not.toContain("10.0.0.1");
   });
 
+  it("asks for a slower retry if other writers have made the outcome unknown", () => {
+    const error = new QuorumError({ code: "unknown_outcome", message: "", details: { retryAfterMs: 20 } });
+    expect(S3Error.from(error)).toMatchObject({ code: "SlowDown", status: 503 });
+  });
+
   it("does not name the internal uploads bucket", () => {
     const message = "access key gateway is not allowed to write .s3-uploads/parts/00ff/00001";
     expect(S3Error.from(new QuorumError({ code: "permission_denied", message })).message).toBe(

@@ -29,6 +29,7 @@ import type { ReadOptions } from "../options.js";
 import type { SeenVersions } from "../retry/seen-versions.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
 import { sha256, verifiedContent } from "./content-hash.js";
+import { runWithLateLook } from "./late-look.js";
 
 /** What a put stores: inline bytes or a manifest. */
 export type PutBody =
@@ -69,6 +70,8 @@ export type ChangedVersion = VoteInfo & { readonly file: FileInfo; readonly dele
 export interface FileCallsOptions {
   readonly deps: OperationDeps;
   readonly seen: SeenVersions;
+  /** See `late-look.ts`. */
+  readonly trustsClocks?: boolean | undefined;
   /** @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close */
   readonly view: () => ClusterView;
 }
@@ -92,7 +95,7 @@ export class FileCalls {
       body.kind === "inline"
         ? { content: body.bytes, etag: body.etag ?? sha256(body.bytes), manifest: noBytes, size: 0 }
         : { content: noBytes, etag: body.etag, manifest: body.bytes, size: body.size };
-    return this.#run({
+    return this.#mutate(mutation, {
       verb: "put",
       name,
       request: {
@@ -179,7 +182,7 @@ export class FileCalls {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
     if (mutation.origin) this.#checkOriginsAreKnown();
-    return this.#run({
+    return this.#mutate(mutation, {
       verb: "delete",
       name,
       request: { $case: "delete", value: { bucket, path, mutation, evenIfAbsent } },
@@ -204,7 +207,7 @@ export class FileCalls {
   ): Promise<ChangedVersion> {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
-    return this.#run({
+    return this.#mutate(mutation, {
       verb: request.change?.$case ?? "change",
       name,
       request: { $case: "changeVersion", value: { bucket, path, mutation, ...request } },
@@ -258,6 +261,18 @@ export class FileCalls {
 
   #recordVersion(name: string, bucketId: number | undefined, version: number): void {
     if (bucketId !== undefined) this.#options.seen.record(name, bucketId, version);
+  }
+
+  #mutate<Result>(mutation: Mutation, spec: OperationSpec<Result> & Pick<PutCall, "signal">): Promise<Result> {
+    const { trustsClocks, deps } = this.#options;
+    if (!trustsClocks) return this.#run(spec);
+    return runWithLateLook({
+      mutation,
+      timeoutMs: spec.timeoutMs,
+      run: (timeoutMs) => this.#run(timeoutMs === spec.timeoutMs ? spec : { ...spec, timeoutMs }),
+      stat: (timeoutMs) => this.stat(spec.name, { timeoutMs, ...(spec.signal && { signal: spec.signal }) }),
+      clock: deps.clock,
+    });
   }
 
   #run<Result>(spec: OperationSpec<Result>): Promise<Result> {

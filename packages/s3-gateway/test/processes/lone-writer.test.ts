@@ -1,0 +1,34 @@
+/** What a client that writes one key again and again meets during a rolling upgrade. */
+import { expect, test } from "@jest/globals";
+import { ListObjectVersionsCommand, PutObjectCommand } from "@aws-sdk/client-s3";
+import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+
+const object = { Bucket: "history", Key: "often" };
+/** More than a file remembers. */
+const earlierVersions = 12;
+
+test(
+  "a PUT succeeds once although its gateway is new to the key, and a restarted DataNode misses the first attempt",
+  async () => {
+    await using cluster = await S3Cluster.start({ nodes: 1 });
+    await cluster.fs.buckets.create(object.Bucket, { versioning: "enabled" });
+    for (let count = 0; count < earlierVersions; count += 1) await cluster.fs.put("history/often", `${count}`);
+    const node = cluster.dataNode(1);
+    await node.stop();
+    await cluster.processes.start(node);
+    const { url, program } = await cluster.startGateway("new", "--log-level", "debug");
+    const client = cluster.client({ endpoint: url, maxAttempts: 1 });
+    const put = (Key: string) => client.send(new PutObjectCommand({ ...object, Key, Body: "last" }));
+    await cluster.until("the gateway serves", () => put("other").then(Boolean, () => false), startTimeoutMs);
+
+    node.pause();
+    const answer = put(object.Key);
+    await program.said(/operation\.retried .*put history\/often/);
+    node.resume();
+    const { VersionId } = await answer;
+
+    const { Versions = [] } = await client.send(new ListObjectVersionsCommand({ ...object, Prefix: object.Key }));
+    expect([Versions.length, Versions[0]?.VersionId]).toEqual([earlierVersions + 1, VersionId]);
+  },
+  startTimeoutMs,
+);
