@@ -56,6 +56,9 @@ export interface SuperNodeConfig {
 /** More DataNodes than the design is meant for. It bounds the size of the cluster view that watchers get. */
 export const nodesMax = 1000;
 
+/** Long enough for a machine to reboot, so that a reboot does not move its data. */
+export const deadAfterMsDefault = 15 * 60_000;
+
 /** The replica count of a new cluster. Three replicas survive the loss of one node. */
 export const replicasDefault = 3;
 
@@ -75,8 +78,7 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
     suspectAfterMs: 1000,
     // Including the time until a heartbeat is due, a dead node is known within 3 s.
     downAfterMs: 2500,
-    // Long enough for a machine to reboot, so that a reboot does not move its data.
-    deadAfterMs: 15 * 60_000,
+    deadAfterMs: deadAfterMsDefault,
     reseedFrom: [],
     loadsEveryMs: 1000,
     deletionTimeoutMs: 10_000,

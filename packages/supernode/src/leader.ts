@@ -65,6 +65,7 @@ import { LifecyclePasses } from "./lifecycle/passes.js";
 import { LifecycleSchedule, type LifecycleScheduleOptions } from "./lifecycle/schedule.js";
 import { loginRoutes } from "./login/login-routes.js";
 import { CommitRecords } from "./membership/commit-records.js";
+import { silencesFor } from "./membership/copies.js";
 import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
 import type { ReportedClock } from "./membership/reported-clock.js";
@@ -172,6 +173,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     initialNodes,
     hasFirstBucket: config.hasFirstBucket ?? true,
     partitions,
+    silences: silencesFor(deadAfterMs),
     notice,
     instruments,
     clock,

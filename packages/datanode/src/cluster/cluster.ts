@@ -213,7 +213,7 @@ export class Cluster {
     if (signal?.aborted) onAbort();
     signal?.addEventListener("abort", onAbort, { once: true });
     try {
-      check.start();
+      check.start(options.address);
       await membership.enter();
       await this.#access.start();
     } finally {

@@ -105,7 +105,7 @@ export class Membership {
   /**
    * Asks the cluster whether it accepts this store; the node must not vote before that. A new node retries until the
    * SuperNode answers. An existing member proceeds even without a timely answer and joins in the background, so that a
-   * SuperNode outage does not make files unavailable.
+   * SuperNode outage does not make files unavailable. One that may be a copy of a running node's store does not.
    *
    * @throws QuorumError if the cluster refuses this node. `details.storeFault` is `rolled_back` or `retired` only once
    * the cluster can do without the store: set it aside, and a new node may join in its place. `cancelled` if `close`
@@ -118,13 +118,15 @@ export class Membership {
   }
 
   async #askSuperNode(): Promise<void> {
-    const { self, log, fault } = this.#options;
+    const { self, store, address, log, fault } = this.#options;
     const { signal } = this.#stop;
+    // Nobody would call a node at a new address before the SuperNode has published it, so that wait costs nothing.
+    let mayBeCopy = self.member !== undefined && (store.view.nodes.get(self.id)?.address ?? address) !== address;
     if (fault === "given_up") throw givenUpError();
     if (fault !== undefined) throw await this.#refusals.awaitDispensable(refusedEarlierError(fault), signal);
     while (!signal.aborted) {
       try {
-        await this.#join(self.member ? firstReplyTimeoutMs : undefined);
+        await this.#join(self.member && !mayBeCopy ? firstReplyTimeoutMs : undefined);
         return;
       } catch (thrown) {
         const error = QuorumError.from(thrown);
@@ -141,8 +143,9 @@ export class Membership {
         // If a member's id is taken, the SuperNode has lost track of its owner, so the member goes on.
         if (isFinalRefusal(error) && !(isNumberTaken && self.member)) throw error;
         log.warn("membership.join-failed", { reason: error.message });
+        mayBeCopy ||= storeFault === "in_use";
         // A copy of a running node's store must not vote alongside the original.
-        if (self.member && storeFault !== "in_use") return;
+        if (self.member && !mayBeCopy) return;
         await pause(this.#options.clock, this.#backOff.nextMs(), signal);
       }
     }

@@ -69,7 +69,7 @@ describe("membership", () => {
     cluster.network.kill("super:1");
     const [disk] = cluster.disks;
     await cluster.nodes[0]?.close();
-    await cluster.startNode(0, disk ?? new MemoryDisk());
+    await cluster.startNode(0, disk ?? new MemoryDisk(), { keepsPort: true });
     expect(cluster.nodes[0]?.nodeId).toBe(1);
     expect(await content(0, "a")).toBe("1");
     await cluster.files(0).put("a", "2");

@@ -28,7 +28,7 @@ interface Watched {
 /** Starts node `index` again on its disk. */
 function restart(index: number, disk = cluster.disks[index] ?? new MemoryDisk()): Watched {
   const watched: Watched = { ended: "pending", error: undefined };
-  cluster.startNode(index, disk).then(
+  cluster.startNode(index, disk, { keepsPort: true }).then(
     () => (watched.ended = "serves"),
     (error: unknown) => {
       watched.ended = "refused";

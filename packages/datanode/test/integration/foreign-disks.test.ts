@@ -45,12 +45,17 @@ async function stateOf(id: number): Promise<string | undefined> {
 }
 
 describe("a disk that does not belong to the node", () => {
-  test("is refused if it is a copy of a running node's disk, and the original keeps running", async () => {
+  test("waits if it is a copy of a running node's disk, and the original keeps running", async () => {
     const { directory } = await cluster.snapshotDisk(1);
     await cluster.ready();
     const disk = openLmdbDisk({ directory: join(directory, "records") });
     const content = openContentFiles({ directory: join(directory, "chunks") });
     const probe = processProbe();
+    const stop = new AbortController();
+    // Stops the copy as soon as it is told to wait.
+    const warn = (_event: string, fields?: { reason?: unknown }) => {
+      if (/node 1 at .* is already running/.test(String(fields?.reason))) stop.abort();
+    };
     const started = startDataNode({
       config: dataNodeConfig({ supernode: cluster.endpoints[0] ?? "" }),
       network: grpcNetwork({ log: silentLog }),
@@ -59,15 +64,16 @@ describe("a disk that does not belong to the node", () => {
       clock: systemClock(),
       random: systemRandom(),
       probe,
-      log: silentLog,
+      log: { ...silentLog, warn },
+      signal: stop.signal,
       version: "0.0.1",
       onFatal: () => undefined,
     });
     const error = await errorOf(started);
     probe.close();
     await Promise.all([disk.close(), content.close()]);
-    expect(error).toMatchObject({ code: "permission_denied", details: { storeFault: "rolled_back" } });
-    expect(isStoreUseless(error)).toBe(true);
+    expect(error).toMatchObject({ code: "cancelled" });
+    expect(isStoreUseless(error)).toBe(false);
     expect(await stateOf(1)).toBe("up");
     await client.put("files/copy", "of all three");
     await cluster.waitUntil("node 1 votes", async () => (await client.put("files/copy", "x")).acknowledged.includes(1));

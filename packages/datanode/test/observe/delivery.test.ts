@@ -12,7 +12,7 @@ const earlierEvents = [
 
 async function restart(index: number, more: Parameters<SmallCluster["startNode"]>[2]): Promise<void> {
   await cluster.nodes[index]?.close();
-  await cluster.startNode(index, cluster.disks[index] ?? new MemoryDisk(), more);
+  await cluster.startNode(index, cluster.disks[index] ?? new MemoryDisk(), { ...more, keepsPort: true });
 }
 
 /** Events in arrival order, including repeats of unacknowledged ones. */

@@ -29,6 +29,11 @@ export class CountingRandom implements Random {
   }
 }
 
+type StartOptions = Partial<Pick<DataNodeOptions, "metricsAddress" | "earlierEvents" | "network" | "certificateId">> & {
+  /** At a new address, a node does not serve until a SuperNode has admitted it. */
+  readonly keepsPort?: boolean;
+};
+
 export interface SmallClusterOptions {
   readonly nodes?: number;
   readonly replicas?: number;
@@ -72,17 +77,18 @@ export class SmallCluster {
     return cluster;
   }
 
-  /** Starts node `index` (from 0) on a disk, with the content files that it had before, if any. */
+  /** Starts node `index` (from 0) on a disk, with the content files that it had before, if any, and on a new port. */
   async startNode(
     index: number,
     disk: MemoryDisk,
-    more: Partial<Pick<DataNodeOptions, "metricsAddress" | "earlierEvents" | "network" | "certificateId">> = {},
+    { keepsPort = false, ...more }: StartOptions = {},
   ): Promise<DataNode> {
+    const port = keepsPort ? Number(this.nodes[index]?.address.split(":")[1] ?? 0) : 0;
     const content = (this.contents[index] ??= new MemoryContentFiles(this.#volume));
     const metrics = (this.metrics[index] = new Metrics());
     const starting = startDataNode({
       metrics,
-      config: dataNodeConfig({ supernode: "super:1", host: "node", nodeId: this.wantedNodeId, ...this.#config }),
+      config: dataNodeConfig({ supernode: "super:1", host: "node", port, nodeId: this.wantedNodeId, ...this.#config }),
       network: this.network,
       ...more,
       disk,

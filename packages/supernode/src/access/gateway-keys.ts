@@ -89,7 +89,14 @@ export class GatewayKeys {
     throw new QuorumError({ code: "permission_denied", message });
   }
 
+  /**
+   * A renewal from another place may come from a copy of the gateway. The key then has no place until its next renewal,
+   * or a gateway that replaces the copy would disable the key of the original.
+   */
   recordRenewal(certificateId: string, gateway: GatewayRecord): Promise<void> {
-    return this.#keys.setGateway(gatewayKeyName(certificateId), gateway);
+    const name = gatewayKeyName(certificateId);
+    const knownPlace = this.#keys.get(name).key.gateway?.place ?? "";
+    const isElsewhere = knownPlace !== "" && knownPlace !== gateway.place;
+    return this.#keys.setGateway(name, isElsewhere ? { ...gateway, place: "" } : gateway);
   }
 }

@@ -8,6 +8,7 @@
 import { checkMachineName, type NodeId, nodeId, QuorumError, rollbackEvidence, type StoreFault } from "@quorumfs/core";
 import type { JoinRequest } from "@quorumfs/proto";
 import { nodesMax } from "../config.js";
+import type { Claim } from "../membership/copies.js";
 import type { Health } from "../membership/membership.js";
 import { outdatedMessage } from "./identity.js";
 import { type FormerNode, type Member, memberOf } from "./member.js";
@@ -30,6 +31,8 @@ export interface JoinView {
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
   readonly healthOf: (id: NodeId) => Health;
+  /** Why the joining run may not take this member's place yet, as in `whyTaken`; undefined if it may. */
+  readonly whyTaken: (member: Member, claim: Claim) => string | undefined;
 }
 
 /** The changes to the member list that result from a successful Join. */
@@ -193,15 +196,32 @@ function checkSameNode(view: JoinView, existing: Member, request: JoinRequest): 
   if (existing.role === "lost") {
     throw refuse("permission_denied", `node ${id} was declared lost and cannot join again; stop it`, "retired");
   }
-  checkNotRolledBack(existing, request);
-  // A node that has really moved is down at its old address, or will be soon.
-  if (request.address !== existing.address && view.healthOf(id) === "up") {
-    throw refuse(
-      "unavailable",
-      `node ${id} is already running at ${existing.address}; never start a copy of its store`,
-      "in_use",
-    );
-  }
+  const evidence = request.wentBack
+    ? "has found that its store went back"
+    : rollbackEvidence({ starts: request.history?.starts ?? [], now: request }, existing);
+  // This comes first: that a copy is old says nothing about the store of its original.
+  checkNoCopy(view, existing, { request, isOld: evidence !== undefined });
+  // Its ballots are new only if its incarnation is. The answer to this run's first Join may have been lost.
+  const isNewRun = request.incarnation > existing.incarnation || sameBytes(request.runId, existing.runId);
+  if (evidence === undefined || (request.forgiven && !request.wentBack && isNewRun)) return;
+  throw refuse(
+    "permission_denied",
+    `node ${id} ${evidence}: it was restored from an older copy and may have lost votes; it has to join as a new node; leave chunks/ in place, which may hold last copies`,
+    "rolled_back",
+  );
+}
+
+function checkNoCopy(
+  view: JoinView,
+  existing: Member,
+  { request, isOld }: { readonly request: JoinRequest; readonly isOld: boolean },
+): void {
+  // A displaced node has no address that it could have moved from.
+  const hasMoved = request.address !== existing.address && existing.displacedBy === 0;
+  const isSameRun = existing.runId.length === 0 || sameBytes(existing.runId, request.runId);
+  const reason = isSameRun && !hasMoved ? undefined : view.whyTaken(existing, { hasMoved, isOld });
+  if (reason !== undefined)
+    throw refuse("unavailable", `node ${existing.id} at ${existing.address} ${reason}`, "in_use");
 }
 
 /**
@@ -237,21 +257,6 @@ function checkCertificate(view: JoinView, id: NodeId, certificateId: string): Me
     throw refuse("unavailable", `this DataNode has the certificate of node ${owner.id}, which is up`);
   }
   return owner;
-}
-
-function checkNotRolledBack(existing: Member, request: JoinRequest): void {
-  // Its ballots are new only if its incarnation is. The answer to this run's first Join may have been lost.
-  const isNewRun = request.incarnation > existing.incarnation || sameBytes(request.runId, existing.runId);
-  if (request.forgiven && !request.wentBack && isNewRun) return;
-  const evidence = request.wentBack
-    ? "has found that its store went back"
-    : rollbackEvidence({ starts: request.history?.starts ?? [], now: request }, existing);
-  if (evidence === undefined) return;
-  throw refuse(
-    "permission_denied",
-    `node ${existing.id} ${evidence}: it was restored from an older copy and may have lost votes; it has to join as a new node; leave chunks/ in place, which may hold last copies`,
-    "rolled_back",
-  );
 }
 
 function sameBytes(a: Uint8Array, b: Uint8Array): boolean {

@@ -14,6 +14,7 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import { checkCallersCluster } from "../caller.js";
 import type { EventLog } from "../events/event-log.js";
 import { HealthEvents } from "../events/health-events.js";
+import { Claimants, type Original } from "./copies.js";
 import { type HealthChange, Membership, type MembershipTimes } from "./membership.js";
 import type { ReportedClock } from "./reported-clock.js";
 
@@ -43,7 +44,8 @@ export class Heartbeats {
   readonly #streams = new Map<NodeId, BeatStream>();
   /** Nodes that the previous leader reported as up, and that have not been heard from since. */
   readonly #presumedUp = new Set<NodeId>();
-  readonly #heardFrom = new Set<NodeId>();
+  readonly #lastBeatAtMs = new Map<NodeId, number>();
+  readonly #claimants = new Claimants();
   /** Nodes that were running, and whose stream has not ended since. */
   readonly #running = new Set<NodeId>();
   #isClosed = false;
@@ -78,7 +80,19 @@ export class Heartbeats {
 
   /** Whether the node has sent this leader a heartbeat. What is only stored may be as old as the node's own store. */
   hasHeardFrom(node: NodeId): boolean {
-    return this.#heardFrom.has(node);
+    return this.#lastBeatAtMs.has(node);
+  }
+
+  /** Notes that another run, with this id in hexadecimal, claims the node's store. @returns how the node itself is */
+  noteClaim(node: NodeId, run: string): Original {
+    const nowMs = this.#options.clock.nowMs();
+    const lastBeatAtMs = this.#lastBeatAtMs.get(node);
+    return {
+      isConnected: this.#streams.has(node) && this.#membership.healthOf(node) === "up",
+      // A node that reports a fault of its disk is down, but not silent.
+      silentMs: Math.min(this.#membership.silentMs(node, nowMs), nowMs - (lastBeatAtMs ?? -Infinity)),
+      ranBeside: this.#claimants.note(run, { nowMs, lastBeatAtMs }),
+    };
   }
 
   isPresumedUp(node: NodeId): boolean {
@@ -176,7 +190,7 @@ export class Heartbeats {
   #onHeartbeat(node: NodeId, beat: HeartbeatRequest): void {
     const { state, history, clock } = this.#options;
     this.#received += 1;
-    this.#heardFrom.add(node);
+    this.#lastBeatAtMs.set(node, clock.nowMs());
     this.#presumedUp.delete(node);
     if (beat.agreedTimeMs !== undefined) clock.report(beat.agreedTimeMs);
     state.setBeat(node, beat);

@@ -1,14 +1,24 @@
 /** Admits DataNodes one at a time, and creates the first layout once enough have joined. */
-import { type Clock, continues, type Log, type NodeId, QuorumError, type Semaphore } from "@quorumfs/core";
+import {
+  type Clock,
+  continues,
+  isSingleMachine,
+  type Log,
+  type NodeId,
+  QuorumError,
+  type Semaphore,
+} from "@quorumfs/core";
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
 import { outdatedMessage, policiesFormat, shardsFormat } from "../cluster/identity.js";
 import { admit, senderOf } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
-import { fileRulesFor, isUnchanged } from "../cluster/member.js";
+import { fileRulesFor, isUnchanged, type Member } from "../cluster/member.js";
+import { hex } from "../cluster/stored-row.js";
 import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
+import { type Claim, type Silences, whyTaken } from "./copies.js";
 import type { Heartbeats } from "./heartbeats.js";
 
 export interface JoinsOptions {
@@ -20,6 +30,7 @@ export interface JoinsOptions {
   readonly hasFirstBucket: boolean;
   /** The number of partitions in the first layout. */
   readonly partitions: number;
+  readonly silences: Silences;
   readonly notice: Notice;
   /** Called once the store is marked as outdated. */
   readonly onOutdated: () => void;
@@ -50,7 +61,10 @@ export class Joins {
     // A later leader cannot be the reason: a majority has confirmed this one since the request was sent.
     const knowsMore = request.layout > layout || !continues(storedView, request);
     const isOutdated = state.isOutdated || knowsMore;
-    const view = { clusterId, layout, revision, isOutdated, members, formers, healthOf };
+    const view = {
+      ...{ clusterId, layout, revision, isOutdated, members, formers, healthOf },
+      whyTaken: (member: Member, claim: Claim) => this.#whyTaken(member, request, claim),
+    };
     try {
       const sender = senderOf(view, request, certificateId);
       if (sender && isOutdated) await this.#markOutdated(sender.id, address);
@@ -90,6 +104,13 @@ export class Joins {
       if (code === "permission_denied") this.#recordRefusal(request, message);
       throw thrown;
     }
+  }
+
+  #whyTaken({ id }: Member, { runId }: JoinRequest, claim: Claim): string | undefined {
+    const { state, heartbeats, silences } = this.#options;
+    // A single machine moves together with its SuperNode, and nobody else could serve while it waits.
+    if (isSingleMachine(state.cluster) && !heartbeats.hasHeardFrom(id)) return undefined;
+    return whyTaken(heartbeats.noteClaim(id, hex(runId)), claim, silences);
   }
 
   async #markOutdated(node: NodeId, address: string): Promise<void> {

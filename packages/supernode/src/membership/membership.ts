@@ -101,6 +101,11 @@ export class Membership {
     for (const status of this.#nodes.values()) status.heardAtMs += sleptMs;
   }
 
+  /** How long the node has been silent while this process ran; Infinity if it is no member. */
+  silentMs(node: NodeId, nowMs: number): number {
+    return nowMs - (this.#nodes.get(node)?.heardAtMs ?? -Infinity);
+  }
+
   healthOf(node: NodeId): Health {
     return this.#nodes.get(node)?.health ?? "down";
   }

@@ -3,6 +3,7 @@ import { nodeId } from "@quorumfs/core";
 import { JoinRequest } from "@quorumfs/proto";
 import { admit, type JoinView } from "../../src/cluster/joining.js";
 import type { FormerNode, Member } from "../../src/cluster/member.js";
+import { silencesFor, whyTaken } from "../../src/membership/copies.js";
 import type { Health } from "../../src/membership/membership.js";
 
 function store(number: number): Uint8Array {
@@ -34,7 +35,11 @@ function view(
   given: { health?: Health; layout?: number; formers?: readonly FormerNode[] } = {},
 ): JoinView {
   const { health = "up", layout = 1, formers = [] } = given;
-  return { clusterId: "c1", layout, revision: 9, members, formers, healthOf: () => health };
+  const original = { isConnected: health === "up", silentMs: health === "down" ? Infinity : 1000, ranBeside: false };
+  return {
+    ...{ clusterId: "c1", layout, revision: 9, members, formers, healthOf: () => health },
+    whyTaken: (_member, claim) => whyTaken(original, claim, silencesFor(0)),
+  };
 }
 
 function request(given: Partial<JoinRequest>): JoinRequest {
@@ -82,7 +87,7 @@ describe("join", () => {
   test("a node gets the number that it asks for if that number is free or already its own", () => {
     expect(admit(view([member(1)]), request({ nodeId: 7 })).member.id).toBe(7);
     const again = request({ nodeId: 1, storeId: store(1), incarnation: 6, address: "moved:9", clusterId: "c1" });
-    expect(admit(view([member(1)], { health: "suspect" }), again)).toEqual({
+    expect(admit(view([member(1)], { health: "down" }), again)).toEqual({
       member: member(1, { incarnation: 6, address: "moved:9", host: "moved", capacityBytes: 0, version: "" }),
       displaced: [],
     });
@@ -105,7 +110,7 @@ describe("join", () => {
   test("a restart keeps a node's role, and forgets which node had taken over its address", () => {
     const known = member(1, { role: "draining", displacedBy: 7 });
     const again = request({ nodeId: 1, storeId: store(1), incarnation: 6, address: "host:1" });
-    expect(admit(view([known]), again).member).toMatchObject({ role: "draining", displacedBy: 0 });
+    expect(admit(view([known], { health: "down" }), again).member).toMatchObject({ role: "draining", displacedBy: 0 });
   });
 
   test("a member whose store id is unknown adopts the one from its next Join", () => {
@@ -157,7 +162,7 @@ describe("join", () => {
     const members = [member(1, { commits: 100 }), member(4, { role: "lost" })];
     const formers = [{ id: nodeId(2), storeId: store(2), leftAtMs: 1 }];
     const refusal = { code: "permission_denied", details: { storeFault }, message: expect.stringContaining(message) };
-    expect(() => admit(view(members, { formers }), join)).toThrow(expect.objectContaining(refusal));
+    expect(() => admit(view(members, { formers, health: "down" }), join)).toThrow(expect.objectContaining(refusal));
   });
 
   test.each([
@@ -170,10 +175,10 @@ describe("join", () => {
       "belongs to node 1",
     ],
     [
-      "a store that was rolled back",
+      "an old copy of a store that is in use",
       request({ nodeId: 1, storeId: store(1), incarnation: 4 }),
-      "permission_denied",
-      "restored from an older copy",
+      "unavailable",
+      "never start a copy",
     ],
     [
       "a copy of a store that is in use",

@@ -72,3 +72,15 @@ test("a gateway that keeps losing its data directory leaves only one disabled ke
     ["gateway-4", true],
   ]);
 });
+
+test("a gateway that replaces a copy of another one leaves the key of the original alone", async () => {
+  const keys = keysOn(new MemoryDisk());
+  const gateways = new GatewayKeys(keys);
+  await gateways.add("original", { place: "a", certificateExpiresAtMs: 100 }, { by: "test", wallMs: 0 });
+  await gateways.recordRenewal("original", { place: "drill", certificateExpiresAtMs: 100 });
+  await gateways.add("new", { place: "drill", certificateExpiresAtMs: 100 }, { by: "test", wallMs: 0 });
+  expect(keys.list().map(({ name, enabled }) => [name, enabled])).toEqual([
+    ["gateway-new", true],
+    ["gateway-original", true],
+  ]);
+});

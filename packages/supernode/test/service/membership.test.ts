@@ -135,9 +135,13 @@ describe("health", () => {
     );
   });
 
-  test("a DataNode that starts again is up at its new address, under its old number", async () => {
+  test("a DataNode that has been silent for 30 s is up at its new address, under its old number", async () => {
     await fixture.node(2).kill();
     await fixture.clock.advance(3000);
+    const early = fixture.node(2).join({ address: "127.0.0.1:9" });
+    await expect(early).rejects.toMatchObject({ code: "unavailable", details: { storeFault: "in_use" } });
+    await fixture.clock.advance(27_000);
+    fixture.node(2).port = 0;
     await fixture.node(2).start();
     await fixture.clock.advance(600);
     const { nodes } = await fixture.cluster();
@@ -155,7 +159,7 @@ describe("health", () => {
   test("heartbeats from an earlier incarnation of a DataNode are ignored", async () => {
     const node = fixture.node(2);
     await node.kill();
-    await fixture.clock.advance(3000);
+    await fixture.clock.advance(30_000);
     node.incarnation += 1;
     await node.join({ address: "127.0.0.1:9" });
     node.incarnation -= 1;

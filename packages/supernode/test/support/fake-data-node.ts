@@ -86,8 +86,10 @@ export class FakeDataNode {
   /** Overrides for fields of its heartbeats. */
   reports: Partial<HeartbeatRequest> = {};
   commits = 1;
-  /** 0 takes any free port. */
+  /** 0 takes any free port, which it then keeps. */
   port = 0;
+  /** Fills its run id. Tests that only raise the incarnation stay in the same run, whose heartbeats go on. */
+  #run = 0;
   zone = "default";
   capacityBytes = 1000;
   /** Overrides for fields of this node's Join requests. */
@@ -102,12 +104,14 @@ export class FakeDataNode {
 
   async start(given: Partial<JoinRequest> = {}): Promise<void> {
     this.incarnation += 1;
+    this.#run = this.incarnation;
     this.#noticed = 0;
     this.events = [];
     const scan = unaryRoute(ReplicaServiceService.scanWindow, async (request) => this.#window(request));
     const memory = unaryRoute(MaintenanceServiceService.getMemory, async () => this.#memory());
     const port = this.port;
     this.#listener = await this.#network.listen({ host: "127.0.0.1", port, routes: [scan, memory] });
+    this.port = Number(this.address.split(":")[1]);
     await this.join(given);
     this.#followForever().catch(() => undefined);
     this.beat();
@@ -131,7 +135,7 @@ export class FakeDataNode {
         incarnation: this.incarnation,
         layout: this.cluster?.layout?.number ?? 0,
         version: "1.0.0",
-        runId: new Uint8Array(16).fill(this.incarnation),
+        runId: new Uint8Array(16).fill(this.#run),
         commits: this.commits,
         revision: this.cluster?.revision ?? 0,
         metricsAddress: "",

@@ -64,8 +64,8 @@ export class StoreCheck {
     return this.#phase === "waiting" ? this.#awaited : undefined;
   }
 
-  /** Begins to ask the peers. */
-  start(): void {
+  /** Begins to ask the peers. @param address at which they can reach this node */
+  start(address: string): void {
     const { clock } = this.#options;
     const { signal } = this.#stop;
     const patience = pause(clock, answerWaitMs, signal).then(async () => {
@@ -73,7 +73,7 @@ export class StoreCheck {
         await pause(clock, neededAnswerWaitMs - answerWaitMs, signal);
       }
     });
-    this.#allAnswers = this.witnesses.start();
+    this.#allAnswers = this.witnesses.start(address);
     this.#firstAnswers = Promise.race([this.#allAnswers, patience]);
   }
 

@@ -71,7 +71,8 @@ export class Witnesses {
   readonly #due = new Set<NodeId>();
   readonly #calls = new Map<NodeId, Promise<void>>();
   #hasNews = false;
-  #isStarted = false;
+  /** This node's own; undefined until it has started. */
+  #address: string | undefined;
   #cancelPause: CancelTimer | undefined;
 
   constructor(options: WitnessesOptions) {
@@ -83,8 +84,8 @@ export class Witnesses {
   }
 
   /** Asks all peers, and from then on keeps them informed. Resolves when each has answered or failed once. */
-  async start(): Promise<void> {
-    this.#isStarted = true;
+  async start(address: string): Promise<void> {
+    this.#address = address;
     this.#followView();
     await Promise.all(this.#calls.values());
   }
@@ -133,7 +134,7 @@ export class Witnesses {
   }
 
   #runRound(): void {
-    if (this.#cancelPause || !this.#isStarted || this.#stop.signal.aborted) return;
+    if (this.#cancelPause || this.#address === undefined || this.#stop.signal.aborted) return;
     if (this.#hasNews) for (const node of this.#fellows) this.#due.add(node);
     this.#hasNews = false;
     if (this.#due.size === 0) return;
@@ -180,6 +181,10 @@ export class Witnesses {
       throw new QuorumError({ code: "permission_denied", message });
     }
     if (this.#stop.signal.aborted) throw new QuorumError({ code: "unavailable", message: "the node is stopping" });
+    // The sender may be a copy of the node, and its position would make the original's store look old. A node that has
+    // really moved is called as soon as the view has its new address.
+    const isElsewhere = statement.address !== undefined && statement.address !== store.view.nodes.get(node)?.address;
+    if (isElsewhere) return this.#statementFor(node);
     this.#hear(node, statement);
     const { position, checked } = statement;
     if (!position || this.#sightings.isSameRun(node, position) || this.#sightings.isLatest(node, checked)) {
@@ -224,6 +229,7 @@ export class Witnesses {
     const { isVoting, wentBack, isUnchecked } = this.#options.standing();
     return {
       to: node,
+      address: this.#address,
       position: isVoting ? this.#position() : undefined,
       unreachable: [...this.#unreachable],
       wentBack,

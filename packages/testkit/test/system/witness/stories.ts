@@ -114,6 +114,14 @@ function onOneMachine(story): Promise<void> {
   });
 }
 
+/** Starts node 1 on another port than the one that it advertises. */
+async function unreachable(dataNode: { port?: number; advertise?: string }, start: () => Promise<void>): Promise<void> {
+  Object.assign(dataNode, { port: 7999, advertise: "node1:7001" });
+  await start();
+  delete dataNode.port;
+  delete dataNode.advertise;
+}
+
 export const stories = {
   "a DataNode that has lost its journal is replaced": () =>
     play(three, async (it) => {
@@ -244,12 +252,10 @@ export const stories = {
     }),
 
   "an old store that already votes is recognized by a witness that cannot call it": () => {
-    const dataNode: { witnessWaitMs: number; port?: number } = { witnessWaitMs: 0 };
+    const dataNode = { witnessWaitMs: 0 };
     return play({ ...three, dataNode }, async (it) => {
       await forgetAnAppend(it, { withSuperNode: true });
-      dataNode.port = 7999;
-      await it.restart(1);
-      delete dataNode.port;
+      await unreachable(dataNode, () => it.restart(1));
       await it.restart(2);
       await it.world.sleep(5000);
       assert(it.cluster.logs.counts.has("witness.store-went-back"), "the old store is still in use");
@@ -338,15 +344,13 @@ export const stories = {
     }),
 
   "a witness learns of a short run although it cannot call the node back": () => {
-    const dataNode: { port?: number } = {};
+    const dataNode = {};
     return play({ ...three, dataNode }, async (it) => {
       await it.fs.put(log, "first,");
       it.cluster.superNode.kill("power");
       await it.node(1).stop();
       const snapshot = it.node(1).volume.snapshot();
-      dataNode.port = 7999;
-      await it.node(1).start();
-      delete dataNode.port;
+      await unreachable(dataNode, () => it.node(1).start());
       await it.node(1).stop();
       it.node(1).volume.restore(snapshot);
       await expectReplacement(it);

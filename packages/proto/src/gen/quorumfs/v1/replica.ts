@@ -368,7 +368,11 @@ export interface WitnessStatement {
   /** The nodes whose last statement to the sender said `unchecked`. */
   uncheckedPeers: number[];
   /** The receiver's last `seen`, against which this run of the sender has checked its store. */
-  checked: StorePosition | undefined;
+  checked:
+    | StorePosition
+    | undefined;
+  /** Where the sender can be reached. Absent before 0.4.0. */
+  address?: string | undefined;
 }
 
 function createBaseExchangeRequest(): ExchangeRequest {
@@ -2891,6 +2895,7 @@ function createBaseWitnessStatement(): WitnessStatement {
     seenUnreachable: [],
     uncheckedPeers: [],
     checked: undefined,
+    address: undefined,
   };
 }
 
@@ -2934,6 +2939,9 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
     }
     if (message.checked !== undefined) {
       StorePosition.encode(message.checked, writer.uint32(74).fork()).join();
+    }
+    if (message.address !== undefined) {
+      writer.uint32(82).string(message.address);
     }
     return writer;
   },
@@ -3053,6 +3061,14 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
             message.checked = StorePosition.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3085,6 +3101,7 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
     message.checked = (object.checked !== undefined && object.checked !== null)
       ? StorePosition.fromPartial(object.checked)
       : undefined;
+    message.address = object.address ?? undefined;
     return message;
   },
 };
