@@ -15,7 +15,8 @@ await runBinary({
   description: [
     "Runs a cluster of real processes on this machine under load, injects faults, and then checks",
     "the guarantees: no acknowledged write is lost or damaged, no deleted file comes back, every",
-    "history is linearizable, and all replicas end up in sync.",
+    "history is linearizable, and all replicas end up in sync. No health check may stay green for",
+    "15 s while requests fail, and no replica that is behind may be said to be in sync.",
     "",
     "Faults:",
     "kill: sends SIGKILL to DataNodes and clients",
@@ -35,6 +36,10 @@ await runBinary({
     "restore: sets all SuperNodes, and perhaps a DataNode, back to a snapshot; all boot in any order",
     "lose-directory: removes a DataNode's records/ or chunks/",
     "clock: boots a machine with a clock that is up to two years off (needs faketime)",
+    "power-loss: shuts a machine's file system down without a flush, kills it, and mounts it again",
+    "freeze: makes every write to a machine's disk wait for 25 s",
+    "no-volume: boots a machine once without its volume (these three need a loop device and perl)",
+    "clone: boots a copy of a machine at another address, and pauses the original",
     "",
     "If a guarantee is violated, the command exits with 1 and keeps the logs and data. The printed",
     "seed repeats the same faults, though not their exact timing. Ctrl-C stops the run and reports",
@@ -44,6 +49,7 @@ await runBinary({
   settings,
   examples: [
     ["$0 --minutes 10 --report out", "The default faults for ten minutes, with a timeline in out/report.html"],
+    ["$0 --servers 1 --minutes 3", "A single quorumfs-server, with power loss and a frozen disk"],
     ["$0 --faults kill,supernode --minutes 2", "Only process failures"],
     ["$0 --faults partition,one-way,slow --nodes 3 --seed 7", "Only network faults, on three DataNodes, with seed 7"],
     ["$0 --faults bit-flip,lose-disk,disk-full --ops-rate 30", "Only disk faults, under light load"],
@@ -91,15 +97,16 @@ async function run(config: NemesisConfig, signal: AbortSignal): Promise<void> {
 
 /** The command line that repeats a run. */
 function commandOf(config: NemesisConfig): string {
-  const { minutes, faults, seed, nodes, replicas, zones, clients, superNodes, leaderKills, gateways } = config;
+  const { minutes, faults, seed, servers, nodes, replicas, zones, clients, superNodes, leaderKills, gateways } = config;
   return [
     ...["npm run nemesis --", `--minutes ${minutes}`, `--faults ${faults.join(",")}`, `--seed ${seed}`],
-    ...[`--nodes ${nodes}`, `--replicas ${replicas}`, `--zones ${zones.join(",")}`, `--clients ${clients}`],
+    ...(servers > 0 ? [`--servers ${servers}`] : [`--nodes ${nodes}`, `--replicas ${replicas}`]),
+    ...[`--zones ${zones.join(",")}`, `--clients ${clients}`],
     `--ops-rate ${config.operationsPerSecond}`,
     ...(config.tls ? ["--tls"] : []),
     ...(config.encrypt ? ["--encrypt"] : []),
     ...(superNodes > 1 ? [`--supernodes ${superNodes}`] : []),
     ...(leaderKills > 0 ? [`--leader-kills ${leaderKills}`] : []),
-    ...(gateways > 0 ? [`--gateways ${gateways}`] : []),
+    ...(gateways > 0 && servers === 0 ? [`--gateways ${gateways}`] : []),
   ].join(" ");
 }

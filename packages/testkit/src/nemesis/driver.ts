@@ -166,9 +166,10 @@ export class Driver {
     const touchesDurableData = kind.category === "lasting" || active.some(({ name }) => isDestructive(name));
     const mayLoseQuorum = !touchesDurableData && kind.name !== "disk-full" && random.chance(quorumLossShare);
     // Normally, a fault may impair one more node, and only if a majority quorum still tolerates that.
+    // A single machine tolerates nothing, so each of its faults is an outage.
     const impairedMax = mayLoseQuorum
       ? 1 + random.below(healthy.length)
-      : Math.min(1, Math.max(0, toleratedFailures - impaired.size));
+      : Math.min(1, Math.max(0, Math.max(1, toleratedFailures) - impaired.size));
     const fault = kind.plan(tools, { healthy, impairedMax });
     return fault && { fault, beyond: impaired.size + fault.impairs.length > toleratedFailures };
   }
@@ -255,7 +256,7 @@ function toleratedFailuresOf(replicas: number): number {
 }
 
 function isDestructive(name: Fault["name"]): boolean {
-  return name === "bit-flip" || name === "lose-disk" || name === "swap-disk" || name === "lose-directory";
+  return ["bit-flip", "lose-disk", "swap-disk", "lose-directory", "no-volume"].includes(name);
 }
 
 /** Yields fault kinds in random order: each once in the first round, then as often as its weight says. */

@@ -3,6 +3,11 @@ import { invalidArgument } from "@quorumfs/core";
 /** A run with one of these faults also keeps an archive, with locks and lifecycle rules. */
 export const accidentNames = ["restore", "lose-directory", "clock"] as const;
 
+/** These need a file system on a loop device. */
+export const loopFaultNames = ["power-loss", "freeze", "no-volume"] as const;
+/** The faults that hit a machine as a whole, and so also work on `quorumfs-server`. */
+const serverFaultNames = ["kill", "pause", "disk-full", ...loopFaultNames, "clone"] as const;
+
 export const faultNames = [
   "kill",
   "pause",
@@ -20,6 +25,8 @@ export const faultNames = [
   "supernode",
   "gateway",
   ...accidentNames,
+  ...loopFaultNames,
+  "clone",
 ] as const;
 export type FaultName = (typeof faultNames)[number];
 
@@ -27,6 +34,8 @@ export interface NemesisConfig {
   readonly minutes: number;
   readonly faults: readonly FaultName[];
   readonly seed: number;
+  /** If not 0, so many `quorumfs-server` run instead of separate processes, each with a DataNode and a gateway. */
+  readonly servers: number;
   /** Initial number of DataNodes. */
   readonly nodes: number;
   readonly superNodes: number;
@@ -58,13 +67,19 @@ export const settings = {
   minutes: { type: "number", default: 10, describe: "How long to inject faults; each kind occurs at least once" },
   faults: {
     type: "string",
-    defaultDescription: "all but swap-disk, restore, lose-directory and clock; gateway only with --gateways",
+    defaultDescription: "those up to supernode but swap-disk; gateway with --gateways; with --servers, all that apply",
     describe: `Kinds of faults, separated by commas: ${faultNames.join(", ")}`,
   },
   seed: {
     type: "number",
     describe: "Seed for the choice of faults and operations",
     defaultDescription: "random; printed",
+  },
+  servers: {
+    type: "number",
+    default: 0,
+    defaultDescription: "separate processes",
+    describe: "Run quorumfs-server on 1 or 3 machines; this sets the DataNodes, copies, gateways and TLS",
   },
   nodes: { type: "number", default: 5, describe: "Initial number of DataNodes" },
   supernodes: { type: "number", default: 1, describe: "Number of SuperNodes: 1, 3 or 5" },
@@ -108,6 +123,7 @@ export interface SettingValues {
   readonly minutes: number;
   readonly faults?: string | undefined;
   readonly seed?: number | undefined;
+  readonly servers: number;
   readonly nodes: number;
   readonly replicas: number;
   readonly supernodes: number;
@@ -130,7 +146,7 @@ export interface SettingValues {
  * @throws QuorumError `invalid_argument`
  */
 export function nemesisConfig(values: SettingValues, randomSeed: number): NemesisConfig {
-  const { minutes, nodes, replicas } = values;
+  const { minutes, servers } = values;
   if (!(minutes > 0 && minutes <= 24 * 60)) throw invalidArgument("--minutes must be above 0 and at most 1440, a day");
   if (!(values["ops-rate"] > 0 && values["ops-rate"] <= 5_000)) {
     throw invalidArgument("--ops-rate must be above 0 and at most 5000: a higher rate would only test overload");
@@ -139,11 +155,15 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
   if (timeoutMinutes !== undefined && !(timeoutMinutes > 0 && timeoutMinutes <= 7 * 24 * 60)) {
     throw invalidArgument("--timeout-minutes must be above 0 and at most 10080, a week");
   }
-  const gateways = requireInteger("--gateways", values.gateways, { min: 0, max: 8 });
+  const size = servers === 0 ? sizeOfProcesses(values) : sizeOfServers(values);
+  const { gateways } = size;
   // These take long, and meanwhile no other fault may change data or membership.
-  const onRequest: readonly FaultName[] = ["swap-disk", ...accidentNames];
+  const onRequest: readonly FaultName[] = ["swap-disk", ...accidentNames, ...loopFaultNames, "clone"];
   const defaultFaults = faultNames.filter((name) => !onRequest.includes(name) && (name !== "gateway" || gateways > 0));
-  const faults = values.faults === undefined ? defaultFaults : parseFaults(values.faults);
+  const possible: readonly FaultName[] = servers === 0 ? faultNames : serverFaultNames;
+  const faults = values.faults === undefined ? (servers === 0 ? defaultFaults : possible) : parseFaults(values.faults);
+  const impossible = faults.find((name) => !possible.includes(name));
+  if (impossible) throw invalidArgument(`with --servers, the faults are ${possible.join(", ")}, and not ${impossible}`);
   if (gateways === 0 && faults.includes("gateway")) throw invalidArgument("the fault gateway needs --gateways");
   const leaderKills = requireInteger("--leader-kills", values["leader-kills"], { min: 0, max: 10_000 });
   if (![1, 3, 5].includes(values.supernodes)) throw invalidArgument("--supernodes must be 1, 3 or 5");
@@ -158,13 +178,11 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     minutes,
     faults,
     superNodes: values.supernodes,
-    gateways,
-    tls: values.tls,
+    servers,
+    ...size,
     encrypt: values.encrypt,
     leaderKills,
     seed: values.seed === undefined ? randomSeed : requireInteger("--seed", values.seed, { min: 0, max: 2 ** 32 - 1 }),
-    nodes: requireInteger("--nodes", nodes, { min: replicas, max: 12 }),
-    replicas: requireInteger("--replicas", replicas, { min: 3, max: 7 }),
     zones: parseList(values.zones),
     clients: requireInteger("--clients", values.clients, { min: 1, max: 16 }),
     operationsPerSecond: values["ops-rate"],
@@ -174,6 +192,28 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     keep: values.keep,
     timeoutMinutes,
   };
+}
+
+type Size = Pick<NemesisConfig, "nodes" | "replicas" | "gateways" | "tls">;
+
+function sizeOfProcesses({ nodes, replicas, gateways, tls }: SettingValues): Size {
+  return {
+    nodes: requireInteger("--nodes", nodes, { min: replicas, max: 12 }),
+    replicas: requireInteger("--replicas", replicas, { min: 3, max: 7 }),
+    gateways: requireInteger("--gateways", gateways, { min: 0, max: 8 }),
+    tls,
+  };
+}
+
+function sizeOfServers(values: SettingValues): Size {
+  const { servers, supernodes } = values;
+  if (servers !== 1 && servers !== 3) throw invalidArgument("--servers must be 1 or 3");
+  if (supernodes > servers) throw invalidArgument("--supernodes must be at most --servers");
+  const overruled = (["nodes", "replicas", "gateways"] as const).find(
+    (flag) => values[flag] !== settings[flag].default,
+  );
+  if (overruled) throw invalidArgument(`--servers excludes --${overruled}`);
+  return { nodes: servers, replicas: servers, gateways: servers, tls: true };
 }
 
 function parseFaults(text: string): readonly FaultName[] {

@@ -7,6 +7,7 @@ import { Archive } from "../archive.js";
 import { Prng } from "../simulation/prng.js";
 import { fakeTimeEnvironment } from "./adapters/fake-time.js";
 import type { Machine } from "./adapters/machine.js";
+import type { VolumeKind } from "./adapters/volumes.js";
 import { compareReplicas, type Copies, untilNoOrphanedChunks, readAll } from "./audit/final-state.js";
 import { findViolations, type Violation } from "./audit/violations.js";
 import { ClusterHealth } from "./bed/health.js";
@@ -14,13 +15,14 @@ import { TestBed } from "./bed/test-bed.js";
 import { Driver } from "./driver.js";
 import { RandomChoices } from "./faults/random-choices.js";
 import { kindsOf } from "./faults/kinds.js";
+import { ClaimProbes } from "./load/claim-probes.js";
 import { writeColdFiles } from "./load/cold-files.js";
 import { ControlLoad } from "./load/control-load.js";
 import { ClientPool } from "./load/client-pool.js";
 import type { FileSet, Target } from "./load/messages.js";
 import { Samples } from "./load/samples.js";
 import { versionedBucket, VersionLoad, type VersionsReport } from "./load/version-load.js";
-import { accidentNames, type FaultName, type NemesisConfig } from "./options.js";
+import { accidentNames, type FaultName, loopFaultNames, type NemesisConfig } from "./options.js";
 import { Progress } from "./progress.js";
 import { type NemesisReport, rowsOf, type Verification } from "./report/report.js";
 import { setupOf } from "./report/table.js";
@@ -91,15 +93,15 @@ function targetsOf(bed: TestBed, { clients }: NemesisConfig): readonly Target[] 
   const { loadKey: key, tls } = access;
   const login = tls ? { ...tls.admin, key } : false;
   const sdk = (index: number): Target => ({ api: "sdk", endpoints, login, writeShards: index % 2 === 0 });
-  const gateways = bed.gateways.map(({ address }) => address);
+  const gateways = bed.s3Endpoints.map(({ address }) => address);
   const s3: Target = { api: "s3", gateways, key, authority: tls?.admin.authority };
   return [...Array.from({ length: clients }, (_, index) => sdk(index)), ...gateways.map(() => s3)];
 }
 
 export async function runNemesis(options: RunOptions): Promise<RunResult> {
   const { machine, config, printLine } = options;
-  const { kinds, skipped, volumes } = await supportedFaults(options);
   const workspace = await machine.workspace();
+  const { kinds, skipped, volumes } = await supportedFaults(options, workspace.path);
   const run = new Run({ ...options, dataDir: workspace.path, volumes, faultNames: kinds, skipped });
   const { progress } = run;
   try {
@@ -121,7 +123,7 @@ export async function runNemesis(options: RunOptions): Promise<RunResult> {
 }
 
 /** Determines which of the requested faults this machine supports. */
-async function supportedFaults({ config, machine }: RunOptions) {
+async function supportedFaults({ config, machine }: RunOptions, workspace: string) {
   const skipped: { name: FaultName; why: string }[] = [];
   const skipFaults = (faultNames: readonly FaultName[], why: string): void => {
     for (const name of faultNames) if (config.faults.includes(name)) skipped.push({ name, why });
@@ -132,18 +134,23 @@ async function supportedFaults({ config, machine }: RunOptions) {
       message: "this needs Linux: it uses /proc to find out which process owns a connection",
     });
   }
-  // Only disk-full needs small volumes. Undefined means that they are both needed and available.
-  const whyNoVolumes = config.faults.includes("disk-full") ? await machine.whyNoVolumes() : "not wanted";
-  if (whyNoVolumes !== undefined) skipFaults(["disk-full"], `no small volume can be mounted here (${whyNoVolumes})`);
+  const volumesFor = async (faultNames: readonly FaultName[], kind: VolumeKind): Promise<VolumeKind | undefined> => {
+    if (!faultNames.some((name) => config.faults.includes(name))) return undefined;
+    const why = await machine.whyNoVolumes(kind, workspace);
+    if (why === undefined) return kind;
+    skipFaults(faultNames, `no ${kind} volume can be mounted here (${why})`);
+    return undefined;
+  };
+  const volumes = (await volumesFor(loopFaultNames, "ext4")) ?? (await volumesFor(["disk-full"], "tmpfs"));
   if (!(await fakeTimeEnvironment("+0"))) skipFaults(["clock"], "faketime is not installed");
   const kinds = config.faults.filter((name) => !skipped.some((other) => other.name === name));
-  return { kinds, skipped, volumes: whyNoVolumes === undefined };
+  return { kinds, skipped, volumes };
 }
 
 interface RunSetup extends RunOptions {
   readonly dataDir: string;
-  /** Whether every DataNode gets a small volume. */
-  readonly volumes: boolean;
+  /** The kind of small volume that every DataNode gets, if any. */
+  readonly volumes: VolumeKind | undefined;
   readonly faultNames: readonly FaultName[];
   readonly skipped: NemesisReport["skipped"];
 }
@@ -164,6 +171,7 @@ class Run {
   #clientPool: ClientPool | undefined;
   #control: ControlLoad | undefined;
   #versionLoad: VersionLoad | undefined;
+  #claimProbes: ClaimProbes | undefined;
   #archive: Archive | undefined;
   #versions: VersionsReport | undefined;
   #driver: Driver | undefined;
@@ -193,14 +201,14 @@ class Run {
     const { config, machine, dataDir, volumes, printLine } = this.#options;
     const { watchdog } = machine;
     const { progress } = this;
-    const { superNodes, gateways, tls, encrypt } = config;
+    const { servers, superNodes, gateways, tls, encrypt } = config;
     printLine(`seed ${config.seed}: starting in ${dataDir}: ${setupOf(config)}`);
     const bed = await TestBed.start({
       ...{ nodes: config.nodes, replicas: config.replicas, zones: config.zones, dataDir, volumes, watchdog },
       clock: this.#clock,
       random: this.#random,
       progress,
-      ...{ superNodes, gateways, tls, encrypt, buckets: [bucket, narrowBucket] },
+      ...{ servers, superNodes, gateways, tls, encrypt, buckets: [bucket, narrowBucket] },
       uploadLease: config.minutes < leakCheckMinutesMin ? "12s" : "40s",
       clientPids: () => this.#clientPool?.pids ?? [],
       onExit: (party, exitDescription) => this.#onExit(party, exitDescription),
@@ -252,6 +260,11 @@ class Run {
     const apis = gateways > 0 ? (["sdk", "s3"] as const) : (["sdk"] as const);
     const isServed = (api: Target["api"]) => Object.keys(this.#samples.answered(api)).length > 0;
     await health.until("clients are served", async () => apis.every(isServed));
+    const onFalseClaim = (what: string): void => {
+      this.#addNote(what);
+      this.#addViolation("false-claim", what, undefined);
+    };
+    this.#claimProbes = new ClaimProbes({ bed, admin, bucket, clock: this.#clock, onFalseClaim });
   }
 
   /** Injects faults until time is up, and resolves when their causes are gone. */
@@ -314,6 +327,8 @@ class Run {
     await this.#recordFailureAs("not-recovered", () =>
       health.until("all files are on all replicas", () => health.inSync()),
     );
+    await this.#recordFailureAs("not-recovered", async () => this.#claimProbes?.untilGatewaysServe(health));
+    await progress.waitUntil("the probes have ended", async () => this.#claimProbes?.stop());
     if (stopSignal.aborted) return;
     printLine(`${this.#elapsed()}  healed; reading everything`);
     this.#healedAt = this.#clock.nowMs();
@@ -388,7 +403,7 @@ class Run {
   async close(keepData: boolean): Promise<void> {
     this.#stop.abort();
     await this.#clientPool?.killAll();
-    await Promise.all([this.#control?.stop(), this.#versionLoad?.stop()]);
+    await Promise.all([this.#control?.stop(), this.#versionLoad?.stop(), this.#claimProbes?.stop()]);
     await this.#admin?.close();
     await this.#bed?.close({ keepData });
     this.progress.close();

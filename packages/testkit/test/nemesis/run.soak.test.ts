@@ -1,4 +1,4 @@
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { beforeAll, expect, test } from "@jest/globals";
 import { allOptions, build, faultsIn, reportIn, run, seed } from "./program.js";
@@ -32,6 +32,30 @@ test(`restored snapshots, missing directories and wrong clocks break no guarante
   expect(report).toMatchObject({ violations: [], complete: true });
   expect(faultsIn(report)).toEqual(expect.arrayContaining(report.config.faults));
 }, 900_000);
+
+test.each([
+  ["a single machine", ["--servers", "1"]],
+  ["three machines", ["--servers", "3"]],
+  ["separate processes", ["--tls", "--gateways", "1", "--faults", "power-loss,freeze,no-volume,clone,kill"]],
+])(
+  `on %s, power loss, frozen disks, missing volumes and clones break no guarantee (seed ${seed})`,
+  async (_, options) => {
+    const size = ["--minutes", "3", "--ops-rate", "30", "--timeout-minutes", "14"];
+    const report = reportIn(await run([...options, ...size, "--seed", seed, "--json"]));
+    expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
+    expect(faultsIn(report)).toEqual(expect.arrayContaining([...report.config.faults, "power-loss", "clone"]));
+  },
+  900_000,
+);
+
+test("a run that is killed while a disk is frozen leaves no volume and no file behind", async () => {
+  const args = ["--servers", "1", "--faults", "freeze", "--minutes", "0.05", "--clients", "1", "--ops-rate", "10"];
+  // The process that cleans up shares the run's stderr, so this waits for it too.
+  const { stderr } = await run(args, { text: "frozen", signal: "SIGKILL" });
+  const [, workspace = "?"] = /starting in (\S+):/.exec(stderr) ?? [];
+  expect(workspace).toContain("quorumfs-nemesis-");
+  expect([readFileSync("/proc/mounts", "utf8").includes(workspace), existsSync(workspace)]).toEqual([false, false]);
+}, 300_000);
 
 test("Ctrl-C ends a run cleanly, with a partial report and no leftover files", async () => {
   const before = workspaces();

@@ -26,10 +26,20 @@ test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (
   );
 }, 400_000);
 
+test(`a single machine keeps its files, and its health checks tell the truth (seed ${seed})`, async () => {
+  const machineFaults = ["power-loss", "freeze", "no-volume", "clone"];
+  const size = ["--servers", "1", "--clients", "1", "--ops-rate", "20", "--minutes", "0.05", "--timeout-minutes", "6"];
+  const report = reportIn(await run([...size, "--faults", machineFaults.join(","), "--seed", seed, "--json"]));
+  expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
+  expect(faultsIn(report)).toEqual(expect.arrayContaining(machineFaults));
+  for (const { name, why } of report.skipped) console.warn(`SKIPPED: the fault ${name}: ${why}`);
+}, 400_000);
+
 test.each([
   ["kill,flood", /^nemesis: unknown fault "flood"; the faults are kill, /],
   ["gateway", /^nemesis: the fault gateway needs --gateways/],
-])("--faults %s is refused with one line that says why", async (names, line) => {
-  const { code, stderr } = await run(["--faults", names]);
+  ["partition --servers 1", /^nemesis: with --servers, the faults are kill, .*, and not partition/],
+])("--faults %s is refused with one line that says why", async (args, line) => {
+  const { code, stderr } = await run(["--faults", ...args.split(" ")]);
   expect([code, stderr]).toEqual([2, expect.stringMatching(line)]);
 });

@@ -1,4 +1,5 @@
 /** The host facilities that a run needs. */
+import { join } from "node:path";
 import type { Clock, Random } from "@quorumfs/core";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { machineClock, seededDraw } from "@quorumfs/workload-generator";
@@ -6,7 +7,7 @@ import type { ClientTask, FromClient } from "../load/messages.js";
 import { type ClientChild, startClientChild } from "./client-child.js";
 import { canFindProcesses } from "./connecting-process.js";
 import { type Disks, disks } from "./flip-bits.js";
-import { whyNoVolumes } from "./volumes.js";
+import { type VolumeKind, whyNoVolumes } from "./volumes.js";
 import { startWatchdog, type Watchdog } from "./watchdog.js";
 
 export interface Machine {
@@ -15,7 +16,7 @@ export interface Machine {
   readonly disks: Disks;
   readonly watchdog: Watchdog;
   /** Why small volumes cannot be mounted, or undefined if they can. */
-  whyNoVolumes(): Promise<string | undefined>;
+  whyNoVolumes(kind: VolumeKind, workspace: string): Promise<string | undefined>;
   /** Creates a temporary directory. Unless it is kept, it is removed at the latest when this process exits. */
   workspace(): Promise<{ readonly path: string; close(keep: boolean): Promise<void> }>;
   startClient(task: ClientTask, onMessage: (message: FromClient) => void): ClientChild;
@@ -32,7 +33,13 @@ export function thisMachine(): Machine {
     canFindProcesses: canFindProcesses(),
     disks,
     watchdog,
-    whyNoVolumes,
+    whyNoVolumes: async (kind, workspace) => {
+      const path = join(workspace, `trial-${kind}`);
+      watchdog.add("mount", path);
+      const why = await whyNoVolumes(kind, path);
+      watchdog.remove("mount", path);
+      return why;
+    },
     workspace: async () => {
       const directory = await temporaryDirectory("quorumfs-nemesis-");
       watchdog.add("directory", directory.path);

@@ -1,9 +1,11 @@
 /** Reads and changes the nodes' files from outside their processes. */
 import { randomBytes } from "node:crypto";
 import { cp, mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { type Login, parseLogin } from "@quorumfs/client";
 import { removeDirectory } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
 
 /** Reads the login that the first SuperNode of a cluster with TLS has written. */
 export async function readAdminLogin(superNodeDirectory: string): Promise<Login> {
@@ -15,6 +17,18 @@ export async function readAdminLogin(superNodeDirectory: string): Promise<Login>
 export async function writeEncryptionKey(path: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
   await writeFile(path, randomBytes(32).toString("hex"), { mode: 0o600 });
+}
+
+/** Writes a new secret for `--secret-file`. */
+export async function writeSecret(path: string): Promise<void> {
+  await mkdir(dirname(path), { recursive: true });
+  await writeFile(path, ClusterSecret.generate(systemRandom()), { mode: 0o600 });
+}
+
+/** Whether any log in this directory has this text. */
+export async function isLogged(logDirectory: string, text: string): Promise<boolean> {
+  const logs = await Promise.all((await readdir(logDirectory)).map((name) => readFile(join(logDirectory, name))));
+  return logs.some((log) => log.includes(text));
 }
 
 /** Deletes a directory's contents. Keeps the directory itself, which may be a mount point. */
@@ -34,7 +48,11 @@ export async function pullDisk(path: string): Promise<void> {
   await removeDirectory(`${path}.pulled`);
 }
 
-/** Copies a directory's contents into another directory, which may exist. */
+/**
+ * Copies a directory's contents into another directory, which may exist. Sockets are left out, since they
+ * belong to the processes of one boot.
+ */
 export async function copyContents(from: string, to: string): Promise<void> {
-  await cp(from, to, { recursive: true, preserveTimestamps: true });
+  const filter = (path: string) => basename(path) !== "sockets";
+  await cp(from, to, { recursive: true, preserveTimestamps: true, filter });
 }

@@ -1,12 +1,18 @@
 /**
- * Cleans up after a run that has ended, even by kill -9. Otherwise, processes paused with SIGSTOP, mounted volumes and
+ * Cleans up after a run that has ended, even by kill -9. Otherwise, processes paused with SIGSTOP, frozen volumes and
  * data would be left behind. The watchdog is a separate process that reads the resources from its stdin and cleans them
  * up when stdin closes.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { signalTree } from "./process-tree.js";
+import { controlVolume } from "./volumes.js";
+
+/** A command that the run had just started may still mount or freeze a volume after the run was killed. */
+const commandsEndMs = 2000;
 
 /** A handle to the watchdog. The code that starts and stops processes and mounts must keep it up to date. */
 export interface Watchdog {
@@ -47,17 +53,15 @@ async function watch(): Promise<void> {
     if (sign === "+") resources?.add(resource);
     else resources?.delete(resource);
   }
-  for (const pid of registered.get("process") ?? []) killProcess(Number(pid));
-  for (const path of registered.get("mount") ?? []) spawnSync("umount", ["-l", path], { stdio: "ignore" });
-  for (const path of registered.get("directory") ?? []) rmSync(path, { recursive: true, force: true, maxRetries: 5 });
-}
-
-function killProcess(pid: number): void {
-  try {
-    process.kill(pid, "SIGKILL");
-  } catch {
-    // The process has already exited.
+  for (const pid of registered.get("process") ?? []) signalTree(Number(pid), "SIGKILL");
+  const mounts = [...(registered.get("mount") ?? [])];
+  if (mounts.length > 0) await setTimeout(commandsEndMs);
+  for (const path of mounts) {
+    // A process that waits for a frozen volume cannot even be killed.
+    await controlVolume(path, "thaw").catch(() => undefined);
+    spawnSync("umount", ["-l", path], { stdio: "ignore" });
   }
+  for (const path of registered.get("directory") ?? []) rmSync(path, { recursive: true, force: true, maxRetries: 5 });
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) await watch();

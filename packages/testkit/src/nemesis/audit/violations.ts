@@ -18,6 +18,8 @@ export const violationKinds = [
   // Chunks remain that no file needs.
   "leaked",
   "crashed",
+  // A health check, or a DataNode's state, says that all is well although it is not.
+  "false-claim",
 ] as const;
 export type ViolationKind = (typeof violationKinds)[number];
 

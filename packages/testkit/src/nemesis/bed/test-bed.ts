@@ -5,12 +5,13 @@
  *
  * A `Party` names what a fault can hit: a DataNode by its number, the first SuperNode as "supernode", further ones as
  * "supernode-2" and so on, the gateways as "gateway", and all clients together as "client".
+ *
+ * With `servers`, a number names a machine that runs `quorumfs-server`, with all its processes, and there are no proxies.
  */
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { connect, type Login, type QuorumFs } from "@quorumfs/client";
-import { assert, type Clock, QuorumError, type Random } from "@quorumfs/core";
+import { assert, type Clock, noop, QuorumError, type Random } from "@quorumfs/core";
 import {
-  binaryScript,
   copyDirectory,
   describeExit,
   type Exit,
@@ -22,22 +23,24 @@ import {
   type SuperNodeParty,
   superNodeParty,
 } from "@quorumfs/local-cluster";
+import { commandScript } from "@quorumfs/platform";
 import { ConnectingProcesses, type Connection } from "../adapters/connecting-process.js";
 import { LinkProxy } from "../adapters/link-proxy.js";
 import {
   copyContents,
   emptyDirectory,
   insertDisk,
+  isLogged,
   readAdminLogin,
   writeEncryptionKey,
 } from "../adapters/node-files.js";
-import { mountVolume, unmountVolume } from "../adapters/volumes.js";
+import { signalTree } from "../adapters/process-tree.js";
+import { controlVolume, createVolume, mountImage, unmountVolume, type VolumeKind } from "../adapters/volumes.js";
 import type { Watchdog } from "../adapters/watchdog.js";
 import type { Progress } from "../progress.js";
 import { type Access, grantAccess } from "./access.js";
 import { Links } from "./links.js";
-
-const host = "127.0.0.1";
+import { host, serverAddress, serverPorts, Servers } from "./servers.js";
 
 /** The size of a DataNode's volume: several times what a run writes, but small enough to fill quickly. */
 const volumeBytes = 512 * 2 ** 20;
@@ -54,8 +57,8 @@ const failedStartsMax = 20;
 /** One process of the cluster under test, and its proxy. */
 interface BedNode {
   readonly member: ProcessMember;
-  readonly proxy: LinkProxy;
-  /** The `host:port` of the proxy, which all other processes connect to. */
+  readonly proxy: LinkProxy | undefined;
+  /** The `host:port` that all other processes connect to: that of the proxy, or of a server's DataNode. */
   readonly address: string;
   /** Whether its data is on a small volume of its own. */
   readonly hasVolume: boolean;
@@ -73,6 +76,8 @@ interface BedDisk {
 }
 
 export interface TestBedOptions {
+  /** The number of machines that run `quorumfs-server`; 0 for separate processes. */
+  readonly servers: number;
   /** Initial number of DataNodes. */
   readonly nodes: number;
   readonly superNodes: number;
@@ -87,8 +92,8 @@ export interface TestBedOptions {
   readonly replicas: number;
   readonly zones: readonly string[];
   readonly dataDir: string;
-  /** Whether every DataNode gets a small volume of its own. */
-  readonly volumes: boolean;
+  /** The kind of small volume that every DataNode gets, if any. */
+  readonly volumes: VolumeKind | undefined;
   /** How long an abandoned upload is kept, such as `40s`. */
   readonly uploadLease: string;
   readonly clock: Clock;
@@ -112,6 +117,10 @@ export class TestBed {
   readonly #failedStarts = new Map<ProcessMember, number>();
   /** Cancels the pending restart of each member. */
   readonly #cancelRestart = new Map<ProcessMember, () => void>();
+  readonly #clones = new Set<ProcessMember>();
+  /** The machines whose volume is not mounted. */
+  readonly #detached = new Set<Party>();
+  #servers: Servers | undefined;
   #access: Access | undefined;
   #highestNodeNumber = 0;
 
@@ -123,15 +132,7 @@ export class TestBed {
   static async start(options: TestBedOptions): Promise<TestBed> {
     const bed = new TestBed(options);
     try {
-      for (const party of bed.superNodes) {
-        await bed.#addSuperNode(party);
-        await bed.start(party);
-        bed.#access ??= await bed.#grantAccess();
-      }
-      for (let count = 0; count < options.nodes; count += 1) await bed.addNode();
-      await Promise.all(bed.dataNodes.map((party) => bed.start(party)));
-      for (let count = 0; count < options.gateways; count += 1) await bed.#addGateway();
-      await Promise.all(bed.gateways.map((gateway) => bed.startMember(gateway)));
+      await (options.servers > 0 ? bed.#startServers() : bed.#startProcesses());
       return bed;
     } catch (error) {
       await bed.close();
@@ -139,12 +140,62 @@ export class TestBed {
     }
   }
 
-  get endpoints(): readonly string[] {
-    return this.superNodes.map((party) => this.node(party).address);
+  async #startProcesses(): Promise<void> {
+    const { nodes, gateways } = this.#options;
+    for (const party of this.superNodes) {
+      await this.#addSuperNode(party);
+      await this.start(party);
+      this.#access ??= await this.#grantAccess();
+    }
+    for (let count = 0; count < nodes; count += 1) await this.addNode();
+    await Promise.all(this.dataNodes.map((party) => this.start(party)));
+    for (let count = 0; count < gateways; count += 1) await this.#addGateway();
+    await Promise.all(this.gateways.map((gateway) => this.startMember(gateway)));
   }
 
+  async #startServers(): Promise<void> {
+    const { servers: count, volumes, buckets } = this.#options;
+    const servers = (this.#servers = await Servers.plan(count, this.#options));
+    for (const port of servers.ports) {
+      const party = (this.#highestNodeNumber += 1);
+      const args = await this.#serverArgs(servers, { party, port });
+      const member = this.#createMember({ party, component: "server", name: `server-${party}`, port, args });
+      await this.#createVolume(member.directory);
+      const address = serverAddress(port, "datanode");
+      this.#nodes.set(party, { member, proxy: undefined, address, hasVolume: volumes !== undefined });
+    }
+    await Promise.all(this.dataNodes.map((party) => this.start(party)));
+    const [endpoint = ""] = this.endpoints;
+    this.#access = await grantAccess({ endpoint, admin: await servers.logIn(endpoint), buckets });
+  }
+
+  get endpoints(): readonly string[] {
+    const ports = this.#servers?.ports.slice(0, this.#options.superNodes);
+    return (
+      ports?.map((port) => serverAddress(port, "supernode")) ?? this.superNodes.map((one) => this.node(one).address)
+    );
+  }
+
+  /** Those that are processes of their own. */
   get superNodes(): readonly SuperNodeParty[] {
-    return Array.from({ length: this.#options.superNodes }, (_, index) => superNodeParty(index));
+    const { servers, superNodes } = this.#options;
+    return Array.from({ length: servers > 0 ? 0 : superNodes }, (_, index) => superNodeParty(index));
+  }
+
+  /** Each gateway's `host:port`, and the URLs of the health checks that stand for it. */
+  get s3Endpoints(): readonly { readonly address: string; readonly checks: readonly string[] }[] {
+    const endpoint = (address: string, ...more: readonly string[]) => ({
+      address,
+      checks: [`http://${address}/minio/health/cluster`, ...more],
+    });
+    const ofServer = (port: number) =>
+      endpoint(serverAddress(port, "s3"), `http://${serverAddress(port, "readyz")}/readyz`);
+    return this.#servers?.ports.map(ofServer) ?? this.#gateways.map(({ address }) => endpoint(address));
+  }
+
+  /** A single machine without its volume cannot know of its cluster. It founds a new one, which is rightly healthy. */
+  get isAnotherCluster(): boolean {
+    return this.#options.servers === 1 && this.#detached.size > 0;
   }
 
   /** The DataNodes' numbers in the test bed. */
@@ -181,7 +232,7 @@ export class TestBed {
     const id = (this.#highestNodeNumber += 1);
     // The initial nodes request their own numbers as ids. Later ones pass 0, which means any free id.
     const args = ["--node-id", String(id <= this.#options.nodes ? id : 0), ...(await this.#dataNodeArgs(id))];
-    await this.#addBehindProxy(id, { hasVolume: this.#options.volumes, args });
+    await this.#addBehindProxy(id, { hasVolume: this.#options.volumes !== undefined, args });
     return id;
   }
 
@@ -218,21 +269,31 @@ export class TestBed {
   }
 
   async #dataNodeArgs(id: number): Promise<readonly string[]> {
+    return [
+      ...["--supernode", this.endpoints.join(","), ...this.#joinArgs, ...(await this.#storageArgs(id))],
+      // No metrics, because their default port may belong to another member that is currently down.
+      ...["--metrics-port", "off"],
+    ];
+  }
+
+  async #serverArgs(servers: Servers, { party, port }: { party: number; port: number }): Promise<readonly string[]> {
+    const superNodes = ["--supernodes", String(this.#options.superNodes)];
+    return [...servers.argsFor(port), ...superNodes, ...(await this.#storageArgs(party))];
+  }
+
+  async #storageArgs(id: number): Promise<readonly string[]> {
     const { dataDir, zones, encrypt, uploadLease } = this.#options;
     const zone = zones[(id - 1) % zones.length];
     // The key file is outside the data directory, so that it survives the loss of the disk.
     const keyFile = join(dataDir, "keys", `datanode-${id}.key`);
     if (encrypt) await writeEncryptionKey(keyFile);
     return [
-      ...["--supernode", this.endpoints.join(","), ...this.#joinArgs],
       ...(zone === undefined ? [] : ["--zone", zone]),
       // Each DataNode stands for a machine that fails independently, although they share a host.
       ...["--machine", `machine-${id}`],
       ...(encrypt ? ["--encrypt-with", keyFile] : []),
       // Short leases, so that unused chunks are deleted before the end of the run.
       ...["--upload-lease", uploadLease, "--retire-after", "3s", "--scrub-period", "0"],
-      // No metrics, because their default port may belong to another member that is currently down.
-      ...["--metrics-port", "off"],
     ];
   }
 
@@ -241,7 +302,7 @@ export class TestBed {
     const { member, proxy, hasVolume } = this.node(party);
     this.#nodes.delete(party);
     await this.#endProcess(member, () => member.stop());
-    await proxy.close();
+    await proxy?.close();
     if (hasVolume) await this.#unmount(member.directory);
     await removeDirectory(member.directory);
   }
@@ -276,7 +337,67 @@ export class TestBed {
   }
 
   killMember(member: ProcessMember): Promise<void> {
-    return this.#endProcess(member, () => member.kill());
+    return this.#endProcess(member, () => {
+      if (member.pid !== undefined) signalTree(member.pid, "SIGKILL");
+      return member.kill();
+    });
+  }
+
+  /** Pauses or resumes all processes of a party. */
+  signal(party: Party, signal: "SIGSTOP" | "SIGCONT"): void {
+    const { member } = this.node(party);
+    if (signal === "SIGSTOP") member.pause();
+    else member.resume();
+    if (member.pid !== undefined) signalTree(member.pid, signal);
+  }
+
+  /** Unmounts the ext4 volume of a stopped node, which leaves an empty directory. */
+  async detachVolume(party: Party): Promise<void> {
+    await unmountVolume(this.node(party).member.directory);
+    this.#detached.add(party);
+  }
+
+  /** Idempotent. */
+  async attachVolume(party: Party): Promise<void> {
+    if (this.#detached.has(party)) await mountImage(this.node(party).member.directory);
+    this.#detached.delete(party);
+  }
+
+  /** RECOVERY.md warns of cloning the machine with the only SuperNode, unless that machine is the whole cluster. */
+  mayBeCloned(party: number): boolean {
+    const { servers, superNodes } = this.#options;
+    return servers <= 1 || superNodes > 1 || party > 1;
+  }
+
+  /** Starts a copy of a running machine at another address, without waiting for it. It is not restarted. */
+  async startClone(party: number): Promise<ProcessMember> {
+    const { random, watchdog } = this.#options;
+    const servers = this.#servers;
+    const [port = 0] = servers ? await serverPorts(1, random) : [await freePorts({ host, count: 1, random })];
+    const args = await (servers ? this.#serverArgs(servers, { party, port }) : this.#dataNodeArgs(party));
+    const component = servers ? "server" : "datanode";
+    const clone = this.#createMember({ party, component, name: `clone-${port}`, port, args, isClone: true });
+    this.signal(party, "SIGSTOP");
+    try {
+      await copyContents(this.node(party).member.directory, clone.directory);
+    } finally {
+      this.signal(party, "SIGCONT");
+    }
+    this.#clones.add(clone);
+    clone.start().catch(noop);
+    if (clone.pid !== undefined) watchdog.add("process", clone.pid);
+    return clone;
+  }
+
+  /** Also true if the clone has refused to start. */
+  async hasAskedToJoin(clone: ProcessMember): Promise<boolean> {
+    return !clone.running || isLogged(dirname(clone.logFile), "membership.join");
+  }
+
+  async dropClone(clone: ProcessMember): Promise<void> {
+    await this.killMember(clone);
+    this.#clones.delete(clone);
+    await removeDirectory(clone.directory);
   }
 
   async stop(party: Party): Promise<void> {
@@ -304,19 +425,31 @@ export class TestBed {
 
   /**
    * Stops everything. Idempotent.
-   * @param options.keepData copies the data on mounted volumes to `<directory>.kept`
+   * @param options.keepData copies the data on tmpfs volumes to `<directory>.kept`
    */
   async close({ keepData = false }: { readonly keepData?: boolean } = {}): Promise<void> {
     const nodes = [...this.#nodes.values()];
     this.#nodes.clear();
+    const volumes = nodes.flatMap(({ member, hasVolume }) =>
+      hasVolume && !this.#detached.has(member.party) ? member : [],
+    );
+    // A process that waits for a frozen volume cannot be killed.
+    if (this.#options.volumes === "ext4") {
+      for (const { directory } of volumes) await controlVolume(directory, "thaw").catch(noop);
+    }
     // A graceful stop can take seconds, and is not needed at this point.
-    const members = [...nodes.map(({ member }) => member), ...this.#gateways.splice(0), ...this.#disksMachines];
+    const members = [
+      ...nodes.map(({ member }) => member),
+      ...this.#gateways.splice(0),
+      ...this.#disksMachines,
+      ...this.#clones,
+    ];
     await Promise.all(members.map((member) => this.killMember(member)));
-    await Promise.all(nodes.map(({ proxy }) => proxy.close()));
-    for (const { member, hasVolume } of nodes) {
-      if (!hasVolume) continue;
-      if (keepData) await copyDirectory(member.directory, `${member.directory}.kept`);
-      await this.#unmount(member.directory);
+    await Promise.all(nodes.map(async ({ proxy }) => proxy?.close()));
+    for (const { directory } of volumes) {
+      // An image keeps its files.
+      if (keepData && this.#options.volumes === "tmpfs") await copyDirectory(directory, `${directory}.kept`);
+      await this.#unmount(directory);
     }
   }
 
@@ -326,6 +459,13 @@ export class TestBed {
     this.#cancelRestart.get(member)?.();
     await this.#options.progress.waitUntil(`${partyName(member.party)} has exited`, stopProcess);
     if (pid !== undefined) this.#options.watchdog.remove("process", pid);
+  }
+
+  async #createVolume(path: string): Promise<void> {
+    const { volumes: kind, watchdog } = this.#options;
+    if (kind === undefined) return;
+    watchdog.add("mount", path);
+    await createVolume(path, { kind, bytes: volumeBytes });
   }
 
   async #unmount(path: string): Promise<void> {
@@ -363,7 +503,7 @@ export class TestBed {
     party: number | SuperNodeParty,
     { hasVolume, args }: { readonly hasVolume: boolean; readonly args: readonly string[] },
   ): Promise<void> {
-    const { watchdog, random } = this.#options;
+    const { random } = this.#options;
     const port = await freePorts({ host, count: 2, random });
     const address = `${host}:${port + 1}`;
     const member = this.#createMember({
@@ -371,10 +511,7 @@ export class TestBed {
       component: typeof party === "string" ? "supernode" : "datanode",
       name: typeof party === "string" ? party : `datanode-${party}`,
     });
-    if (hasVolume) {
-      watchdog.add("mount", member.directory);
-      await mountVolume(member.directory, volumeBytes);
-    }
+    if (hasVolume) await this.#createVolume(member.directory);
     const proxy = await LinkProxy.start({
       host,
       port: port + 1,
@@ -396,27 +533,28 @@ export class TestBed {
   /** @param options.name the name of its data directory */
   #createMember(options: {
     readonly party: Party;
-    readonly component: "supernode" | "datanode" | "s3";
+    readonly component: "supernode" | "datanode" | "s3" | "server";
     readonly name: string;
     readonly port: number;
     readonly args: readonly string[];
+    readonly isClone?: true;
   }): ProcessMember {
-    const { party, component, name, port, args } = options;
+    const { party, component, name, port, args, isClone } = options;
     const { dataDir, clock } = this.#options;
     const directory = join(dataDir, name);
-    const logDir = join(dataDir, "logs");
+    const logDir = join(dataDir, "logs", isClone || component === "server" ? name : "");
     return new ProcessMember({
       party,
       address: `${host}:${port}`,
       directory,
       logFile: join(logDir, `${component}-${port}.log`),
-      script: binaryScript(component),
+      script: commandScript(`quorumfs-${component}`),
       args: [
         ...["--host", host, "--port", String(port), "--data-dir", directory, "--log-dir", logDir],
         ...[...args, "--log-level", "info", "--log-format", "none"],
       ],
       clock,
-      onUnexpectedExit: (exitedMember, exit) => this.#onExit(exitedMember, exit),
+      onUnexpectedExit: isClone ? noop : (exitedMember, exit) => this.#onExit(exitedMember, exit),
     });
   }
 

@@ -71,12 +71,12 @@ function killFault(tools: FaultTools, name: Fault["name"], parties: readonly Par
 }
 
 function pauseFault(tools: FaultTools, name: Fault["name"], parties: readonly Party[], holdMs: number): Fault {
-  const members = parties.map((party) => tools.bed.node(party).member);
+  const { bed } = tools;
   return {
     ...{ name, what: `SIGSTOP of ${namesOf(parties)}`, impairs: dataNodesAmong(parties), mayExit: [], holdMs },
     count: () => parties.length,
-    inject: async () => members.forEach((member) => member.pause()),
-    heal: async () => members.forEach((member) => member.resume()),
+    inject: async () => parties.forEach((party) => bed.signal(party, "SIGSTOP")),
+    heal: async () => parties.forEach((party) => bed.signal(party, "SIGCONT")),
   };
 }
 

@@ -113,6 +113,7 @@ function rowOf(options: {
       "not-recovered": countOf("not-recovered"),
       leaked: countOf("leaked"),
       crashed: countOf("crashed"),
+      "false-claim": countOf("false-claim"),
     },
     alone: alone.length === 0 ? undefined : samples.impactDuring(alone.map(windowOf)),
     together: samples.impactDuring(faultRecords.map(windowOf)),

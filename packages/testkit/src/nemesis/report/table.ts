@@ -4,12 +4,13 @@ import type { FaultRow, NemesisReport } from "./report.js";
 const integerFormat = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
 /** Describes the cluster of a run, including the features that were off. */
-export function setupOf({ nodes, replicas, superNodes, gateways, tls, encrypt }: NemesisConfig): string {
+export function setupOf({ servers, nodes, replicas, superNodes, gateways, tls, encrypt }: NemesisConfig): string {
   const pluralize = (number: number, name: string) =>
     `${number === 0 ? "no" : number} ${name}${number === 1 ? "" : "s"}`;
   return [
+    ...(servers > 0 ? [`quorumfs-server on ${pluralize(servers, "machine")}`] : []),
     ...[
-      `${nodes} DataNodes at first`,
+      `${pluralize(nodes, "DataNode")} at first`,
       `N=${replicas}`,
       pluralize(superNodes, "SuperNode"),
       pluralize(gateways, "S3 gateway"),
