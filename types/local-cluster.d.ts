@@ -1,4 +1,17 @@
-import { Clock, ConnectOptions, Log, Network, QuorumError, QuorumFs, Random, Tracer } from "./shared.js";
+import {
+  BinaryReader,
+  BinaryWriter,
+  CancelSignal,
+  Clock,
+  ConnectOptions,
+  Log,
+  Network,
+  QuorumError,
+  QuorumFs,
+  Random,
+  Tracer,
+} from "./shared.js";
+import { Buffer as Buffer$1 } from "node:buffer";
 
 /** A file that is being written. It becomes visible only once it is published. */
 interface ContentDraft {
@@ -137,6 +150,67 @@ interface Disk {
   /** Waits for running commits, then releases the store. Idempotent. */
   close(): Promise<void>;
 }
+declare const JobState: {
+  readonly JOB_STATE_UNSPECIFIED: 0;
+  readonly JOB_STATE_RUNNING: 1 /** JOB_STATE_WAITING - Work is left, but is not due yet or will be retried. */;
+  readonly JOB_STATE_WAITING: 2 /** JOB_STATE_PAUSED - Stopped by the operator. */;
+  readonly JOB_STATE_PAUSED: 3;
+  readonly JOB_STATE_IDLE: 4;
+  readonly UNRECOGNIZED: -1;
+};
+type JobState = (typeof JobState)[keyof typeof JobState];
+declare namespace JobState {
+  type JOB_STATE_UNSPECIFIED = typeof JobState.JOB_STATE_UNSPECIFIED;
+  type JOB_STATE_RUNNING = typeof JobState.JOB_STATE_RUNNING;
+  type JOB_STATE_WAITING = typeof JobState.JOB_STATE_WAITING;
+  type JOB_STATE_PAUSED = typeof JobState.JOB_STATE_PAUSED;
+  type JOB_STATE_IDLE = typeof JobState.JOB_STATE_IDLE;
+  type UNRECOGNIZED = typeof JobState.UNRECOGNIZED;
+}
+interface JobStatus {
+  name: string;
+  state: JobState;
+  /** What is known to be left. Either is 0 if the job does not count it. */
+  backlogItems: number;
+  backlogBytes: number;
+  /** Over about the last ten seconds. */
+  itemsPerSecond: number;
+  bytesPerSecond: number;
+  /** At that rate; 0 means unknown, or nothing to do. */
+  remainingMs: number;
+  /** Empty if there has been none since the node started. */
+  lastError: string;
+  lastErrorAtMs: number;
+}
+declare const JobStatus: MessageFns<JobStatus>;
+type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
+type DeepPartial<T> = T extends Builtin
+  ? T
+  : T extends globalThis.Array<infer U>
+    ? globalThis.Array<DeepPartial<U>>
+    : T extends ReadonlyArray<infer U>
+      ? ReadonlyArray<DeepPartial<U>>
+      : T extends {
+            $case: string;
+            value: unknown;
+          }
+        ? {
+            $case: T["$case"];
+            value?: DeepPartial<T["value"]>;
+          }
+        : T extends {}
+          ? { [K in keyof T]?: DeepPartial<T[K]> }
+          : Partial<T>;
+type KeysOfUnion<T> = T extends T ? keyof T : never;
+type Exact<P, I extends P> = P extends Builtin
+  ? P
+  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
+interface MessageFns<T> {
+  encode(message: T, writer?: BinaryWriter): BinaryWriter;
+  decode(input: BinaryReader | Uint8Array, length?: number): T;
+  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
+  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+}
 interface Exit {
   readonly code: number | null;
   readonly signal: string | null;
@@ -145,6 +219,14 @@ interface Exit {
 }
 /** For example `code 2: the reason`. */
 declare function describeExit(exit: Exit): string;
+/** What this process runs on. */
+interface ProcessFacts {
+  /** The Node.js version: `v22.11.0`. */
+  readonly runtimeVersion: string;
+  /** Open file descriptors and their limit; 0 if the system does not report them. */
+  readonly filesOpen: number;
+  readonly filesMax: number;
+}
 /** This process's load since the previous sample. */
 interface ProcessSample {
   /** 99th percentile of the event loop delay. */
@@ -156,6 +238,95 @@ interface ProcessSample {
 interface ProcessProbe {
   sample(): ProcessSample;
   close(): void;
+}
+interface DataKey {
+  /** The key's number, which starts at 1 and grows with each rotation. */
+  readonly number: number;
+  readonly bytes: Uint8Array;
+}
+declare class DataKeys {
+  /** The data keys, oldest first. There are several while data under older keys is being re-encrypted. */
+  readonly all: readonly DataKey[];
+  /** The key for all new writes. */
+  readonly current: DataKey;
+  constructor(all: readonly DataKey[]);
+  /** @returns undefined if there is no such key (any more) */
+  derive(number: number, purpose: string, salt: Uint8Array): Buffer$1 | undefined;
+}
+/** The result of re-encrypting one batch of rows or files with the current data key. */
+interface RewriteStep {
+  /** Bytes written. */
+  readonly bytes: number;
+  /** The fraction of the store checked so far, 0 to 1. */
+  readonly share: number;
+}
+/** A store whose older data can be encrypted while it is used. */
+interface Rewritable {
+  /**
+   * Re-encrypts a batch of data that is unencrypted or uses an old key. Calls must not overlap.
+   *
+   * @returns undefined if nothing is left to do
+   * @throws QuorumError
+   */
+  rewriteSome(): Promise<RewriteStep | undefined>;
+}
+interface KeyRingOptions {
+  /** The directory of the keys, and of the node's stores. */
+  readonly dataDirectory: string;
+  /** A further directory with stores of the node. */
+  readonly storesDirectory?: string | undefined;
+  /** Whether any store is encrypted. If so, the data keys must exist. */
+  readonly isEncrypted: boolean;
+  /** The operator's key, 32 bytes. */
+  readonly key: Uint8Array;
+  /** The previous operator key, in case the data keys are still wrapped with it. */
+  readonly oldKey?: Uint8Array | undefined;
+  readonly log: Log;
+}
+/** The data keys of a node, in its data directory. */
+declare class KeyRing {
+  #private;
+  private constructor();
+  /**
+   * Reads the data keys, or creates the first one. If the operator key has changed, rewraps them and adds a new data
+   * key, so that the old key and an old copy of the file cannot decrypt new data.
+   *
+   * @throws QuorumError `permission_denied`: wrong key; `corrupt`; `unavailable`
+   */
+  static open(options: KeyRingOptions): KeyRing;
+  get keys(): DataKeys;
+  /** Whether everything is encrypted with the current data key. */
+  get isComplete(): boolean;
+  /**
+   * Records that everything is encrypted with the current data key, and drops the older keys, unless a store that was
+   * set aside may need them.
+   */
+  complete(): void;
+  /**
+   * Unencrypted stores that were moved to `set-aside-N` before encryption was enabled. The operator should delete them.
+   */
+  plainStores(): readonly string[];
+  /** Idempotent. */
+  close(): void;
+}
+/** Measures how long a disk takes to make something durable. */
+interface DiskProbe {
+  /**
+   * Writes, syncs and removes 4 KiB files one at a time.
+   *
+   * @returns the milliseconds for each file; fewer entries than requested if time ran out
+   * @throws QuorumError `resource_exhausted` (also if another measurement is running), `internal`
+   */
+  measure(files: number): Promise<readonly number[]>;
+}
+/** The stores that have been set aside in a data directory. */
+interface SetAsideStores {
+  usage(): Promise<{
+    readonly stores: number;
+    readonly bytes: number;
+  }>;
+  /** Deletes all of them. */
+  remove(): Promise<void>;
 }
 interface AdmissionLimits {
   /** Hard limit on operations that are running or queued, however fast they are. */
@@ -225,6 +396,405 @@ interface DataNodeConfig {
   /** Minimum age of a tombstone before it is collected. */
   readonly tombstoneGraceMs: number;
   readonly limits: AdmissionLimits;
+}
+/** Non-cumulative counts per bucket. The last bucket counts the observations above all bounds. */
+interface HistogramCounts {
+  readonly counts: ArrayLike<number>;
+  readonly sum: number;
+}
+/** A histogram whose update is a binary search and two additions; prom-client's takes 670 ns. */
+declare class Histogram implements HistogramCounts {
+  #private;
+  /** @param bounds the highest value of each bucket, ascending; one extra bucket counts all larger values */
+  constructor(bounds: readonly number[]);
+  get counts(): ArrayLike<number>;
+  get sum(): number;
+  get count(): number;
+  /** @param value in the metric's base unit; NaN is ignored */
+  observe(value: number): void;
+}
+type Labels<Name extends string = string> = Readonly<Record<Name, string>>;
+/** The arguments that select a series: none if the metric has no labels, otherwise a value for each label. */
+type LabelArguments<Name extends string> = [Name] extends [never] ? [] : [Labels<Name>];
+/** One metric with all of its series. */
+declare class Family<Name extends string, Child> {
+  #private;
+  /** @param options `known`: the labels of series that exist from the start */
+  constructor(
+    {
+      labels,
+      known,
+    }: {
+      readonly labels?: readonly Name[];
+      readonly known?: readonly Labels<Name>[];
+    },
+    make: () => Child,
+  );
+  /** The series with these labels, created on first use. Keep the result: a lookup costs more than an update. */
+  of(...[labels]: LabelArguments<Name>): Child;
+  entries(): Iterable<{
+    readonly labels: Labels;
+    readonly child: Child;
+  }>;
+}
+interface Sample {
+  readonly labels: Labels;
+  readonly value: number;
+}
+interface HistogramSample extends HistogramCounts {
+  readonly labels: Labels;
+}
+type MetricType = "counter" | "gauge" | "histogram";
+/** Describes a metric, for documentation and dashboards. */
+interface MetricDescription {
+  readonly name: string;
+  readonly type: MetricType;
+  readonly help: string;
+  readonly labels: readonly string[];
+}
+interface MetricOptions<Name extends string> {
+  /** `quorumfs_<process>_<what>_<unit>`, in base units (seconds, bytes). Counters end in `_total`. */
+  readonly name: string;
+  /** A one-sentence description. */
+  readonly help: string;
+  /** Names of labels, each with a bounded set of values. */
+  readonly labels?: readonly Name[];
+}
+interface CountedOptions<Name extends string> extends MetricOptions<Name> {
+  /**
+   * Series that exist from the start, at 0. Prometheus' `increase()` ignores a series' initial value, so it would miss
+   * an event that creates its series.
+   */
+  readonly known?: readonly Labels<Name>[];
+}
+interface ReadOptions<Name extends string> extends MetricOptions<Name> {
+  /** Use `counter` for a monotonic value that is counted elsewhere. Default `gauge`. */
+  readonly type?: "gauge" | "counter";
+  /** Called at each scrape. Returns undefined if the value is currently unknown. */
+  readonly read: () => number | undefined | Iterable<Sample>;
+}
+interface HistogramOptions<Name extends string> extends CountedOptions<Name> {
+  /** The highest value of each bucket, ascending. One extra bucket counts all larger values. */
+  readonly bounds: readonly number[];
+}
+interface ReadHistogramOptions<Name extends string> extends HistogramOptions<Name> {
+  /** Called at each scrape. `counts` is not cumulative, and has one more element than `bounds`. */
+  readonly read: () => Iterable<HistogramSample>;
+}
+type CounterFamily<Name extends string = never> = Family<Name, Counter>;
+type HistogramFamily<Name extends string = never> = Family<Name, Histogram>;
+/**
+ * The metrics of one process: declared once, updated by plain additions, rendered on request. Nothing is global, so
+ * several instances can share a thread, as in the simulator.
+ */
+declare class Metrics {
+  #private;
+  /** @param options `log` gets a warning when a metric cannot be read; the other metrics are still served */
+  constructor(options?: { readonly log?: Log });
+  counter<Name extends string = never>(options: CountedOptions<Name>): CounterFamily<Name>;
+  histogram<Name extends string = never>(options: ReadHistogramOptions<Name>): void;
+  histogram<Name extends string = never>(options: HistogramOptions<Name>): HistogramFamily<Name>;
+  /** Declares a metric whose value is kept elsewhere and read at each scrape. */
+  gauge<Name extends string = never>(options: ReadOptions<Name>): void;
+  /** In Prometheus' text format. Concurrent callers share one rendering. */
+  text(): Promise<string>;
+  /** The declared metrics, in the order of declaration. */
+  list(): readonly MetricDescription[];
+}
+/** A monotonic counter. An update is one addition and takes a few nanoseconds; prom-client's takes 170 ns. */
+declare class Counter {
+  #private;
+  get value(): number;
+  add(count?: number): void;
+}
+/** `repair` restores lost redundancy. `upkeep` is everything else, and gives way to it. */
+type Priority = "repair" | "upkeep";
+interface ThrottleOptions {
+  readonly clock: Clock;
+  /** Whether clients are queueing up. Default: never. */
+  readonly isBusy?: () => boolean;
+  /** The operator's rate in bytes per second; 0, the default, leaves it to the throttle. */
+  readonly fixedRate?: () => number;
+}
+declare class Throttle {
+  #private;
+  readonly isBusy: () => boolean;
+  constructor({ clock, isBusy, fixedRate }: ThrottleOptions);
+  /** The current limit for all jobs together; Infinity if there is none. */
+  get bytesPerSecond(): number;
+  /** Resolves when one item of this size may be handled, or when `signal` is aborted. */
+  spend(priority: Priority, bytes: number, signal: CancelSignal): Promise<void>;
+  /** For work that moves no bytes: waits while the node is busy, but no longer than leaves the work its share. */
+  rest(workedMs: number, signal: CancelSignal): Promise<void>;
+}
+interface WorkerOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The worker's name in the log. */
+  readonly name: string;
+  /** The longest delay before a retry. Default: 5 s. */
+  readonly retryLongestMs?: number;
+  /** The delay from the start to the first pass; with Infinity, that waits for a wake-up. Default: none. */
+  readonly firstAfterMs?: number;
+  readonly onFailure: (reason: string) => void;
+  /** Runs one pass. @returns whether all work is done; if not, the pass is retried after a delay */
+  readonly work: (signal: AbortSignal) => Promise<boolean>;
+}
+/** Runs passes one at a time, whenever there may be work. */
+declare class Worker {
+  #private;
+  /** Of the last pass. */
+  state: "running" | "done" | "unfinished";
+  constructor(options: WorkerOptions);
+  /** Idempotent. */
+  start(delayMs?: number): void;
+  /** Wakes the worker after a delay, or earlier if another call has asked for that. */
+  wakeWithin(delayMs: number, timers?: Pick<Clock, "after">): void;
+  /** Runs a pass now, or after the current one. */
+  wake(): void;
+  /** Idempotent. */
+  close(): Promise<void>;
+}
+/** An amount of work. A job that does not know one of the two leaves it out. */
+interface Work {
+  readonly items?: number;
+  readonly bytes?: number;
+}
+interface Backlog extends Work {
+  /** Stopped by the operator. */
+  readonly isPaused?: boolean;
+  /** For a backlog that is counted in other units than the rate; 0 if unknown. */
+  readonly remainingMs?: number;
+  /** What blocks the work right now; empty if nothing does. */
+  readonly obstacle?: string;
+}
+/** A job's own upper limits, which apply besides the throttle's. */
+interface JobLimit {
+  readonly itemsPerSecond?: number;
+  readonly bytesPerSecond?: number;
+}
+interface JobOptions {
+  readonly name: string;
+  readonly priority: Priority;
+  readonly throttle: Throttle;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+/** One kind of background work on a node: runs its passes, paces them, and keeps what the operator is shown of them. */
+declare class Job {
+  #private;
+  /** Upkeep drops to a fifth of these while the node is busy. */
+  limit: () => JobLimit;
+  readonly workers: Worker[];
+  constructor(options: JobOptions);
+  get status(): JobStatus;
+  /** A worker for this job, which starts and closes with the node's jobs. Its name defaults to the job's. */
+  worker(
+    options: Pick<WorkerOptions, "work" | "retryLongestMs" | "firstAfterMs"> & {
+      name?: string;
+    },
+  ): Worker;
+  /** Adds a source of the backlog. It must be cheap to read. */
+  watch(backlog: () => Backlog): void;
+  /** Tells the operator what keeps this job from finishing. An empty reason is ignored. */
+  fail(reason: string): void;
+  /** Counts one step of work, and resolves when the next may start, or when `signal` is aborted. Calls may overlap. */
+  spend(bytes: number, signal: CancelSignal, items?: number): Promise<void>;
+  /** Counts work that {@link spend} has not counted. */
+  count({ items, bytes }: Work): void;
+  /** Call it regularly in a scan. Waits while the node is busy, up to four times as long as the work took. */
+  yieldToClients(signal: CancelSignal): Promise<void>;
+}
+/** All kinds of background work, in the order in which the operator sees them. */
+declare const priorities: {
+  readonly "catch-up": "repair";
+  readonly chunks: "repair";
+  readonly takeover: "repair";
+  readonly damage: "repair";
+  readonly digests: "repair";
+  readonly leaving: "upkeep";
+  readonly coding: "upkeep";
+  readonly "owner-checks": "upkeep";
+  readonly tombstones: "upkeep";
+  readonly "deleted-buckets": "upkeep";
+  readonly inventory: "upkeep";
+  readonly "deleted-chunks": "upkeep";
+  readonly "change-logs": "upkeep";
+  readonly quarantine: "upkeep";
+  readonly scrub: "upkeep";
+  readonly encryption: "upkeep";
+};
+type JobName = keyof typeof priorities;
+/** A node's background jobs, and the one throttle that they share. */
+declare class Jobs {
+  #private;
+  readonly throttle: Throttle;
+  constructor(
+    options: ThrottleOptions & {
+      readonly log: Log;
+    },
+  );
+  get status(): readonly JobStatus[];
+  get(name: JobName): Job;
+  /** Starts the workers that have not been started yet. */
+  start(): void;
+  /** Waits for the running passes to end. Waking a worker has no effect afterwards. Idempotent. */
+  close(): Promise<void>;
+}
+/** Measures commit latency and the size of commit groups. */
+declare class StoreMeter {
+  readonly seconds: Histogram;
+  readonly writes: Histogram;
+  bytes: number;
+  /** How much of each kind is encrypted with the current key, 0 to 1; undefined if the node does not encrypt. */
+  encrypted:
+    | {
+        readonly records: number;
+        readonly chunks: number;
+      }
+    | undefined;
+  /** Records a group of commits that has become durable. */
+  committed(group: { readonly writes: number; readonly bytes: number; readonly elapsedMs: number }): void;
+}
+interface ReencryptionOptions {
+  readonly records: Rewritable;
+  readonly chunks: Rewritable;
+  readonly keyRing: Pick<KeyRing, "isComplete" | "complete" | "plainStores">;
+  readonly meter: StoreMeter;
+  /** Knows which chunk files are missing. They need their old key if their volume returns. */
+  readonly node: {
+    readonly lostChunks: number;
+    readonly isTakingInventory?: boolean;
+  };
+  readonly jobs: Jobs;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+/** The port through which the audit log reads and writes its files. */
+interface AuditFiles {
+  /** Lists the files, sorted by name. */
+  list(): Promise<
+    readonly {
+      readonly name: string;
+      readonly bytes: number;
+    }[]
+  >;
+  /** Returns fewer bytes at the end of the file, and none if the file does not exist. */
+  read(name: string, offset: number, length: number): Promise<Uint8Array>;
+  /** Resolves when the bytes are durable. Offset 0 creates the file. A failed write can be retried. */
+  write(name: string, offset: number, bytes: Uint8Array): Promise<void>;
+  truncate(name: string, bytes: number): Promise<void>;
+  remove(name: string): Promise<void>;
+  /** Undefined if entries are stored unencrypted. */
+  readonly cipher: AuditCipher | undefined;
+}
+/** Encrypts entries, which contain user and file names. */
+interface AuditCipher {
+  encrypt(text: Uint8Array): string;
+  /** @returns undefined if it was encrypted with another key */
+  decrypt(text: string): string | undefined;
+}
+type EventFields = Readonly<Record<string, string | number>>;
+/** The kinds of events that DataNodes emit. */
+declare const nodeEventKinds: readonly [
+  "node.full",
+  "node.has-room",
+  "node.disk-failed",
+  "node.forked",
+  "file.conflict",
+  "node.set-aside",
+  "node.chunks-lost",
+  "store.rebuilt",
+  "records.lost",
+  "loss.accepted",
+  "quarantine.filled",
+  "quarantine.emptied",
+  "clock.wrong",
+  "clock.corrected",
+  "expiry.paused",
+  "expiry.resumed",
+  "repair.started",
+  "repair.completed",
+  "damage.found",
+  "damage.repaired",
+  "scrub.started",
+  "scrub.completed",
+  "overload.refusing",
+  "overload.over",
+];
+type NodeEventKind = (typeof nodeEventKinds)[number];
+/** An event that happened before the node started, and so could not be reported yet. */
+interface EarlierEvent {
+  readonly kind: NodeEventKind;
+  readonly message: string;
+  readonly fields?: EventFields;
+}
+/** Diagnostics of the machine that a DataNode runs on. */
+interface Checkup {
+  readonly processFacts: () => ProcessFacts;
+  readonly diskProbe: DiskProbe;
+}
+/** Samples the resource usage of this process. */
+interface Probe {
+  sample(): {
+    /** 99th percentile since the previous sample. */ readonly eventLoopDelayMs: number /** Fraction of one core. */;
+    readonly cpuFraction: number;
+    readonly residentBytes: number;
+  };
+}
+/** The settings and dependencies of a DataNode. */
+interface DataNodeOptions {
+  readonly config: DataNodeConfig;
+  readonly network: Network;
+  /** The id in the certificate that `network` presents; undefined if the node uses plaintext. */
+  readonly certificateId?: string | undefined;
+  /** Serves all callers without TLS, whatever the cluster requires. Default: false. */
+  readonly insecure?: boolean;
+  /** Whether `disk` and `content` encrypt, which the node reports to the cluster. Default: false. */
+  readonly encrypts?: boolean;
+  /** The stores whose data is to be encrypted with the current key; undefined without a key. */
+  readonly encryption?: Pick<ReencryptionOptions, "records" | "chunks" | "keyRing" | "meter"> | undefined;
+  /** The caller closes it; closing the node does not. */
+  readonly disk: Disk;
+  /** Chunk files, on any volume. The caller closes them, like `disk`. */
+  readonly content: ContentFiles;
+  /** If set, capacity and free space are those of `content`, and `disk` is reported apart. Default: false. */
+  readonly hasMetadataDirectory?: boolean;
+  /** The stores that earlier runs have set aside. Without it, they do not count as part of the quarantine. */
+  readonly setAsideStores?: SetAsideStores;
+  /** Audit log files. Without them the node refuses operations that a bucket requires to be audited. */
+  readonly auditFiles?: AuditFiles;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Samples this process's CPU use, memory and event loop delay. */
+  readonly probe: Probe;
+  /** Without it the node reports no machine diagnostics. */
+  readonly checkup?: Checkup;
+  readonly log: Log;
+  /** Where spans go; default: nowhere. */
+  readonly tracer?: Tracer;
+  /** Software version, shown in node lists. */
+  readonly version: string;
+  /** Where the node's metrics are declared; they are read as long as it runs. Default: nowhere. */
+  readonly metrics?: Metrics;
+  /** Receives commit statistics from `disk`, for the metrics. */
+  readonly storeMeter?: StoreMeter;
+  /** False turns off operation counting, in order to measure its overhead. */
+  readonly countsOperations?: boolean;
+  /** host:port of this process's HTTP metrics; empty (the default) if it serves none. */
+  readonly metricsAddress?: string;
+  /** Events from before this start that must be reported. */
+  readonly earlierEvents?: readonly EarlierEvent[];
+  /** Ends the wait for the SuperNode at the very first start. */
+  readonly signal?: CancelSignal;
+  /**
+   * Called at most once, when the node cannot continue because a disk write failed or the cluster refuses it. The node
+   * acknowledges nothing more: close it, and exit if it has its own process. If `details.storeFault` is set, start it
+   * again to learn whether the store may be set aside.
+   */
+  readonly onFatal: (error: QuorumError) => void;
+  /** Called at most once, when the node has left its cluster as requested. Its data is no longer needed. Close it. */
+  readonly onLeft?: () => void;
 }
 /** A SuperNode's settings. */
 interface SuperNodeConfig {
@@ -367,6 +937,8 @@ interface ServicePorts {
   readonly log: Log;
   /** Aborted to cancel the start. */
   readonly signal: AbortSignal;
+  /** What has happened to a DataNode's store before this start. */
+  readonly earlierEvents: NonNullable<DataNodeOptions["earlierEvents"]>;
   /** Called when the service hits a fatal error. */
   readonly onFatal: (error: QuorumError) => void;
   /** Called when the node has left the cluster. */

@@ -248,6 +248,18 @@ declare const eventKinds: {
     readonly severity: "error";
     readonly meaning: "A DataNode has started without some of its chunk files, and fetches them again.";
   };
+  readonly "store.rebuilt": {
+    readonly severity: "warning";
+    readonly meaning: "A DataNode has rebuilt its damaged store from what was intact.";
+  };
+  readonly "records.lost": {
+    readonly severity: "error";
+    readonly meaning: "Damage has destroyed the only records of some files.";
+  };
+  readonly "loss.accepted": {
+    readonly severity: "info";
+    readonly meaning: "An operator has given up the files whose records were lost.";
+  };
   readonly "quarantine.filled": {
     readonly severity: "warning";
     readonly meaning: "A DataNode keeps chunk files that its records do not account for.";
@@ -2600,6 +2612,8 @@ interface DamageInfo {
   readonly recordsRepaired: number;
   readonly chunksDamaged: number;
   readonly chunksRepaired: number;
+  /** Files and ranges of names whose only records are lost; absent if there are none. See `Recovery.report`. */
+  readonly lost?: number;
 }
 /** A pass over all records and chunks of one DataNode. */
 interface ScrubInfo {
@@ -3314,7 +3328,7 @@ interface Conflict {
   readonly modifiedAt: WallDate;
 }
 /**
- * Recovery after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the `operate`
+ * Recovery after more DataNodes were lost than the quorums allow, or damage has hit the only copy; see docs/RECOVERY.md. Every call needs the `operate`
  * right.
  */
 interface Recovery {
@@ -3349,7 +3363,8 @@ interface Recovery {
   report(options?: OperationOptions): AsyncIterable<FileLoss>;
   /**
    * Accepts the losses: the cluster forgets which files may be outdated, and garbage-collects the chunks whose file
-   * has no record. Idempotent.
+   * has no record. A file whose only record was destroyed by damage is deleted, or gets its newest surviving version.
+   * Idempotent.
    */
   finish(options?: OperationOptions): Promise<void>;
 }
@@ -3379,8 +3394,7 @@ interface RecoveryPlan extends RecoveryRisk {
 interface FileLoss {
   /**
    * - `unreadable`: a part of its content is gone.
-   * - `missing`: some of its content survives, but not the file. It may also have been deleted, or never been
-   * completed.
+   * - `missing`: its record is gone. It may also have been deleted, or never been completed.
    * - `old`: a newer version was acknowledged, and is gone.
    * - `possibly_old`: a newer version, or a delete, may have been acknowledged.
    */
@@ -3394,6 +3408,13 @@ interface FileLoss {
   readonly modifiedAt?: WallDate;
   /** For `unreadable`, the number of bytes that are gone. */
   readonly lostBytes?: number;
+  /**
+   * Set if the names are lost too: any file from `name` to `to`, both inclusive, may be `missing`. Without `to`, the
+   * range goes on to the end of the bucket.
+   */
+  readonly range?: {
+    readonly to?: string;
+  };
 }
 /** What the DataNodes say about one file. */
 interface FileState {
@@ -4395,6 +4416,8 @@ export {
   type AuditSetting,
   type BallotInfo,
   type BegunLogin,
+  BinaryReader,
+  BinaryWriter,
   type BucketAccessInfo,
   type BucketActivity,
   type BucketInfo,
@@ -4408,6 +4431,7 @@ export {
   type Buckets,
   type ByteSink,
   type ByteSource,
+  CancelSignal,
   type ChangeBatch,
   type ChangedAccessKey,
   type Checkup,

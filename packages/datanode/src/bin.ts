@@ -32,6 +32,7 @@ import { store } from "./machine/adapters/machine-directory.js";
 import { locateStore } from "./machine/adapters/metadata-directory.js";
 import type { Slot } from "./machine/adapters/node-process.js";
 import { startMachine } from "./machine/adapters/start-machine.js";
+import { rebuildDamagedStore, saveIdentityCopy } from "./rebuild/adapters/rebuild.js";
 import { voteRowChecks } from "./store/records/row-checks.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "./supervisor.js";
 import { type MetricsPage, openMetricsPage } from "./metrics-page.js";
@@ -99,6 +100,8 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot): Promise<
     begin: (earlierRuns, signal) =>
       startRun(config, earlierRuns, { storesDirectory, tracer, log, signal, page, keyRing, certificate, onStarted }),
     setAside: () => setStoreAside({ dataDirectory: storesDirectory, store }).directory,
+    rebuild: (cause) =>
+      rebuildDamagedStore({ directory: join(storesDirectory, store), keys: keyRing?.keys, cause, log }),
     log,
   });
   page.status = "serving";
@@ -221,6 +224,7 @@ async function startRun(
       onFatal: (error) => endRun({ kind: "failed", error }),
       onLeft: () => endRun({ kind: "left" }),
     });
+    await saveIdentityCopy({ disk, directory: join(storesDirectory, store), log });
     onStarted(node);
     page.requiresTls = () => node.tlsMode === "required";
     let closing: Promise<void> | undefined;

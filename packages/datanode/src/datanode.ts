@@ -194,7 +194,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     vote,
     owedFiles,
     sync,
-    damage: () => maintain.integrity.ledger.counts,
+    damage: () => maintain.damage,
     coding: () => maintain.reconciler.codingStatus,
     quarantine: () => maintain.quarantine.usage,
     onReview: (chunks) => void store.chunks.owed.owe(chunks, { isRequested: true }).catch(noop),
@@ -210,6 +210,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     digests,
     diskFault,
     setAsideStores: options.setAsideStores,
+    isStoreRebuilt: options.earlierEvents?.some(({ kind }) => kind === "store.rebuilt"),
   });
 
   let sources: DataNodeSources | undefined = {

@@ -7,6 +7,7 @@ export { openAuditFiles } from "./observe/audit/adapters/open-audit-files.js";
 export type { AuditFiles } from "./observe/audit/audit-files.js";
 export { requestFromWire } from "./vote/replica/wire.js";
 export { voteRowChecks } from "./store/records/row-checks.js";
+export { rebuildDamagedStore, saveIdentityCopy } from "./rebuild/adapters/rebuild.js";
 export { isStoreUseless } from "./cluster/identity.js";
 // The parts of a listing, which the test kit runs on more nodes than it can start.
 export { ClusterView } from "./cluster/cluster-view.js";

@@ -35,6 +35,8 @@ export interface SupervisorOptions {
   readonly begin: (earlier: EarlierRuns, signal: AbortSignal) => Promise<NodeRun>;
   /** Moves the closed store aside. @returns its new location */
   readonly setAside: () => string;
+  /** Rebuilds the closed store after a start has found it damaged. @returns the events to report */
+  readonly rebuild?: (cause: QuorumError) => Promise<readonly EarlierEvent[]>;
   readonly log: Log;
 }
 
@@ -112,8 +114,8 @@ class Supervisor implements SupervisedNode {
   }
 
   async #startRun(): Promise<NodeRun> {
-    const { begin, setAside, log } = this.#options;
-    for (;;) {
+    const { begin, setAside, rebuild, log } = this.#options;
+    for (let isRebuilt = false; ;) {
       try {
         const run = await begin({ address: this.#address, events: [...this.#events] }, this.#closing.signal);
         this.#events.length = 0;
@@ -122,6 +124,11 @@ class Supervisor implements SupervisedNode {
         return run;
       } catch (thrown) {
         if (QuorumError.from(thrown).details.storeForgiven) continue;
+        if (rebuild && !isRebuilt && thrown instanceof QuorumError && thrown.code === "corrupt") {
+          this.#events.push(...(await rebuild(thrown)));
+          isRebuilt = true;
+          continue;
+        }
         if (!isStoreUseless(thrown) || this.#setAsideCount >= setAsideMax) throw thrown;
         this.#setAsideCount += 1;
         const { message, details } = QuorumError.from(thrown);

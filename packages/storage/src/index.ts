@@ -6,6 +6,7 @@ export { hasDataKeys, KeyRing } from "./adapters/key-ring.js";
 export { openDiskProbe } from "./adapters/open-disk-probe.js";
 export { isEncrypted, requireRoomToEncrypt } from "./adapters/open-tables.js";
 export { type FileSystem, nodeFileSystem, type OpenFile } from "./adapters/released-file-system.js";
+export { isBeingRebuilt, rebuildStore, type RebuiltStore } from "./adapters/rebuild-store.js";
 export { type SetAside, type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters/set-aside.js";
 export { syncDirectory } from "./adapters/sync-directory.js";
 export { openVolumeProbe, type VolumeProbe } from "./adapters/volume-probe.js";
@@ -15,6 +16,7 @@ export type { Rewritable } from "./encryption/rewrite-step.js";
 export { hasLostCommits, lostCommitsWrite } from "./journal/lost-commits.js";
 export {
   isInRange,
+  joinedRanges,
   type LostRange,
   type SalvagedRow,
   type SalvagedTable,

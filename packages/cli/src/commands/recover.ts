@@ -47,7 +47,7 @@ const report = command({
   describe: "List the files that are lost or may be old",
   details:
     "unreadable    a part of the content is gone\n" +
-    "missing       some content survives, but not its file or version, which may also have been deleted or never completed\n" +
+    "missing       the record of a file or version is gone, or those of a range of names; it may also have been deleted\n" +
     "old           a newer version was acknowledged, and is gone\n" +
     "possibly old  a newer version, or a delete, may have been acknowledged\n\n" +
     "A file drops out of the report when it is written again.",
@@ -76,7 +76,9 @@ const report = command({
     const counts = Object.entries(totals).map(([kind, count]) => `${count} ${kindText(kind)}`);
     const footer = atRisk
       ? untraceableLossText(atRisk)
-      : "No recovery is unfinished, so only unreadable files were looked for.";
+      : totals.missing + totals.unreadable > 0
+        ? "Restore these files from a backup, or give up those whose records are lost with: quorumfs recover finish"
+        : "No recovery is unfinished, so only unreadable files were looked for.";
     await rows.end({ value: { totals, atRisk }, text: `${counts.join(", ")}\n${footer}` });
   },
 });
@@ -86,13 +88,17 @@ const finish = command({
   operands: "",
   shape: "",
   describe: "Accept the losses, and end the recovery",
-  details: "Save the report first: from now on it lists only unreadable files. The remains of lost files are deleted.",
+  details:
+    "Save the report first: from now on it lists only unreadable files. The remains of lost files are deleted.\n" +
+    "A lost file that has older versions gets the newest of them.",
   options: { yes },
   examples: [["$0 recover finish", "After reading the report"]],
   async run({ values }, context) {
-    const { recovery } = await context.cluster();
+    const cluster = await context.cluster();
+    const { recovery } = cluster;
     const options = operationOptions(context);
-    if (!(await recovery.status(options)))
+    const hasLostRecords = (await cluster.nodes(options)).some(({ load }) => load?.damage.lost);
+    if (!hasLostRecords && !(await recovery.status(options)))
       return context.printer.one({ finished: false }, "No recovery is unfinished.");
     if (!values.yes) await confirm(context, "Forget which files may be old, and delete the remains of lost files?");
     await recovery.finish(options);
@@ -195,13 +201,15 @@ function nodesText({ lostNodes }: RecoveryRisk): string {
   return `DataNode${lostNodes.length === 1 ? "" : "s"} ${lostNodes.join(", ")}`;
 }
 
-function lossText({ kind, name, versionId, size, modifiedAt, lostBytes }: FileLoss): string {
+function lossText({ kind, name, versionId, size, modifiedAt, lostBytes, range }: FileLoss): string {
+  const end = range?.to === undefined ? "the end of the bucket" : printable(range.to);
+  const subject = range ? `any file from ${printable(name)} to ${end}` : printable(name);
   const facts = [
     ...(versionId === undefined ? [] : [`version ${versionId}`]),
     ...(lostBytes === undefined ? [] : [`${formatBytes(lostBytes)} of ${formatBytes(size ?? 0)} lost`]),
     ...(modifiedAt === undefined ? [] : [`written ${timeText(modifiedAt)}`]),
   ];
-  return `${kindText(kind).padEnd(12)}  ${printable(name)}${facts.length === 0 ? "" : `  (${facts.join(", ")})`}`;
+  return `${kindText(kind).padEnd(12)}  ${subject}${facts.length === 0 ? "" : `  (${facts.join(", ")})`}`;
 }
 
 function kindText(kind: string): string {
@@ -210,6 +218,6 @@ function kindText(kind: string): string {
 
 export const recover = group({
   name: "recover",
-  describe: "Continue after losing more DataNodes than the quorums allow",
+  describe: "Continue after losing more DataNodes than the quorums allow, or records of the only copy",
   commands: [start, report, finish, conflicts, cat, drop],
 });

@@ -44,10 +44,15 @@ export const status = command({
     const quarantineLines = nodes.map(({ id, load }) =>
       load?.quarantine ? `\nnode ${id} has ${quarantineText(load.quarantine)} in quarantine` : "",
     );
+    const lossLines = nodes.map(({ id, load }) =>
+      load?.damage.lost
+        ? `\nnode ${id} has lost files or ranges of names: ${load.damage.lost}; run quorumfs recover report`
+        : "",
+    );
     const protection = protectionTable(state);
     await context.printer.one(
       { ...state, gateways },
-      `${condition}\n${problems}${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${quarantineLines.join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
+      `${condition}\n${problems}${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
     );
     if (faults.length > 0) throw new Reported(new QuorumError({ code: "internal", message: faults.join("; ") }), 1);
   },

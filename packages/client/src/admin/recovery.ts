@@ -89,11 +89,12 @@ export class ClusterRecovery implements Recovery {
     const channels = this.#survivorChannels(cluster);
     // Files of which a survivor holds chunks of a lost version. Such a finding replaces a mere `possibly_old` below.
     const lostVersions = new Map<string, FileLoss>();
-    const lostOlderVersions = new Map<string, FileLoss>();
+    const otherLosses = new Map<string, FileLoss>();
     for (const channel of channels) {
       for await (const { files } of channel.serverStream(RecoveryServiceService.listLostVersions, { layout }, call)) {
         for (const loss of files.map(toFileLoss)) {
-          (loss.versionId === undefined ? lostVersions : lostOlderVersions).set(loss.name, loss);
+          if (loss.versionId === undefined && !loss.range) lostVersions.set(loss.name, loss);
+          else otherLosses.set(JSON.stringify(loss), loss);
         }
       }
     }
@@ -111,11 +112,20 @@ export class ClusterRecovery implements Recovery {
       }
     }
     yield* lostVersions.values();
-    yield* lostOlderVersions.values();
+    yield* otherLosses.values();
   }
 
   async finish(options: OperationOptions = {}): Promise<void> {
-    await this.#reinstateVersions(await this.#fetchCluster(options), options);
+    const cluster = await this.#fetchCluster(options);
+    await this.#reinstateVersions(cluster, options);
+    for (const { id } of cluster.nodes.filter(({ load }) => load?.damage?.lost)) {
+      const call = toCallOptions({ ...options, timeoutMs: scanTimeoutMs });
+      await required(this.#nodes().get(id), "DataNode").channel.unary(
+        RecoveryServiceService.acceptLostRecords,
+        {},
+        call,
+      );
+    }
     await this.#control.command(
       RecoveryServiceService.finishRecovery,
       {},

@@ -5,7 +5,7 @@ import type { Conflicts } from "./conflicts.js";
 import type { LayoutChange } from "./layout.js";
 
 /**
- * Recovery after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the `operate`
+ * Recovery after more DataNodes were lost than the quorums allow, or damage has hit the only copy; see docs/RECOVERY.md. Every call needs the `operate`
  * right.
  */
 export interface Recovery {
@@ -45,7 +45,8 @@ export interface Recovery {
 
   /**
    * Accepts the losses: the cluster forgets which files may be outdated, and garbage-collects the chunks whose file
-   * has no record. Idempotent.
+   * has no record. A file whose only record was destroyed by damage is deleted, or gets its newest surviving version.
+   * Idempotent.
    */
   finish(options?: OperationOptions): Promise<void>;
 }
@@ -75,8 +76,7 @@ export interface RecoveryPlan extends RecoveryRisk {
 export interface FileLoss {
   /**
    * - `unreadable`: a part of its content is gone.
-   * - `missing`: some of its content survives, but not the file. It may also have been deleted, or never been
-   * completed.
+   * - `missing`: its record is gone. It may also have been deleted, or never been completed.
    * - `old`: a newer version was acknowledged, and is gone.
    * - `possibly_old`: a newer version, or a delete, may have been acknowledged.
    */
@@ -90,6 +90,11 @@ export interface FileLoss {
   readonly modifiedAt?: WallDate;
   /** For `unreadable`, the number of bytes that are gone. */
   readonly lostBytes?: number;
+  /**
+   * Set if the names are lost too: any file from `name` to `to`, both inclusive, may be `missing`. Without `to`, the
+   * range goes on to the end of the bucket.
+   */
+  readonly range?: { readonly to?: string };
 }
 
 const kinds: Readonly<Record<LossKind, FileLoss["kind"]>> = {
@@ -102,7 +107,7 @@ const kinds: Readonly<Record<LossKind, FileLoss["kind"]>> = {
 };
 
 export function toFileLoss(message: FileLossMessage): FileLoss {
-  const { bucket, path, versionId, size, modifiedAtMs, lostBytes } = message;
+  const { bucket, path, versionId, size, modifiedAtMs, lostBytes, range } = message;
   const kind = kinds[message.kind];
   return {
     kind,
@@ -110,5 +115,6 @@ export function toFileLoss(message: FileLossMessage): FileLoss {
     ...(versionId !== undefined && { versionId }),
     ...(kind !== "missing" && { size, modifiedAt: wallDate(modifiedAtMs) }),
     ...(kind === "unreadable" && { lostBytes }),
+    ...(range && { range: range.to === undefined ? {} : { to: `${bucket}/${range.to}` } }),
   };
 }

@@ -8,6 +8,8 @@ export interface DamageInfo {
   readonly recordsRepaired: number;
   readonly chunksDamaged: number;
   readonly chunksRepaired: number;
+  /** Files and ranges of names whose only records are lost; absent if there are none. See `Recovery.report`. */
+  readonly lost?: number;
 }
 
 /** A pass over all records and chunks of one DataNode. */
@@ -64,5 +66,11 @@ function toState(state: ScrubState): ScrubInfo["state"] {
 /** A node that has never found damage sends no counts. */
 export function toDamageInfo(damage: DamageCounts | undefined): DamageInfo {
   const { recordsDamaged = 0, recordsRepaired = 0, chunksDamaged = 0, chunksRepaired = 0 } = damage ?? {};
-  return { recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired };
+  return {
+    recordsDamaged,
+    recordsRepaired,
+    chunksDamaged,
+    chunksRepaired,
+    ...(damage?.lost ? { lost: damage.lost } : {}),
+  };
 }

@@ -60,6 +60,9 @@ export const eventKinds = {
     severity: "error",
     meaning: "A DataNode has started without some of its chunk files, and fetches them again.",
   },
+  "store.rebuilt": { severity: "warning", meaning: "A DataNode has rebuilt its damaged store from what was intact." },
+  "records.lost": { severity: "error", meaning: "Damage has destroyed the only records of some files." },
+  "loss.accepted": { severity: "info", meaning: "An operator has given up the files whose records were lost." },
   "quarantine.filled": {
     severity: "warning",
     meaning: "A DataNode keeps chunk files that its records do not account for.",

@@ -8,7 +8,12 @@ import type { Value } from "./value.js";
  */
 export type ReplicaRequest =
   | { readonly kind: "read"; readonly withContent: boolean }
-  | { readonly kind: "prepare"; readonly ballot: Ballot }
+  | {
+      readonly kind: "prepare";
+      readonly ballot: Ballot;
+      /** The mutation does not depend on the current value, and may replace one that the only replica has lost. */
+      readonly replacesLost?: boolean | undefined;
+    }
   | {
       readonly kind: "accept";
       readonly ballot: Ballot;

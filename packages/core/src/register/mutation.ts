@@ -90,6 +90,8 @@ export interface MutationRequest {
   readonly seemsNew?: boolean;
   /** A guess that all replicas have the same value. It saves or costs a delete a round trip in the same way. */
   readonly seemsUnanimous?: boolean;
+  /** The file's only replica has lost its value, and is to answer as if there were none. */
+  readonly replacesLost?: boolean | undefined;
   readonly nowMs: number;
 }
 
@@ -274,12 +276,13 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   #prepare(): Effects<MutationOutcome> {
-    const { voters } = this.#request;
+    const { voters, replacesLost } = this.#request;
     this.#phase = "prepare";
     this.#newRound("promise");
     this.#ballot = this.#ballotAt(this.#highestCounter + 1);
     this.#highestCounter = this.#ballot.counter;
-    return [this.#send(voters.members, { kind: "prepare", ballot: this.#ballot })];
+    const prepare = { kind: "prepare", ballot: this.#ballot } as const;
+    return [this.#send(voters.members, replacesLost ? { ...prepare, replacesLost } : prepare)];
   }
 
   #prepareHere(): Effects<MutationOutcome> {

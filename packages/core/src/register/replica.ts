@@ -25,6 +25,8 @@ export interface Forgotten {
    * No ballot that the replica has promised or voted for has a higher counter. Undefined if the ceiling is lost too.
    */
   readonly ceiling: number | undefined;
+  /** What the replica has promised since, as the file's only one. */
+  readonly promised?: Ballot | undefined;
 }
 
 /** All the state that an answer depends on. */
@@ -33,6 +35,8 @@ export interface ReplicaView {
   readonly register: Register | undefined;
   /** Set if there is a record, but it is damaged. */
   readonly forgotten?: Forgotten | undefined;
+  /** No other replica votes on the file, so a forgotten record is lost for good. */
+  readonly isOnlyCopy?: boolean | undefined;
   /** The partition's floor on this node: without a record, the replica refuses counters at or below it. */
   readonly floor: number;
   /** The highest counter that an erased record of this file can have had. Reported only if it is below the floor. */
@@ -131,14 +135,19 @@ function mayReplace(
 }
 
 /** Abstains until an ACCEPT above the ceiling arrives: the state after that does not depend on what was forgotten. */
-function answerWithDamagedRecord({ forgotten, counterBase }: ReplicaView, request: ReplicaRequest): ReplicaStep {
-  const ceiling = forgotten?.ceiling;
-  if (request.kind !== "accept" || ceiling === undefined) return { reply: corrupt };
+function answerWithDamagedRecord(view: ReplicaView, request: ReplicaRequest): ReplicaStep {
+  const { forgotten: { ceiling, promised } = {}, counterBase, isOnlyCopy } = view;
+  if (ceiling === undefined) return { reply: corrupt };
+  // With the ceiling as its floor, a replica refuses every counter at or below the ceiling.
+  const register = promised && { promised, accepted: zeroBallot, value: undefined };
+  const blank: ReplicaView = { register, floor: ceiling, committed: zeroBallot, counterBase };
+  // Where others vote too, "no record" could hide a chosen value from a quorum.
+  if (request.kind === "prepare" && request.replacesLost && isOnlyCopy) return prepare(blank, request.ballot);
+  if (request.kind !== "accept") return { reply: corrupt };
   // CREATE needs a replica without a record, and a damaged record is still a record.
   if (request.creates) return { reply: corrupt };
-  // With the ceiling as its floor, `accept` refuses every counter at or below the ceiling.
-  const step = accept({ register: undefined, floor: ceiling, committed: zeroBallot, counterBase }, request);
-  return step.reply.kind === "nack" ? { reply: corrupt } : step;
+  const step = accept(blank, request);
+  return step.reply.kind === "nack" && !promised ? { reply: corrupt } : step;
 }
 
 /** Takes the floor from `promised`, not `accepted`: a delayed ACCEPT below the promise must not resurrect the file. */

@@ -290,6 +290,18 @@ describe("replica", () => {
     }
   });
 
+  test("only a file's only replica promises over a lost record, above its ceiling, and keeps that promise", () => {
+    const prepare = { kind: "prepare", ballot: ballot(14), replacesLost: true } as const;
+    const alone = { ...forgetful, isOnlyCopy: true };
+    expect(answer(forgetful, prepare).reply).toEqual(corrupt);
+    expect(answer(alone, { ...prepare, replacesLost: false }).reply).toEqual(corrupt);
+    expect(answer(alone, { ...prepare, ballot: ballot(12) }).reply.kind).toBe("nack");
+    expect(answer(alone, prepare).reply).toEqual(stateOf({ floor: 12 }));
+    const promised = { ...alone, forgotten: { ceiling: 12, promised: ballot(14) } };
+    expect(answer(promised, { kind: "accept", ballot: ballot(13), value }).reply.kind).toBe("nack");
+    expect(answer(promised, { kind: "accept", ballot: ballot(14), value }).reply).toEqual(ok);
+  });
+
   const jump = counterJumpMax;
   test.each([
     ["PREPARE as far as allowed", { kind: "prepare", ballot: ballot(5 + jump) }, false],

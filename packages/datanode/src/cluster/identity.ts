@@ -176,7 +176,7 @@ function readFault(table: SealedTable): RememberedFault | undefined {
 function corruptError(what: string): QuorumError {
   return new QuorumError({
     code: "corrupt",
-    message: `the ${what} in this DataNode's store is damaged; move only records/ away, and start it as a new node`,
+    message: `the ${what} in this DataNode's store is damaged`,
   });
 }
 

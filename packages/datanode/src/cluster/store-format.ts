@@ -19,10 +19,19 @@ export function isFormatKey(key: Uint8Array): boolean {
 }
 
 /** The write that raises the format number, if this cluster view needs one. Commit it together with the view. */
-export function formatWrites(disk: Disk, { buckets, layout }: Cluster): readonly TableWrite[] {
+export function formatWrites(disk: Disk, cluster: Cluster): readonly TableWrite[] {
+  return formatFor(cluster) > formatOf(disk) ? [formatWrite(disk, cluster)] : [];
+}
+
+/** The write that sets the format number to the one that this cluster view needs. */
+export function formatWrite(disk: Pick<Disk, "table">, cluster: Cluster): TableWrite {
+  const format = formatFor(cluster);
+  return tableOn(disk).write(formatKey, format > 0 ? Uint8Array.of(format) : undefined);
+}
+
+function formatFor({ buckets, layout }: Cluster): number {
   const hasVersions = buckets.some(({ versioning }) => versioning) || layout?.resizedAt !== undefined;
-  const format = buckets.some(({ store }) => store) ? shardsFormat : hasVersions ? versionsFormat : 0;
-  return format > formatOf(disk) ? [tableOn(disk).write(formatKey, Uint8Array.of(format))] : [];
+  return buckets.some(({ store }) => store) ? shardsFormat : hasVersions ? versionsFormat : 0;
 }
 
 /** @throws QuorumError `precondition_failed` if a later release has written the store */
@@ -37,6 +46,6 @@ function formatOf(disk: Disk): number {
   return tableOn(disk).get(formatKey)?.[0] ?? 0;
 }
 
-function tableOn(disk: Disk): SealedTable {
+function tableOn(disk: Pick<Disk, "table">): SealedTable {
   return new SealedTable(disk.table("holdings"));
 }

@@ -1,5 +1,5 @@
 import type { Route } from "@quorumfs/core";
-import type { SyncStatus } from "@quorumfs/proto";
+import type { DamageCounts, SyncStatus } from "@quorumfs/proto";
 import { RecordRepair } from "../vote/coordinator/record-repair.js";
 import { dropDeletedBuckets } from "./gc/deleted-buckets.js";
 import { TombstoneCollector } from "./gc/tombstone-collector.js";
@@ -10,6 +10,7 @@ import { PartitionCleanup } from "./rebalance/leaving.js";
 import { Takeover } from "./rebalance/takeover.js";
 import { Reconciler } from "./reconcile/reconciler.js";
 import { conflictRoutes } from "./recovery/conflict-routes.js";
+import { LostRecords } from "./recovery/lost-records.js";
 import { recoveryRoutes } from "./recovery/recovery-routes.js";
 import { CatchUp } from "./resync/catch-up.js";
 import { RecordCatchUp } from "./resync/record-catch-up.js";
@@ -21,6 +22,7 @@ import { DataIntegrity } from "./scrub/data-integrity.js";
 export class Maintenance {
   readonly routes: readonly Route[];
   readonly integrity: DataIntegrity;
+  readonly lostRecords: LostRecords;
   readonly takeover: Takeover;
   readonly cleanup: PartitionCleanup;
   readonly reconciler: Reconciler;
@@ -54,16 +56,21 @@ export class Maintenance {
     this.catchUp = new CatchUp({ ...shared, records: this.records, chunks: reconciler.comparison });
     this.tombstones = new TombstoneCollector({ ...shared, graceMs: options.tombstoneGraceMs });
     dropDeletedBuckets({ ...shared, buckets: replica.buckets });
-    const quarantine = (this.quarantine = new Quarantine({ ...shared, periodMs: options.quarantineMs }));
+    const lostRecords = (this.lostRecords = new LostRecords({ ...shared, integrity }));
+    const quarantine = (this.quarantine = new Quarantine({ ...shared, lostRecords, periodMs: options.quarantineMs }));
     this.routes = [
       ...integrity.routes,
       ...resyncRoutes({ ...shared, records: new RecordSource({ ...shared, recent: digests.recent }) }),
       ...reconciler.routes,
-      ...recoveryRoutes({ ...shared, quarantine }),
+      ...recoveryRoutes({ ...shared, quarantine, lostRecords }),
       ...conflictRoutes(shared),
       pullChunksRoute(shared),
       quarantine.route,
     ];
+  }
+
+  get damage(): DamageCounts {
+    return { ...this.integrity.ledger.counts, lost: this.lostRecords.count || undefined };
   }
 
   get syncStatus(): SyncStatus {

@@ -26,6 +26,8 @@ export interface MaintenanceOptions {
   readonly conflicts: Conflicts;
   readonly setAsideStores: SetAsideStores | undefined;
   readonly diskFault: () => string | undefined;
+  /** This is the first run on a store that was rebuilt after damage. */
+  readonly isStoreRebuilt?: boolean | undefined;
   readonly uploadLeaseMs: number;
   readonly quarantineMs: number;
   readonly scrubPeriodMs: number;

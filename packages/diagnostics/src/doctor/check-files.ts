@@ -298,6 +298,10 @@ export function checkCopies({ status }: Facts): readonly CheckResult[] {
 export function checkDamage({ status }: Facts): readonly CheckResult[] {
   const faults = status.nodes.flatMap(({ id, load }): readonly CheckResult[] => {
     if (!load) return [];
+    if (load.damage.lost) {
+      const message = `node ${id} has lost the only records of files or ranges of names: ${load.damage.lost}`;
+      return [error(message, "quorumfs recover report names them, and quorumfs recover finish gives them up", id)];
+    }
     const unrepairedCount = damagedCount(load.damage) - repairedCount(load.damage);
     if (unrepairedCount <= 0) return [];
     return [

@@ -9,7 +9,13 @@ import {
   QuorumError,
   type Random,
 } from "@quorumfs/core";
-import { isStoreUseless, voteRowChecks } from "@quorumfs/datanode";
+import {
+  type DataNodeOptions,
+  isStoreUseless,
+  rebuildDamagedStore,
+  saveIdentityCopy,
+  voteRowChecks,
+} from "@quorumfs/datanode";
 import { type ProcessProbe, processProbe } from "@quorumfs/service/process";
 import { openContentFiles, openLmdbDisk, setStoreAside } from "@quorumfs/storage";
 import { FaultyNetwork } from "../faults/faulty-network.js";
@@ -40,6 +46,8 @@ export interface ServicePorts {
   readonly log: Log;
   /** Aborted to cancel the start. */
   readonly signal: AbortSignal;
+  /** What has happened to a DataNode's store before this start. */
+  readonly earlierEvents: NonNullable<DataNodeOptions["earlierEvents"]>;
   /** Called when the service hits a fatal error. */
   readonly onFatal: (error: QuorumError) => void;
   /** Called when the node has left the cluster. */
@@ -168,7 +176,7 @@ export class Member {
     const { directory, store, deps } = this.#options;
     for (let setAsideCount = 0; ; setAsideCount += 1) {
       try {
-        return await this.#boot();
+        return await this.#bootOrRebuildStore();
       } catch (error) {
         if (QuorumError.from(error).details.storeForgiven) return this.#bootOrSetStoreAside();
         if (!isStoreUseless(error) || setAsideCount === setAsideMax) throw error;
@@ -176,6 +184,19 @@ export class Member {
         deps.log.error("member.store-set-aside", { member: partyName(this.party), to });
       }
     }
+  }
+
+  /** Like the binary, rebuilds a DataNode's damaged store. */
+  async #bootOrRebuildStore(): Promise<RunningMember> {
+    const { directory, store, deps } = this.#options;
+    if (store !== "records") return this.#boot([]);
+    const location = { directory: join(directory, store), log: deps.log };
+    const running = await this.#boot([]).catch(async (cause: unknown) => {
+      if (QuorumError.from(cause).code !== "corrupt") throw cause;
+      return this.#boot(await rebuildDamagedStore({ ...location, cause }));
+    });
+    await saveIdentityCopy({ ...location, disk: running.disk });
+    return running;
   }
 
   /** Restarts the member after a store failure. The new start decides whether to set the store aside. */
@@ -191,7 +212,7 @@ export class Member {
     }
   }
 
-  async #boot(): Promise<RunningMember> {
+  async #boot(earlierEvents: ServicePorts["earlierEvents"]): Promise<RunningMember> {
     const { party, directory, store, deps, start } = this.#options;
     const { clock, random, faults, parties } = deps;
     const power = new Power();
@@ -224,6 +245,7 @@ export class Member {
         probe,
         log,
         signal: this.#starting.signal,
+        earlierEvents,
         onFatal,
         onLeft: () => void this.stop(),
       });

@@ -224,6 +224,7 @@ export const routePermissions = {
   "/quorumfs.v1.MaintenanceService/ProbeDisk": operate,
   "/quorumfs.v1.MaintenanceService/StartScrub": operate,
 
+  "/quorumfs.v1.RecoveryService/AcceptLostRecords": operate,
   "/quorumfs.v1.RecoveryService/CheckFiles": operate,
   "/quorumfs.v1.RecoveryService/DropConflict": operate,
   "/quorumfs.v1.RecoveryService/ListConflicts": operate,

@@ -13,6 +13,7 @@ import { isMissing, isUnreadable, systemCodeOf } from "../content/system-error.j
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import { RowCipher } from "../encryption/row-cipher.js";
 import { journalTable } from "../journal/lost-commits.js";
+import { sectorBytes } from "../lmdb/garbled-keys.js";
 import { isMetaPage, metaHeadBytes } from "../lmdb/meta-page.js";
 import type { PageFile } from "../lmdb/tree-check.js";
 import { salvageEncrypted } from "../salvage/encrypted-salvage.js";
@@ -23,7 +24,6 @@ import {
   type RowChecks,
   type SalvagedTable,
   type SalvagedTables,
-  sectorBytes,
   tableOfLeaves,
   withChanges,
 } from "../salvage/salvaged-table.js";

@@ -12,7 +12,7 @@ import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { RowCipher } from "../encryption/row-cipher.js";
 import type { TreeChange } from "../tree/node-change.js";
-import { emptyTree, OrderedTree } from "../tree/ordered-tree.js";
+import { emptyTree, OrderedTree, type TreeRows } from "../tree/ordered-tree.js";
 import { decodeRoot, encodeRoot, rootRow, rowKeyOf, rowNumberOf, type TreeRoot } from "../tree/tree-root.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
 
@@ -54,17 +54,23 @@ export class EncryptedTables implements Tables {
    * @param options.lmdb owned by this object and closed with it
    * @throws QuorumError `corrupt`
    */
-  constructor({ lmdb, keys }: { readonly lmdb: Tables; readonly keys: DataKeys }) {
+  constructor(options: { readonly lmdb: Tables; readonly keys: DataKeys } & Pick<TreeRows, "onDamage">) {
+    const { lmdb, keys, ...damage } = options;
     this.#lmdb = lmdb;
     this.#rows = this.#lmdb.table(rowsTable);
     this.#cipher = new RowCipher({ keys, salt: randomBytes(saltBytes) });
     const root = this.#readRoot();
     for (const [name, state] of root?.tables ?? []) this.#states.set(name, { ...state });
-    this.#tree = new OrderedTree({ read: (id) => this.#read(id) }, root?.treeState ?? emptyTree);
+    this.#tree = new OrderedTree({ ...damage, read: (id) => this.#read(id) }, root?.treeState ?? emptyTree);
   }
 
   get reusableBytes(): number {
     return this.#lmdb.reusableBytes;
+  }
+
+  /** Reads the whole tree. @throws QuorumError `corrupt` */
+  check(): void {
+    this.#tree.check();
   }
 
   table(name: string): Table {
@@ -183,8 +189,7 @@ export class EncryptedTables implements Tables {
     const row = this.#read(rootRow);
     const root = row && decodeRoot(row);
     if (root) return root;
-    const message =
-      "the first row of the encrypted store is damaged; move only the store's own directory away, and start the node again";
+    const message = "the first row of the encrypted store is damaged";
     throw new QuorumError({ code: "corrupt", message });
   }
 

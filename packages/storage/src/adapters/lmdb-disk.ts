@@ -15,6 +15,7 @@
 import { dirname, resolve } from "node:path";
 import { type Disk, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
 import { volumeSpace } from "@quorumfs/platform";
+import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
 import type { FrameCipher } from "../encryption/frame-cipher.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
@@ -29,6 +30,7 @@ import { JournalFile, type JournalOptions } from "./journal-file.js";
 import { appliedWrite, drainedWrite, replay, type ReplayResult, writesOf } from "./journal-replay.js";
 import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
+import { resumeRebuild } from "./rebuild-store.js";
 import { syncDirectory } from "./sync-directory.js";
 
 /** LMDB's limit with pages of 4 KiB. */
@@ -88,6 +90,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
   };
   try {
     const { keys, log, rowChecks } = options;
+    resumeRebuild(directory);
     tables = openTables({ directory, keys, log, rowChecks, onDamage });
     const start = replay(tables, { directory, keys, log });
     const journal = new JournalFile(directory, options);
@@ -103,7 +106,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     unlock();
     if (error instanceof QuorumError) throw error;
     throw new QuorumError({
-      code: isDamage(error) ? "corrupt" : "unavailable",
+      code: isDamage(error) || isUnreadable(error) ? "corrupt" : "unavailable",
       message: `cannot open the store in ${directory}: ${error instanceof Error ? error.message : String(error)}`,
       cause: error,
     });

@@ -26,7 +26,7 @@ export function checkLmdbHeader(path: string): void {
   }
   throw new QuorumError({
     code: "corrupt",
-    message: `${path} is not a store, or its header is damaged; move it away and let the node join as a new one`,
+    message: `${path} is not a store, or its header is damaged`,
   });
 }
 

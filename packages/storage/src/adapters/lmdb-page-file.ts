@@ -6,10 +6,12 @@ import {
   openSync,
   readSync,
   rmSync,
+  statSync,
   writeFileSync,
   writeSync,
 } from "node:fs";
 import { type Log, QuorumError } from "@quorumfs/core";
+import type { RowCheck } from "../lmdb/page-cache.js";
 import { findTreeDamage, type PageFile } from "../lmdb/tree-check.js";
 import { locateFlippedBit } from "../lmdb/tree-mend.js";
 
@@ -29,15 +31,15 @@ const markerPathOf = (path: string): string => `${path}.damaged`;
  *
  * @throws QuorumError `corrupt`
  */
-export function checkLmdbTrees(path: string, log?: Log): void {
+export function checkLmdbTrees(path: string, log?: Log, rowChecks?: Readonly<Record<string, RowCheck>>): void {
   const descriptor = openIfExists(path);
   if (descriptor === undefined) return;
   try {
     const { size } = fstatSync(descriptor);
-    if (size === 0 || (size > checkedAtStartBytesMax && !existsSync(markerPathOf(path)))) return;
+    if (size === 0 || !isCheckedAtStart(path)) return;
     if (size <= checkedAtStartBytesMax) warmCache(descriptor, size);
     const file = pageFile(() => descriptor);
-    const damage = findTreeDamage(file);
+    const damage = findTreeDamage(file, undefined, rowChecks);
     if (damage) {
       const flipped = locateFlippedBit(file, damage);
       if (!flipped) throw uncorrectableError(path, damage);
@@ -50,6 +52,11 @@ export function checkLmdbTrees(path: string, log?: Log): void {
   }
 }
 
+export function isCheckedAtStart(path: string): boolean {
+  const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  return size <= checkedAtStartBytesMax || existsSync(markerPathOf(path));
+}
+
 /** Makes the next start check the whole store. @returns the error to report now */
 export function markDamaged(path: string, cause: Error): QuorumError {
   try {
@@ -57,16 +64,12 @@ export function markDamaged(path: string, cause: Error): QuorumError {
   } catch {
     // If the marker cannot be written, the next run finds the damage when it reads that page.
   }
-  const message =
-    `${path} is damaged (${cause.message}); the next start checks the whole store and tries to correct it; ` +
-    "if this error returns, move only the store's own directory away, and start the node again";
+  const message = `${path} is damaged (${cause.message}); the next start checks the whole store`;
   return new QuorumError({ code: "corrupt", message, cause });
 }
 
 function uncorrectableError(path: string, cause: Error): QuorumError {
-  const message =
-    `${path} is damaged (${cause.message}): acknowledged writes may be missing from it; ` +
-    "move only the store's own directory away, and start the node again";
+  const message = `${path} is damaged (${cause.message}): acknowledged writes may be missing from it`;
   return new QuorumError({ code: "corrupt", message, cause });
 }
 

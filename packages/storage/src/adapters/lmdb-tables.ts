@@ -79,7 +79,7 @@ export class LmdbTables implements Tables {
   constructor(directory: string, { log, rowChecks = {}, onDamage }: DamageOptions = {}) {
     const path = join(directory, "data.mdb");
     checkLmdbHeader(path);
-    checkLmdbTrees(path, log);
+    checkLmdbTrees(path, log, rowChecks);
     this.#directory = directory;
     this.#root = openRoot(directory);
     try {

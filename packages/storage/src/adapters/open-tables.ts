@@ -12,6 +12,7 @@ import { volumeSpace } from "@quorumfs/platform";
 import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { EncryptedTables } from "./encrypted-tables.js";
+import { isCheckedAtStart, markDamaged } from "./lmdb-page-file.js";
 import { type DamageOptions, LmdbTables, type Tables } from "./lmdb-tables.js";
 import { isMoveComplete, MovingTables } from "./moving-tables.js";
 import { removeUnfinishedCopy, ShrinkingTables } from "./shrinking-tables.js";
@@ -45,7 +46,7 @@ export function openTables(
   else if (!hasNotice(directory) && bytesIn(directory) <= notice.length) writeNotice(directory);
   const encryptedDirectory = join(directory, "encrypted");
   mkdirSync(encryptedDirectory, { recursive: true });
-  const encrypted = encryptedTables(new ShrinkingTables(encryptedDirectory, options).start(), keys);
+  const encrypted = openEncrypted(encryptedDirectory, keys, options);
   const dropPlain = (): void => rmSync(plainDirectory, { recursive: true, force: true });
   try {
     if (!existsSync(plainDirectory) || isMoveComplete(encrypted)) {
@@ -85,9 +86,22 @@ export function keyNeededError(directory: string): QuorumError {
   return new QuorumError({ code: "permission_denied", message });
 }
 
-function encryptedTables(lmdb: Tables, keys: DataKeys): EncryptedTables {
+/** Damage to our own tree is treated like damage to LMDB's pages. */
+function openEncrypted(directory: string, keys: DataKeys, options: DamageOptions): EncryptedTables {
+  const path = join(directory, "data.mdb");
+  const isChecked = isCheckedAtStart(path);
+  const lmdb = new ShrinkingTables(directory, options).start();
+  let damage: QuorumError | undefined;
+  const onDamage = (cause: QuorumError): QuorumError => {
+    if (damage) return damage;
+    damage = markDamaged(path, cause);
+    options.onDamage?.(damage);
+    return damage;
+  };
   try {
-    return new EncryptedTables({ lmdb, keys });
+    const tables = new EncryptedTables({ lmdb, keys, onDamage });
+    if (isChecked) tables.check();
+    return tables;
   } catch (error) {
     void lmdb.close();
     throw error;

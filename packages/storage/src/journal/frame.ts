@@ -175,10 +175,9 @@ function checkedWrites(frame: Buffer, number: number): readonly FramedWrite[] {
     return [...framedWrites(frame)];
   } catch (cause) {
     if (!(cause instanceof RangeError || cause instanceof AssertionError)) throw cause;
-    const advice = "move only the store's own directory away, and start the node again";
     throw new QuorumError({
       code: "corrupt",
-      message: `frame ${number} of the journal is malformed; ${advice}`,
+      message: `frame ${number} of the journal is malformed`,
       cause,
     });
   }

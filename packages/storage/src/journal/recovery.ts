@@ -32,9 +32,7 @@ export function framesToReplay(options: {
   if (options.stopsAtGap) return frames.slice(0, gap);
   throw new QuorumError({
     code: "corrupt",
-    message:
-      `the journal has frame ${frames[gap]?.number} but not frame ${applied + 1 + gap}: acknowledged writes were lost; ` +
-      "move only the store's own directory away, and start the node again",
+    message: `the journal has frame ${frames[gap]?.number} but not frame ${applied + 1 + gap}: acknowledged writes were lost`,
   });
 }
 

@@ -21,6 +21,8 @@ export interface SoundPage {
   readonly page: TreePage;
   /** By row: the check that the row has passed under its own key. */
   readonly passed: (RowCheck | undefined)[];
+  /** Whether it has passed `checkKeysAcrossSectors`. */
+  areKeysChecked?: true;
   /** The last reading of the file in which it had these bytes. */
   reading: number;
 }

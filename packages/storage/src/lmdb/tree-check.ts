@@ -11,6 +11,9 @@
  * checksums, which cover the keys, catch those. Harmless damage, such as leaked pages, is not checked.
  */
 import { type Buffer, isUtf8 } from "node:buffer";
+import { isUnreadable } from "../content/system-error.js";
+import { checkKeysAcrossSectors } from "./garbled-keys.js";
+import type { RowCheck } from "./page-cache.js";
 import {
   type Bounds,
   compareBytes,
@@ -63,11 +66,15 @@ export interface FreePages {
  * @param commitToCheck the commit to check; default: the newest
  * @returns the damage found, or undefined
  */
-export function findTreeDamage(file: PageFile, commitToCheck?: Commit): TreeDamage | undefined {
+export function findTreeDamage(
+  file: PageFile,
+  commitToCheck?: Commit,
+  rowChecks: Readonly<Record<string, RowCheck>> = {},
+): TreeDamage | undefined {
   try {
     const commit = commitToCheck ?? newestCommit(file);
     const check = new TreeCheck(file, commit);
-    for (const [name, tree] of check.tables(commit.main)) check.table(name, tree);
+    for (const [name, tree] of check.tables(commit.main)) check.table(name, tree, rowChecks[name]);
     check.freeList(commit.free);
     return undefined;
   } catch (thrown) {
@@ -129,9 +136,10 @@ export function checkOverflowHeader(file: PageFile, value: Overflow, txn: number
   throw damage;
 }
 
-/** @throws anything that does not mean damage, such as a failed read */
+/** @throws anything that does not mean damage */
 export function damageFrom(thrown: unknown): TreeDamage {
   if (thrown instanceof TreeDamage) return thrown;
+  if (isUnreadable(thrown)) return new TreeDamage("a sector that the disk cannot read");
   // An offset was out of bounds.
   if (thrown instanceof RangeError) return new TreeDamage(`an offset out of bounds: ${thrown.message}`);
   throw thrown;
@@ -177,8 +185,11 @@ class TreeCheck {
     return tables;
   }
 
-  table(name: string, tree: Tree): void {
-    this.#check(`table ${name}`, tree, (_key, page, index) => void page.value(index));
+  table(name: string, tree: Tree, rowCheck: RowCheck | undefined): void {
+    this.#check(`table ${name}`, tree, (_key, page, index) => {
+      page.value(index);
+      if (rowCheck && index === 0) checkKeysAcrossSectors(page, rowCheck);
+    });
   }
 
   freeList(free: Tree): void {

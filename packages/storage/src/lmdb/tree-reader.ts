@@ -11,6 +11,7 @@
  * RowCheck}.
  */
 import type { Buffer } from "node:buffer";
+import { checkKeysAcrossSectors } from "./garbled-keys.js";
 import type { PageCache, RowCheck, SoundPage } from "./page-cache.js";
 import {
   checkOverflowHeader,
@@ -221,7 +222,12 @@ export class TreeReader {
     if (number > commit.lastPage) throw new TreeDamage(`a page beyond the file, ${number}`);
     const isLeaf = level === 1;
     const expected = { page: number, isLeaf, txn: commit.txn, bounds, compare: compareBytes };
-    const { page, passed } = this.#checked(expected, isScan);
+    const sound = this.#checked(expected, isScan);
+    const { page, passed } = sound;
+    if (isLeaf && this.#isIntact && !sound.areKeysChecked) {
+      checkKeysAcrossSectors(page, this.#isIntact);
+      sound.areKeysChecked = true;
+    }
     // The free list may be from an earlier commit. A page written since then may rightly reuse a free one.
     if (page.txn <= free.txn && free.pages[number] === 1) throw new TreeDamage(`page ${number} is free and in use`);
     if (!isLeaf) this.#cachedBranches += 1;

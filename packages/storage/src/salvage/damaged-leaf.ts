@@ -1,7 +1,7 @@
 /** Finds the rows of an LMDB leaf that fails its checks. `tree-page.ts` describes the layout. */
 import { Buffer } from "node:buffer";
 import { nodeHeaderBytes, overflowBytes, overflowNodeFlag, pageHeaderBytes } from "../lmdb/tree-page.js";
-import { isInRange, type LostRange, sectorBytes } from "./salvaged-table.js";
+import { isInRange, type LostRange } from "./salvaged-table.js";
 
 /** A row as it lies in its page. */
 export interface LeafNode {
@@ -47,15 +47,6 @@ export function chainedNodes(page: Buffer, range: LostRange): readonly LeafNode[
     end = start;
   }
   return nodes;
-}
-
-/**
- * How many bytes of a key lie in the same sector as its node's lengths. If those are right, that sector is good, and so
- * are these bytes, whatever has happened to the value.
- */
-export function certainKeyBytes(nodeStart: number): number {
-  const keyStart = nodeStart + nodeHeaderBytes;
-  return Math.ceil(keyStart / sectorBytes) * sectorBytes - keyStart;
 }
 
 function nodeAt(page: Buffer, start: number, range: LostRange): LeafNode | undefined {

@@ -8,10 +8,11 @@
  */
 import { Buffer } from "node:buffer";
 import { keysOneBitAway } from "../journal/flipped-bit.js";
+import { certainKeyBytes } from "../lmdb/garbled-keys.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
 import { type Commit, damageFrom, freePagesOf, metaPages, type PageFile, tablesOf } from "../lmdb/tree-check.js";
 import { compareBytes, numberAt, pageHeaderBytes, type Tree, TreePage } from "../lmdb/tree-page.js";
-import { byKey, certainKeyBytes, chainedNodes, type LeafNode, listedNodes } from "./damaged-leaf.js";
+import { byKey, chainedNodes, type LeafNode, listedNodes } from "./damaged-leaf.js";
 import {
   allKeys,
   keyAfter,
@@ -149,7 +150,10 @@ class LmdbSalvage {
       const isIntact = row && (search.check?.(row.key, row.value()) ?? true);
       // Without a check, only a sound page vouches for a key that reaches into the next sector.
       const isKeyCertain =
-        row && ((isIntact && (isComplete || search.check)) || row.key.length <= certainKeyBytes(node.start));
+        row &&
+        ((isIntact && (isComplete || search.check)) ||
+          row.key.length <= certainKeyBytes(node.start) ||
+          (isComplete && node.valueBytes === 0));
       if (row && !isIntact) this.#damage.push(`table ${search.name}: a row of page ${number} is damaged`);
       if (row && !isIntact && this.#noteIfMisplaced(search, row)) continue;
       if (!row || !isKeyCertain || Buffer.compare(row.key, start) < 0) {

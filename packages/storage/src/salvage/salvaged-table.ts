@@ -2,9 +2,6 @@
 import { Buffer } from "node:buffer";
 import type { RowCheck } from "../lmdb/page-cache.js";
 
-/** The unit in which a disk loses data. */
-export const sectorBytes = 512;
-
 export interface SalvagedRow {
   readonly key: Buffer;
   readonly value: Buffer;

@@ -19,6 +19,8 @@ const cachedMax = 2048;
 export interface TreeRows {
   /** @returns undefined if the row is missing or unreadable; a returned row may be partly damaged */
   read(id: number): Buffer | undefined;
+  /** Called if a node is damaged. @returns the error to throw */
+  onDamage?(error: QuorumError): QuorumError;
 }
 
 /** The state needed to reopen a tree. */
@@ -123,6 +125,11 @@ export class OrderedTree {
     return rows;
   }
 
+  /** Reads all nodes. @throws QuorumError `corrupt` */
+  check(): void {
+    for (let key: string | undefined = ""; key !== undefined;) key = this.#leafAt(key).upper;
+  }
+
   /** Call once all changes so far are durable. */
   markDurable(): void {
     for (const [id, node] of this.#dirtyNodes) this.#cache(id, node);
@@ -163,7 +170,7 @@ export class OrderedTree {
     if (cached) return cached;
     const row = this.#oldCache.has(id) ? undefined : this.#rows.read(id);
     const node = this.#oldCache.get(id) ?? (row && decodeNode(row));
-    if (!node) throw damagedRowError(id);
+    if (!node) throw this.#rows.onDamage?.(damagedRowError(id)) ?? damagedRowError(id);
     this.#cache(id, node);
     return node;
   }
@@ -186,9 +193,7 @@ export class OrderedTree {
 const emptyLeaf: TreeNode = { kind: "leaf", keys: [], values: [] };
 
 function damagedRowError(row: number): QuorumError {
-  const message =
-    `row ${row} of the encrypted store is damaged or missing: acknowledged writes may be missing from it; ` +
-    "move only the store's own directory away, and start the node again";
+  const message = `row ${row} of the encrypted store is damaged or missing: acknowledged writes may be missing from it`;
   return new QuorumError({ code: "corrupt", message });
 }
 

@@ -12,8 +12,8 @@ export const pageBytes = 4096;
 export const keyOf = (index: number): Buffer => Buffer.from(`${String(index * 10).padStart(6, "0")}/`.padEnd(300, "k"));
 export const keys = Array.from({ length: 160 }, (_, index) => keyOf(index));
 
-export function rowOf(key: Buffer, fill = 1): Buffer {
-  const row = Buffer.alloc(200, fill);
+export function rowOf(key: Buffer, fill = 1, bytes = 200): Buffer {
+  const row = Buffer.alloc(bytes, fill);
   row.writeUInt32LE(crc32(row.subarray(4), crc32(key)));
   return row;
 }

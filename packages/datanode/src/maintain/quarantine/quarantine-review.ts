@@ -101,7 +101,8 @@ export class QuarantineReview {
       try {
         await this.#reviewOwner(owner, pieces);
       } catch (thrown) {
-        if (lacksPages(thrown)) this.#counts.stranded += pieces.length;
+        // The pieces of a file whose record is lost wait for the operator.
+        if (lacksPages(thrown) || QuorumError.from(thrown).code === "corrupt") this.#counts.stranded += pieces.length;
         else this.#failure ??= QuorumError.from(thrown);
       }
       await this.#options.jobs.get("quarantine").yieldToClients(this.#signal);

@@ -33,6 +33,7 @@ export interface QuarantineOptions
   extends QuarantineReviewOptions, Parts<"store" | "refresh" | "setAsideStores" | "events"> {
   /** How long the cluster must have been in sync before a file that nothing needs is deleted. */
   readonly periodMs: number;
+  readonly lostRecords: { readonly count: number };
 }
 
 export class Quarantine {
@@ -168,7 +169,7 @@ export class Quarantine {
     if (!this.usage) return;
     // The operator may already know that a node is down or that a recovery has begun. Without a SuperNode, nobody does.
     await refresh().catch(noop);
-    if (isRecovering(store.view.layout)) {
+    if (isRecovering(store.view.layout) || this.#options.lostRecords.count > 0) {
       const message = "the quarantine may hold the remains of lost files; run quorumfs recover finish first";
       throw new QuorumError({ code: "precondition_failed", message });
     }

@@ -31,7 +31,7 @@ import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
 import type { Parts } from "../parts.js";
 import type { Quarantine } from "../quarantine/quarantine.js";
-import { withRetries } from "./retries.js";
+import { unlessLost, withRetries } from "./retries.js";
 
 export interface LossReportOptions extends Parts<"store" | "chunks" | "large" | "history" | "clock"> {
   readonly quarantine: Pick<Quarantine, "adoptNeeded">;
@@ -130,7 +130,7 @@ export class LossReport {
     let query: VersionQuery = { prefix: "", delimiter: "", after: "", afterVersion: undefined, limit: versionsPerPage };
     for (;;) {
       const { versions, next } = await withRetries(clock, signal, (deadlineMs) =>
-        history.list({ bucket, query, deadlineMs }, signal),
+        history.list({ bucket, query, deadlineMs, skipsLost: true }, signal),
       );
       const losses = await Promise.all(
         versions.map((version) => semaphore.run(() => this.#checkVersion(bucket, version, signal))),
@@ -160,7 +160,7 @@ export class LossReport {
   async #lostBytesOfVersion(bucket: BucketView, { path, value }: ListedVersion, signal: CancelSignal): Promise<number> {
     const { history, large, clock } = this.#options;
     const stored = await withRetries(clock, signal, (deadlineMs) =>
-      history.version({ bucket, path, deadlineMs }, blockOf(value).id, { withContent: true, signal }),
+      unlessLost(history.version({ bucket, path, deadlineMs }, blockOf(value).id, { withContent: true, signal })),
     );
     // The file has been replaced since it was listed.
     if (stored?.value.content.kind !== "manifest") return 0;

@@ -3,14 +3,15 @@ import { RecoveryServiceService } from "@quorumfs/proto";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { LossReport, type LossReportOptions } from "./loss-report.js";
+import type { LostRecords } from "./lost-records.js";
 import { type ReinstateOptions, reinstateVersions } from "./reinstate.js";
 
 export type RecoveryRoutesOptions = LossReportOptions &
-  ReinstateOptions & { readonly context: Pick<ReplicaContext, "newerLayout"> };
+  ReinstateOptions & { readonly context: Pick<ReplicaContext, "newerLayout">; readonly lostRecords: LostRecords };
 
 /** The DataNode's routes of RecoveryService. */
 export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[] {
-  const { store, context } = options;
+  const { store, context, lostRecords } = options;
   const report = new LossReport(options);
 
   // Wait for the caller's layout: under an older one, this node would report that nothing is at risk.
@@ -28,12 +29,18 @@ export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[]
   return [
     unaryRoute(RecoveryServiceService.reinstateVersions, async ({ layout, bucket }, { signal }) => {
       await waitForLayout(layout);
-      await reinstateVersions(options, bucketNamed(bucket), signal);
+      const view = bucketNamed(bucket);
+      await reinstateVersions(options, { bucket: view, isAtRisk: (path) => store.view.isAtRisk(view, path) }, signal);
+      return {};
+    }),
+    unaryRoute(RecoveryServiceService.acceptLostRecords, async (_, { principal, signal }) => {
+      await lostRecords.accept(principal, signal);
       return {};
     }),
     serverStreamRoute(RecoveryServiceService.listLostVersions, async function* ({ layout }, { signal }) {
       await waitForLayout(layout);
       for await (const file of report.lostVersions(signal)) yield { files: [file] };
+      for await (const file of lostRecords.list(signal)) yield { files: [file] };
     }),
     serverStreamRoute(RecoveryServiceService.checkFiles, async function* ({ layout, bucket }, { signal }) {
       await waitForLayout(layout);

@@ -1,5 +1,5 @@
 /**
- * A recovery can roll back or lose a versioned file's head (its current version), while the entries of newer versions
+ * A recovery, or damage to the only copy, can roll back or lose a versioned file's head (its current version), while the entries of newer versions
  * survive in other partitions. Those would be invisible, and their chunks would be collected. This makes the newest of
  * them current (PROTOCOL.md, "Recovery").
  */
@@ -9,7 +9,7 @@ import { asPromise } from "../../serve/large-files/current-file.js";
 import type { ListPage } from "../../serve/listing/lister.js";
 import { type FileRequest, noRequestId } from "../../vote/coordinator/operations.js";
 import type { Parts } from "../parts.js";
-import { withRetries } from "./retries.js";
+import { unlessLost, withRetries } from "./retries.js";
 
 export type ReinstateOptions = Parts<"store" | "lister" | "history" | "large" | "clock">;
 
@@ -24,13 +24,13 @@ const entriesPerPage = 1000;
 /** Idempotent. @throws QuorumError the errors of a listing or a write */
 export async function reinstateVersions(
   options: ReinstateOptions,
-  bucket: BucketView,
+  { bucket, isAtRisk }: { readonly bucket: BucketView; readonly isAtRisk: (path: string) => boolean },
   signal: CancelSignal,
 ): Promise<void> {
-  const { store, clock } = options;
+  const { clock } = options;
   if (!bucket.versioning) return;
   for await (const { path, blocks } of entriesOf(options, bucket, signal)) {
-    if (!store.view.isAtRisk(bucket, path)) continue;
+    if (!isAtRisk(path)) continue;
     await withRetries(clock, signal, (deadlineMs) => reinstate(options, { bucket, path, deadlineMs, blocks }, signal));
   }
 }
@@ -40,10 +40,10 @@ async function reinstate(
   { blocks, ...file }: FileRequest & FileEntries,
   signal: CancelSignal,
 ): Promise<void> {
-  const head = blockOf((await history.read(file, { withContent: false, signal }))?.value);
+  const head = blockOf((await unlessLost(history.read(file, { withContent: true, signal })))?.value);
   // Each entry records a chosen revision of the head, so a higher one proves that the head was rolled back.
   if (blocks.every(({ revision }) => revision <= head.revision)) return;
-  const entry = await history.entry(file, blocks[0].id, { withContent: true, signal });
+  const entry = await unlessLost(history.entry(file, blocks[0].id, { withContent: true, signal }));
   if (!entry) return;
   // As in S3, a "null version" is one that was written while versioning was off or suspended.
   const nullId = blocks.find(({ isNull }) => isNull)?.id;
@@ -63,7 +63,10 @@ async function* entriesOf(
   do {
     const query = { prefix: "", delimiter: "", after, limit: entriesPerPage };
     const page = await withRetries(clock, signal, (deadlineMs) =>
-      asPromise<ListPage>((done) => lister.list({ bucket: twinOf(bucket), query, deadlineMs }, done), signal),
+      asPromise<ListPage>(
+        (done) => lister.list({ bucket: twinOf(bucket), query, deadlineMs, skipsLost: true }, done),
+        signal,
+      ),
     );
     for (const listedEntry of page.files) {
       const { path } = parseEntryPath(listedEntry.path);

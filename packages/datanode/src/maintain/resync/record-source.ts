@@ -62,14 +62,15 @@ export class RecordSource {
    * changed record may appear twice.
    *
    * @throws QuorumError `invalid_argument`; what {@link PartitionGate.check} throws, also at the end if a layout
-   * changed meanwhile; `resource_exhausted`: too many callers; `corrupt`: a floor is damaged
+   * changed meanwhile; `resource_exhausted`: too many callers; `corrupt`: a floor is damaged, or records are lost
    */
   async *pull(message: PullRecordsRequest, signal: CancelSignal): AsyncGenerator<PullRecordsResponse> {
-    const { gate } = this.#options;
+    const { gate, replica } = this.#options;
     const selection = selectionOf(message.partitions);
     const after = positionOf(message);
     const versions = message.partitions.map(versionOf);
     await gate.enter(versions);
+    replica.scans.requireNothingLost();
     if (!after && (yield* this.#listRecent(selection)) && message.recentOnly) return;
     const slot = this.#scanSlots.acquire(1, signal);
     try {

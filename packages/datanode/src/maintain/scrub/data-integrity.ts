@@ -92,6 +92,11 @@ export class DataIntegrity {
     this.#options.conditions.found("record", this.#nameOf({ bucket, path }));
   }
 
+  /** Tries all damaged records again, without waiting for the next retry. */
+  async repairRecords(): Promise<void> {
+    await this.#repairRecords(new AbortController().signal);
+  }
+
   damagedPiecesOf(chunk: ChunkKey): readonly ChunkKey[] {
     return [...this.ledger.pending("chunk", chunkKeyBytes(chunk))].flat().flatMap((key) => chunkKeyOf(key) ?? []);
   }

@@ -37,6 +37,8 @@ export interface ListRequest {
   readonly query: ListQuery;
   /** Also lists tombstones with a version block, such as delete markers. */
   readonly withMarkers?: boolean;
+  /** Leaves out the files whose only records are lost, instead of failing with `corrupt`. */
+  readonly skipsLost?: boolean;
   /** The listing ends with this path. */
   readonly until?: string;
   /** The deadline, on the monotonic clock. */
@@ -154,7 +156,7 @@ export class Lister {
     { request, signal }: PageDraft,
     range: Pick<RangeQuery, "after" | "delimiter" | "keys">,
   ): Promise<MergedRange & Pick<RangeYield, "keysRead">> {
-    const { bucket, query, deadlineMs, withMarkers = false } = request;
+    const { bucket, query, deadlineMs, withMarkers = false, skipsLost } = request;
     const { store, ranges, clock } = this.#options;
     for (let pauseMs: number = layoutPauseMs.first; ; pauseMs = Math.min(2 * pauseMs, layoutPauseMs.longest)) {
       const { view } = store;
@@ -168,6 +170,7 @@ export class Lister {
           bucket,
           prefix,
           withMarkers,
+          skipsLost,
           deadlineMs,
           signal,
         });
@@ -210,13 +213,16 @@ export class Lister {
     await Promise.all(Array.from({ length: Math.min(readsAtOnceMax, paths.length) }, worker));
   }
 
-  #read(path: string, { bucket, deadlineMs, withMarkers = false }: ListRequest): Promise<ListedFile | undefined> {
+  #read(
+    path: string,
+    { bucket, deadlineMs, withMarkers = false, skipsLost }: ListRequest,
+  ): Promise<ListedFile | undefined> {
     return new Promise((resolve, reject) => {
       const request = { bucket, path, deadlineMs, withContent: false, consistency: "linearizable" } as const;
       this.#options.coordinator.read({ ...request, withTombstone: withMarkers }, (error, result) => {
         const value = result?.value;
         if (value) resolve(value.kind === "live" || hasBlock(value) ? { path, value } : undefined);
-        else if (error?.code === "not_found") resolve(undefined);
+        else if (error?.code === "not_found" || (skipsLost && error?.code === "corrupt")) resolve(undefined);
         else reject(QuorumError.from(error));
       });
     });

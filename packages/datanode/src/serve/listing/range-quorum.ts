@@ -41,6 +41,7 @@ export interface RangeQuery {
   readonly delimiter: string;
   /** See `RangeRequest.withMarkers`. */
   readonly withMarkers: boolean;
+  readonly skipsLost?: boolean | undefined;
   /** How many stored paths the range should span. Each node is asked for its share of them. */
   readonly keys: number;
   /** The deadline, on the monotonic clock. */
@@ -121,6 +122,8 @@ class RangeRound {
   #hasHedged = false;
   /** Some node has a newer layout. */
   #isOutdated = false;
+  /** Why a node has refused a range in which it has lost records. */
+  #lossError: QuorumError | undefined;
   #ended = false;
   #cancelHedge: (() => void) | undefined;
   readonly #onAbort = (): void => {
@@ -187,7 +190,9 @@ class RangeRound {
         this.#finishIfDecided();
       },
       (thrown: unknown) => {
-        const { code, message } = QuorumError.from(thrown);
+        const error = QuorumError.from(thrown);
+        const { code, message } = error;
+        if (code === "corrupt") this.#lossError = error;
         if (code === "precondition_failed") this.#isOutdated = true;
         if (this.#options.isLocal(node)) this.#resolveLocalRows(undefined);
         this.#failures.push({ node, reason: message });
@@ -198,9 +203,9 @@ class RangeRound {
   }
 
   async #pageOf(node: NodeId, takesSharedVotes: boolean): Promise<RangePage> {
-    const { bucket, prefix, after, delimiter, withMarkers, view, deadlineMs } = this.#query;
+    const { bucket, prefix, after, delimiter, withMarkers, skipsLost, view, deadlineMs } = this.#query;
     const limit = rowsToRequest(this.#shareOf(node), this.#query);
-    const range = { bucket: bucket.id, prefix, after, delimiter, withMarkers, limit };
+    const range = { bucket: bucket.id, prefix, after, delimiter, withMarkers, limit, ...(skipsLost && { skipsLost }) };
     const { scans, context, isLocal, peers, latency, clock } = this.#options;
     if (isLocal(node)) {
       await checkRangeLayout(context, view.layoutNumber);
@@ -268,6 +273,7 @@ class RangeRound {
   }
 
   #shortfallError(voters: Electorate): QuorumError {
+    if (this.#lossError && voters.groups[0]?.members.length === 1) return this.#lossError;
     const { needed, got } = quorumShortfall(voters, "read", (node) => this.#pages.has(node));
     const nodes = this.#failures.filter(({ node }) => voters.members.some((member) => member === node));
     const nodeReasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");

@@ -169,14 +169,15 @@ export class VersionHistory {
       bucket,
       query,
       deadlineMs,
-    }: { readonly bucket: BucketView; readonly query: VersionQuery; readonly deadlineMs: number },
+      skipsLost = false,
+    }: Pick<ListRequest, "bucket" | "deadlineMs" | "skipsLost"> & { readonly query: VersionQuery },
     signal: CancelSignal,
   ): Promise<VersionPage & { readonly unfinished: readonly string[] }> {
     const { after: path, afterVersion, limit } = query;
     const isWithinFile = afterVersion !== undefined && path.startsWith(query.prefix) && !commonPrefixOf(path, query);
     const [resumedFile, laterFiles] = await Promise.all([
       isWithinFile ? this.read({ bucket, path, deadlineMs }, { withContent: false, signal }) : undefined,
-      this.#page({ bucket, query, deadlineMs, withMarkers: true }, signal),
+      this.#page({ bucket, query, deadlineMs, withMarkers: true, skipsLost }, signal),
     ]);
     const head = resumedFile?.value;
     const resumedHeads: ListedFile[] = head ? [{ path, value: head }] : [];
@@ -193,7 +194,10 @@ export class VersionHistory {
       const after = entryPath(first.path, head ? id : Number.MAX_SAFE_INTEGER);
       // No entry has the id 0, so its path comes after all of a file's entries.
       const until = entryPath(last.path, 0);
-      entries = await this.#page({ bucket: twinOf(bucket), query: { ...query, after }, until, deadlineMs }, signal);
+      entries = await this.#page(
+        { bucket: twinOf(bucket), query: { ...query, after }, until, deadlineMs, skipsLost },
+        signal,
+      );
     }
     for (const file of heads.files) checkVersioningIsKnown(bucket, file.path, file.value);
     const unfinished = heads.files.filter(({ value }) => blockOf(value).pending).map((file) => file.path);

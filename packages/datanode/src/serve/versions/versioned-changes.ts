@@ -20,6 +20,7 @@ import {
   entryRemoval,
   entryWrite,
   expiryTimeMs,
+  isTwinBucketId,
   KeyedQueue,
   type Log,
   noop,
@@ -41,6 +42,7 @@ import {
   type CancelOperation,
   type Done,
   type FileRequest,
+  mayReplaceLost,
   type MutateResult,
   type MutateRequest,
   noRequestId,
@@ -76,6 +78,9 @@ interface RunningChange extends ChangeRequest {
   readonly signal: CancelSignal;
   /** Also set once a vote of this change has ended with an unknown outcome. */
   mayHaveRun: boolean;
+  /** Set once the head has turned out to be lost. */
+  replacesLost?: boolean;
+  condition: ChangeRequest["condition"];
 }
 
 // The same limits as for the mutations of other files.
@@ -163,10 +168,10 @@ export class VersionedChanges {
   }
 
   async #change(run: RunningChange): Promise<VersionChangeResult> {
-    const { coordinator, history, clock, random } = this.#options;
+    const { coordinator, clock, random } = this.#options;
     const { signal } = run;
     if (clock.nowMs() >= run.deadlineMs) throw unavailable("timed out behind earlier changes to the file; try again");
-    let head = (coordinator.guess(run) ?? (await history.read(run, { withContent: true, signal })))?.value;
+    let head = (coordinator.guess(run) ?? (await this.#readHead(run)))?.value;
     for (let attempt = 1; ; attempt += 1) {
       const changed = await this.#attempt(run, head);
       if (changed) return changed;
@@ -174,9 +179,23 @@ export class VersionedChanges {
       if (attempt > 1) await pause(clock, random.fraction() * backOffMs * 2 ** attempt, signal);
       // Use an identity round: a read could keep missing a half-written value that the vote keeps finding.
       const { bucket, path, deadlineMs, tracer } = run;
-      const file = { bucket, path, deadlineMs, tracer };
+      const file = { bucket, path, deadlineMs, tracer, replacesLost: run.replacesLost === true };
       head = (await asPreparatoryRound(asPromise<SettleResult>((done) => coordinator.settle(file, done), signal)))
         .value;
+    }
+  }
+
+  /** A new version may replace a head that is lost. The older versions then continue below it. */
+  async #readHead(run: RunningChange): Promise<{ readonly value: Value } | undefined> {
+    const { change, condition, signal } = run;
+    try {
+      return await this.#options.history.read(run, { withContent: true, signal });
+    } catch (thrown) {
+      const mayReplace = change.kind === "reinstate" || mayReplaceLost(change.kind, condition);
+      if (QuorumError.from(thrown).code !== "corrupt" || !mayReplace) throw thrown;
+      run.replacesLost = true;
+      run.condition = { kind: "none" };
+      return undefined;
     }
   }
 
@@ -292,7 +311,9 @@ export class VersionedChanges {
     intent: Update,
     { seenVersion = 0, signal }: { readonly seenVersion?: number; readonly signal: CancelSignal },
   ): Promise<UpdateResult> {
-    const request = { bucket, path, deadlineMs, tracer, intent, seenVersion, ...idempotentParams };
+    // An entry is a copy of what the head has decided, so a lost one may be written again.
+    const replacesLost = isTwinBucketId(bucket.id);
+    const request = { bucket, path, deadlineMs, tracer, intent, seenVersion, replacesLost, ...idempotentParams };
     return asPreparatoryRound(
       asPromise<UpdateResult>((done) => this.#options.coordinator.update(request, done), signal),
     );

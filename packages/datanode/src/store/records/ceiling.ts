@@ -24,13 +24,18 @@ export class Ceiling {
   #isStored: boolean;
 
   /** @param options.highestFloor undefined if a floor is unreadable */
-  constructor(options: { readonly disk: Disk; readonly highestFloor: number | undefined }) {
+  constructor(options: { readonly disk: Pick<Disk, "table">; readonly highestFloor: number | undefined }) {
     const { disk, highestFloor } = options;
     this.#table = disk.table("replica");
     const row = this.#table.get(rowKey);
     const storedCounter = row && decode(asBuffer(row));
     this.#isStored = storedCounter !== undefined;
     this.#counter = storedCounter ?? ceilingOf(highestPromiseIn(disk), highestFloor);
+  }
+
+  static isStoredIn(disk: Pick<Disk, "table">): boolean {
+    const row = disk.table("replica").get(rowKey);
+    return row !== undefined && decode(asBuffer(row)) !== undefined;
   }
 
   /** Undefined if the ceiling is lost and an unreadable record prevents rebuilding it. */
@@ -59,6 +64,10 @@ export class Ceiling {
   }
 }
 
+export function ceilingWrite(disk: Pick<Disk, "table">, counter: number): TableWrite {
+  return { table: disk.table("replica"), key: rowKey, value: encode(counter) };
+}
+
 const noWrites: readonly TableWrite[] = Object.freeze([]);
 
 function ceilingOf(highest: number | undefined, highestFloor: number | undefined): number | undefined {
@@ -67,7 +76,7 @@ function ceilingOf(highest: number | undefined, highestFloor: number | undefined
 }
 
 /** @returns undefined if any row is unreadable */
-function highestPromiseIn(disk: Disk): number | undefined {
+function highestPromiseIn(disk: Pick<Disk, "table">): number | undefined {
   let highest = 0;
   for (const { key, value } of disk.table("records").range(wholeRange)) {
     const record = openRecord({ seed: keySeed(key) }, asBuffer(value));

@@ -16,7 +16,7 @@ export interface FileState {
   /** A promise higher than the record's, stored in its own row; `unread` until it is first needed. */
   promise: Ballot | "none" | "unread";
   /** Set if the stored state fails its checksum. The replica abstains until a vote above the ceiling replaces it. */
-  forgotten: Forgotten | undefined;
+  forgotten: (Forgotten & { /** It has no row, but lies in a lost range. */ readonly hasNoRow?: true }) | undefined;
   /** Content of `record` that belongs in the contents table, held here until it is durable. */
   unsyncedContent: Uint8Array | undefined;
   /** Floor of an erasure that is not durable yet. */

@@ -17,6 +17,7 @@ import { asBuffer } from "./as-buffer.js";
 import type { Ceiling } from "./ceiling.js";
 import type { FileState } from "./file-state.js";
 import { GenerationCache } from "./generation-cache.js";
+import { LostRanges } from "./lost-ranges.js";
 import { type MisplacedRow, misplacedRows } from "./misplaced-row.js";
 import { encodePromise, openPromise } from "./promise-row.js";
 import { noRecordListener, type RecordChanges } from "./record-changes.js";
@@ -48,6 +49,7 @@ export class FileTable {
   readonly #contents: Table;
   /** Promises above those in the records; see `promise-row.ts`. */
   readonly promises: Table;
+  readonly lost: LostRanges;
   /** An upper bound on the rows in `promises`, including pending ones. While it is 0, lookups are skipped. */
   #promiseCount: number;
   /** Files with unfinished batches are pinned, because the disk does not reflect their current state. */
@@ -69,6 +71,7 @@ export class FileTable {
     this.records = options.disk.table("records");
     this.#contents = options.disk.table("contents");
     this.promises = options.disk.table("promises");
+    this.lost = new LostRanges(options.disk);
     this.#promiseCount = this.promises.count();
     this.#tombstones = new TombstoneIndex(options.disk);
     this.#ceiling = options.ceiling;
@@ -105,6 +108,7 @@ export class FileTable {
       lastBatch: undefined,
     };
     if (bytes && !record) this.#markForgotten(state);
+    else if (!bytes && this.lost.has(key.bytes)) state.forgotten = { ceiling: this.#ceiling.counter, hasNoRow: true };
     else if (record && record.bytes.length <= cachedBytesMax) this.#cache.offer(state.name, state);
     return state;
   }
@@ -144,9 +148,19 @@ export class FileTable {
     return content;
   }
 
+  /** Whether the file has a live value whose content is damaged. */
+  lacksContent(file: FileState): boolean {
+    return file.record?.isTombstone === false && this.contentOf(file) === undefined;
+  }
+
   /** Stores a file's new register, derived from {@link registerOf}. @returns the writes to commit */
   store(file: FileState, register: Register): readonly TableWrite[] {
     const ceilingWrites = this.#ceiling.cover(register.promised.counter);
+    if (file.forgotten && !hasValue(register)) {
+      // The file stays lost until its vote. If this promise is forgotten meanwhile, the ceiling covers it.
+      file.forgotten = { ...file.forgotten, promised: register.promised };
+      return ceilingWrites;
+    }
     const writes =
       hasValue(register) && !isPromiseOnlyChange(file, register)
         ? this.#storeRecord(file, register)
@@ -240,6 +254,15 @@ export class FileTable {
     });
   }
 
+  /** Call once the removal of the lost ranges is durable, with floors of at least `floor`. */
+  onLostRangesRemoved(floor: number): void {
+    this.lost.clear();
+    this.#cache.deleteWhere(
+      ({ forgotten, unsynced }) =>
+        forgotten?.hasNoRow === true && unsynced === 0 && (forgotten.promised?.counter ?? 0) <= floor,
+    );
+  }
+
   /** Caches a file even if that evicts others, unless its record is too large. */
   keep(file: FileState): void {
     if (!isLarge(file)) this.#cache.set(file.name, file);
@@ -296,7 +319,7 @@ export class FileTable {
     if (tableContent || before?.contentInTable === true || file.forgotten) {
       writes.push({ table: this.#contents, key: key.bytes, value: tableContent });
     }
-    if (file.forgotten) this.#changes.invalidated();
+    if (file.forgotten && !file.forgotten.hasNoRow) this.#changes.invalidated();
     file.record = record;
     file.forgotten = undefined;
     file.unsyncedContent = tableContent;

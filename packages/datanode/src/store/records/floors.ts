@@ -19,7 +19,7 @@ export class Floors {
   /** Partitions whose floor is unreadable. The replica abstains for their files. */
   readonly #damagedPartitions = new Set<number>();
 
-  constructor(disk: Disk) {
+  constructor(disk: Pick<Disk, "table">) {
     this.#table = disk.table("floors");
     for (const { key, value } of this.#table.range({ start: new Uint8Array(keyBytes) })) {
       const partition = Buffer.from(key).readUInt32BE(0);

@@ -21,6 +21,8 @@ export interface RangeRequest {
   readonly delimiter?: string;
   /** The caller lists tombstones with a version block too, so they end a common prefix as a live file does. */
   readonly withMarkers?: boolean | undefined;
+  /** Passes over lost records instead of failing. */
+  readonly skipsLost?: boolean | undefined;
   /** Maximum number of records, 1 to {@link rangeLimitMax}. */
   readonly limit: number;
 }

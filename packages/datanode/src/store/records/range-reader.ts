@@ -10,11 +10,13 @@ import {
   commonPrefixOf,
   invalidArgument,
   type ListQuery,
+  QuorumError,
   type Table,
   zeroBallot,
 } from "@quorumfs/core";
 import { asBuffer } from "./as-buffer.js";
 import type { DamagedFile } from "./file-table.js";
+import { type LostRanges, pathsOf } from "./lost-ranges.js";
 import {
   type RangeRequest,
   rangeLimitMax,
@@ -48,6 +50,7 @@ const entryBytes = 112;
 
 export interface RangeReaderOptions {
   readonly records: Table;
+  readonly lost?: Pick<LostRanges, "all" | "overlapping">;
   readonly clock: Clock;
   /** Highest ballot known to be chosen for a file. */
   readonly committedOf: (bucket: BucketId, path: string) => Ballot | undefined;
@@ -73,6 +76,8 @@ interface PageDraft {
   readonly bucket: BucketId;
   readonly rollUp: Pick<ListQuery, "prefix" | "delimiter">;
   readonly withMarkers: boolean;
+  /** Whether a gap between two rows may hide lost records. */
+  readonly checksGaps: boolean;
   readonly limit: number;
   readonly rows: RangeRows;
   /** Approximate size of the rows in a message. */
@@ -86,14 +91,15 @@ export class RangeReader {
     this.#options = options;
   }
 
-  /** @throws QuorumError `invalid_argument`: a limit out of bounds */
+  /** @throws QuorumError `invalid_argument`: a limit out of bounds; `corrupt`: the page would pass over lost records */
   async page(request: RangeRequest): Promise<StoredPage> {
     const { bucket, prefix, after, delimiter = "", withMarkers = false, limit } = request;
     if (!Number.isInteger(limit) || limit < 1 || limit > rangeLimitMax) {
       throw invalidArgument(`limit must be from 1 to ${rangeLimitMax}, got ${limit}`);
     }
     const rows = new RangeRows({ bucket, limit, committedOf: (path) => this.#committedOf(bucket, path) });
-    const draft: PageDraft = { bucket, rollUp: { prefix, delimiter }, withMarkers, limit, rows, bytes: 0 };
+    const checksGaps = (this.#options.lost?.all.length ?? 0) > 0 && request.skipsLost !== true;
+    const draft: PageDraft = { bucket, rollUp: { prefix, delimiter }, withMarkers, checksGaps, limit, rows, bytes: 0 };
     let range: KeyRange | undefined = prefixRange(bucket, prefix);
     if (after !== "") range = rangeAfterPath(range, bucket, after);
     for (;;) {
@@ -160,6 +166,7 @@ export class RangeReader {
     const { bucket, rollUp, withMarkers, rows } = draft;
     let rangeAfterSkip: KeyRange | undefined;
     let skippedRows = 0;
+    let gapStart = range.start;
     for (const row of this.#options.records.range({ ...range, reuseBuffer: true })) {
       const key = asBuffer(row.key);
       if (rangeAfterSkip && Buffer.compare(key, rangeAfterSkip.start) < 0) {
@@ -167,17 +174,29 @@ export class RangeReader {
         if (skippedRows === skippedRowsMax) return rangeAfterSkip;
         continue;
       }
+      if (draft.checksGaps) this.#checkGap(bucket, gapStart, key);
       const record = this.#open(key, asBuffer(row.value));
       const mayRollUp =
         rollUp.delimiter !== "" && record && (!record.isTombstone || (withMarkers && record.isVersioned));
       const commonPrefix = mayRollUp ? commonPrefixOf(pathOfKey(key), rollUp) : undefined;
       rangeAfterSkip = commonPrefix === undefined ? undefined : rangeAfterPrefix(range, bucket, commonPrefix);
       skippedRows = 0;
+      if (draft.checksGaps) gapStart = (rangeAfterSkip ?? rangeAfterKey(range, key)).start;
       rows.add(key, record, rangeAfterSkip !== undefined);
       draft.bytes += key.length + entryBytes + (record?.attributesMessageBytes ?? 0);
       if (rows.count === stopAtCount || isFull(draft)) return rangeAfterSkip ?? rangeAfterKey(range, key);
     }
+    if (draft.checksGaps) this.#checkGap(bucket, gapStart, range.end);
     return undefined;
+  }
+
+  #checkGap(bucket: BucketId, start: Buffer, end: Buffer | undefined): void {
+    const range = this.#options.lost?.overlapping(start, end);
+    if (!range) return;
+    const { from, to } = pathsOf(range, bucket);
+    const place = `from ${from === "" ? "the start" : JSON.stringify(from)} to ${to === undefined ? "the end" : JSON.stringify(to)}`;
+    const message = `damage has destroyed records ${place} of this bucket, so the listing would be incomplete; see quorumfs recover report`;
+    throw new QuorumError({ code: "corrupt", message });
   }
 
   #toScannedEntry({ bucket, path, key, value }: Row): ScannedEntry {

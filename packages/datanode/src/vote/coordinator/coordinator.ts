@@ -35,6 +35,7 @@ import {
   type Done,
   type FileRequest,
   type ReadResult,
+  mayReplaceLost,
   type MutateResult,
   type MutateRequest,
   noRequestId,
@@ -137,7 +138,9 @@ export class Coordinator {
       requestId,
       tracer,
       mayHaveRun,
-      machineFor: (place, mayHaveRunNow) => this.#createMutation(request, place, { file, mayHaveRun: mayHaveRunNow }),
+      mayReplaceLost: mayReplaceLost(request.intent.kind, request.condition),
+      machineFor: (place, mayHaveRunNow, isLost) =>
+        this.#createMutation(request, place, { file, mayHaveRun: mayHaveRunNow, isLost }),
       onEnd: (end) => {
         this.#deadlines.forget(slot);
         this.#keepPromise(file, end);
@@ -236,7 +239,7 @@ export class Coordinator {
   #createMutation(
     request: ChangeRequest,
     place: FilePlace,
-    attempt: { readonly file: string; readonly mayHaveRun: boolean },
+    attempt: { readonly file: string; readonly mayHaveRun: boolean; readonly isLost: boolean },
   ): Mutation {
     const { self, replica, clock } = this.#options;
     const { intent, condition, requestId, mayBeRepeated, seenVersion, bucket, path } = request;
@@ -250,7 +253,9 @@ export class Coordinator {
       voters: isTransfer ? transferVoters(place.voters) : place.voters,
       self: self.proposer,
       intent: intent.kind === "identity" ? { ...intent, transfer: isTransfer } : intent,
-      condition,
+      // A lost file counts as one that exists, so that it can be deleted.
+      condition: attempt.isLost ? { kind: "none" } : condition,
+      replacesLost: attempt.isLost || request.replacesLost,
       requestId,
       mayHaveRun: attempt.mayHaveRun,
       mayBeRepeated,

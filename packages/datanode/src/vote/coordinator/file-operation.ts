@@ -11,6 +11,7 @@ import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
 import type { Expiring } from "./deadlines.js";
 import type { OperationTracer } from "../../observe/tracing/operation-tracer.js";
 import { OperationRun } from "./operation-run.js";
+import { lostFileError } from "./outcome-errors.js";
 import type { Hedges } from "./hedges.js";
 import type { Pauses } from "./pauses.js";
 import type { VoteLinks } from "./vote-links.js";
@@ -44,8 +45,10 @@ export interface FileOperationOptions<Outcome> {
   readonly tracer?: OperationTracer | undefined;
   /** Whether an attempt before this operation may have taken effect. */
   readonly mayHaveRun: boolean;
+  /** Whether it is tried again if the file's only replica has lost it. Otherwise it then fails with `corrupt`. */
+  readonly mayReplaceLost?: boolean;
   /** Creates the core state machine for one attempt. */
-  readonly machineFor: (place: FilePlace, mayHaveRun: boolean) => RegisterOperation<Outcome>;
+  readonly machineFor: (place: FilePlace, mayHaveRun: boolean, isLost: boolean) => RegisterOperation<Outcome>;
   /** Called once. */
   readonly onEnd: (end: OperationEnd<Outcome>) => void;
 }
@@ -62,6 +65,7 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
   #attempts = 0;
   /** Whether any attempt may have taken effect, including one under an older layout. */
   #mayHaveRun: boolean;
+  #isLost = false;
 
   constructor(context: OperationContext, options: FileOperationOptions<Outcome>) {
     this.#context = context;
@@ -89,7 +93,7 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
     this.#state = "running";
     this.#attempts += 1;
     this.#run = new OperationRun<Outcome>({
-      machine: machineFor(place, this.#mayHaveRun),
+      machine: machineFor(place, this.#mayHaveRun, this.#isLost),
       target: { bucket: bucket.id, path, layout: place.layout },
       requestId,
       links,
@@ -142,9 +146,21 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
       this.#fail("unknown_outcome", "the layout changed during the vote, so the change may or may not take effect");
       return;
     }
+    const holders = place.voters.groups[0]?.members;
+    if (hadNoEffect && holders?.length === 1 && holders[0] === this.#run?.damagedNode) return this.#onLost();
     this.#state = "ended";
     if (outcome.kind === "contended") this.#context.votes.of(this.#options.operation).contended += 1;
     this.#options.onEnd({ outcome, place, layoutNumber });
+  }
+
+  #onLost(): void {
+    const { bucket, path, mayReplaceLost } = this.#options;
+    if (mayReplaceLost && !this.#isLost) {
+      this.#isLost = true;
+      return this.start();
+    }
+    this.#state = "ended";
+    this.#options.onEnd({ error: lostFileError(`${bucket.name}/${path}`) });
   }
 
   async #followLayout(layout: number): Promise<void> {

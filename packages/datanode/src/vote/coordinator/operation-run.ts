@@ -40,6 +40,8 @@ export interface RunOptions<Outcome> {
 
 /** Performs the effects of one core state machine, and feeds the results back to it. */
 export class OperationRun<Outcome> {
+  /** The last replica that has abstained because its record or content is damaged. */
+  damagedNode: NodeId | undefined;
   readonly #options: RunOptions<Outcome>;
   #ended = false;
   /** Whether a vote that may change the file has been sent. */
@@ -223,6 +225,7 @@ export class OperationRun<Outcome> {
       this.#perform(machine.onFailure(round, node, reason));
       return;
     }
+    if (reply.kind === "corrupt") this.damagedNode = node;
     if (reply.kind === "state") {
       if (!contentMatches(reply)) {
         links.reportDamage(node, target);

@@ -46,6 +46,14 @@ export interface MutateRequest extends FileRequest {
   readonly origin?: VersionOrigin | undefined;
   /** For a put into a bucket with Object Lock. */
   readonly lock?: VersionLock | undefined;
+  /** Takes a value that the file's only replica has lost for none. {@link mayReplaceLost} implies it. */
+  readonly replacesLost?: boolean;
+}
+
+/** Whether a change would be made whatever the file held, so that it does not matter if that is lost. */
+export function mayReplaceLost(kind: string, condition: Condition): boolean {
+  if (kind === "delete") return condition.kind === "none" || condition.kind === "exists";
+  return kind === "put" && condition.kind === "none";
 }
 
 /**
@@ -100,6 +108,8 @@ export interface SettleRequest extends FileRequest {
    * partition is not moving, it is an ordinary round; `place` shows which it was.
    */
   readonly via?: "transfer";
+  /** See {@link MutateRequest.replacesLost}. */
+  readonly replacesLost?: boolean;
 }
 
 /** The value that an identity round found and made chosen; undefined if the file never existed. */

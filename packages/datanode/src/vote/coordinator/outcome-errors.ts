@@ -109,6 +109,18 @@ export function deleteMarkerError(file: string, marker: VersionBlock): QuorumErr
   return failure("not_found", `${file} was deleted: version ${deleteMarker} is a delete marker`, { deleteMarker });
 }
 
+/** The error for a file whose only replica has lost its record or its content. */
+export function lostFileError(file: string): QuorumError {
+  // The path of an older version goes on after a NUL.
+  const [name, version] = file.split("\0");
+  const subject = version === undefined ? name : `an older version of ${name}`;
+  return failure(
+    "corrupt",
+    `damage has destroyed what the only copy knew of ${subject}, which may have existed; ` +
+      "write it again without a condition, delete it, or see quorumfs recover report",
+  );
+}
+
 export function fileNotFound(file: string): QuorumError {
   return failure("not_found", `${file} does not exist`);
 }

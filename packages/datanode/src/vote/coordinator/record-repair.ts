@@ -65,6 +65,8 @@ export class RecordRepair {
     try {
       await this.#round(bucket, file.path);
     } catch (thrown) {
+      // No other replica has anything to offer, and what is left of the record still serves listings.
+      if (place?.voters.members.length === 1) return "failed";
       if (!(await replica.abandon(file))) throw thrown;
       await this.#roundWithoutOwnVote(bucket, file);
     }

@@ -300,6 +300,11 @@ export class LocalReplica {
 
   #decide(file: FileState, request: ReplicaRequest): ReplicaStep {
     const floor = this.#floorOf(file);
+    const { files } = this.#state;
+    // Without its tombstone, the file would count as lost again.
+    if (request.kind === "erase" && files.lost.has(file.key.bytes)) return { reply: { kind: "ok" } };
+    const isOnlyCopy = request.kind === "prepare" && request.replacesLost && this.#state.isOnlyCopy(file.partition);
+    if (isOnlyCopy && files.lacksContent(file)) files.abandon(file);
     let register =
       request.kind === "accept"
         ? this.#state.files.ballotsOf(file)
@@ -321,7 +326,7 @@ export class LocalReplica {
     }
     const erased = floor === 0 ? 0 : this.#state.erasures.highestOf(file);
     return answer(
-      { register, forgotten, floor, counterBase, erased, committed: this.#committedOf(file.name) },
+      { register, forgotten, isOnlyCopy, floor, counterBase, erased, committed: this.#committedOf(file.name) },
       request,
     );
   }

@@ -77,7 +77,7 @@ export function rangePageFromWire(message: RangeReadResponse, localRows?: RangeR
 
 /** @throws QuorumError `invalid_argument` */
 export function rangeRequestFromWire(message: RangeReadRequest): RangeRequest {
-  const { bucket, prefix, after, delimiter, withMarkers, limit } = message;
+  const { bucket, prefix, after, delimiter, withMarkers, skipsLost, limit } = message;
   // In a twin bucket, the paths of a file's older versions start with the file's path and a NUL.
   checkPrefix(isTwinBucketId(bucket) && prefix.endsWith("\0") ? prefix.slice(0, -1) : prefix);
   return {
@@ -86,6 +86,7 @@ export function rangeRequestFromWire(message: RangeReadRequest): RangeRequest {
     after: checkAfter(after),
     delimiter: checkPrefix(delimiter),
     withMarkers,
+    skipsLost,
     limit,
   };
 }

@@ -1,4 +1,5 @@
 import type { Log } from "@quorumfs/core";
+import type { LostRange } from "@quorumfs/storage";
 import { nameOf } from "../../store/records/file-name.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { recordKey } from "../../store/records/record-key.js";
@@ -18,6 +19,41 @@ export class ReplicaRepair {
   constructor(state: ReplicaState, log: Log) {
     this.#state = state;
     this.#log = log;
+  }
+
+  get lostRanges(): readonly LostRange[] {
+    return this.#state.files.lost.all;
+  }
+
+  /** Whether this node is the only replica of any partition. */
+  get hasOnlyCopies(): boolean {
+    return this.#state.partitions.some((partition) => this.#state.isOnlyCopy(partition));
+  }
+
+  /** Whether the file has no record, and lies in a range in which records were lost. */
+  isInLostRange({ bucket, path }: DamagedFile): boolean {
+    return this.#state.holds(bucket, path) && this.#state.fileOf(bucket, path).forgotten?.hasNoRow === true;
+  }
+
+  /** Whether this node is the file's only replica, and has lost its record or its content. */
+  isLost({ bucket, path }: DamagedFile): boolean {
+    const state = this.#state;
+    if (!state.holds(bucket, path) || !state.isOnlyCopy(state.partitionOf(bucket, path))) return false;
+    const file = state.fileOf(bucket, path);
+    return file.forgotten !== undefined || state.files.lacksContent(file);
+  }
+
+  /** From now on, a file without a record does not exist. No later one gets the version number of a lost one. */
+  async forgetLostRanges(): Promise<void> {
+    const { files, floors, batches, partitions, ceiling } = this.#state;
+    if (files.lost.all.length === 0) return;
+    const floor = ceiling.counter ?? 0;
+    await batches.commitInOrder([...partitions.map((each) => floors.raise(each, floor)), ...files.lost.removals()]);
+    for (const partition of partitions) {
+      floors.onDurable(partition, floor);
+      this.#state.erasures.noteAny(partition, floor);
+    }
+    files.onLostRangesRemoved(floor);
   }
 
   /** Rereads the file from disk. If it was forgotten and is readable now, the node votes on it again. */

@@ -53,6 +53,7 @@ export class ReplicaScans {
     };
     this.#ranges = new RangeReader({
       ...source,
+      lost: state.files.lost,
       committedOf: (bucket, path) => state.committed.get(nameOf(bucket, path)),
       highestFloor: () => state.floors.highest,
     });
@@ -135,5 +136,17 @@ export class ReplicaScans {
   async *survey(request: SurveyRequest): AsyncIterable<readonly SurveyedRecord[]> {
     await this.#state.batches.settled();
     yield* this.#ranges.survey(request);
+  }
+
+  /**
+   * Call it before records are listed for another node, which would take a lost one for one that never existed.
+   *
+   * @throws QuorumError `corrupt`
+   */
+  requireNothingLost(): void {
+    if (this.#state.files.lost.all.length === 0) return;
+    const message =
+      "this DataNode has lost records, and hands none over until that is accepted; see quorumfs recover report";
+    throw new QuorumError({ code: "corrupt", message });
   }
 }

@@ -1,4 +1,6 @@
 import {
+  assignmentAt,
+  assignmentsOf,
   type Ballot,
   type BucketId,
   type Clock,
@@ -87,6 +89,19 @@ export class ReplicaState {
   /** Whether this node holds the file's partition. */
   holds(bucket: BucketId, path: string): boolean {
     return this.#options.context.holds(this.partitionOf(bucket, path));
+  }
+
+  /** Whether no other node has the partition, except perhaps some that are only joining it. */
+  isOnlyCopy(partition: number): boolean {
+    const { context } = this.#options;
+    const nodes = assignmentAt(context.layout(), partition)?.nodes;
+    return nodes?.length === 1 && nodes[0] === context.self;
+  }
+
+  get partitions(): readonly number[] {
+    return [...assignmentsOf(this.#options.context.layout()).keys()].filter((each) =>
+      this.#options.context.holds(each),
+    );
   }
 
   isMemoryBucket(bucket: BucketId): boolean {

@@ -141,7 +141,11 @@ function voteFromWire(target: ReplicaTarget, vote: RequestMessage["vote"]): Repl
     case "read":
       return { kind: "read", withContent: vote.value.withContent };
     case "prepare":
-      return { kind: "prepare", ballot: checkBallot(vote.value.ballot, "the ballot") };
+      return {
+        kind: "prepare",
+        ballot: checkBallot(vote.value.ballot, "the ballot"),
+        replacesLost: vote.value.replacesLost,
+      };
     case "accept":
       return acceptFromWire(target, vote.value);
     case "create": {

@@ -156,8 +156,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/replica.ts`,
-        find: "accept({ register: undefined, floor: ceiling, committed: zeroBallot, counterBase }, request)",
-        replace: "accept({ register: undefined, floor: 0, committed: zeroBallot, counterBase }, request)",
+        find: "{ register, floor: ceiling, committed: zeroBallot, counterBase }",
+        replace: "{ register, floor: 0, committed: zeroBallot, counterBase }",
       },
     ],
     plan: drawn("3/2/2", corrupting),
@@ -168,8 +168,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/replica.ts`,
-        find: "accept({ register: undefined, floor: ceiling, committed: zeroBallot, counterBase }, request)",
-        replace: "accept({ register: undefined, floor: ceiling - 1, committed: zeroBallot, counterBase }, request)",
+        find: "{ register, floor: ceiling, committed: zeroBallot, counterBase }",
+        replace: "{ register, floor: ceiling - 1, committed: zeroBallot, counterBase }",
       },
     ],
     plan: drawn("3/2/2", {
@@ -188,9 +188,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/replica.ts`,
-        find: 'if (request.kind !== "accept" || ceiling === undefined) return { reply: corrupt };',
-        replace:
-          'if (ceiling === undefined) return { reply: corrupt }; if (request.kind === "prepare") return prepare({ register: undefined, floor: ceiling, committed: zeroBallot }, request.ballot); if (request.kind !== "accept") return { reply: corrupt };',
+        find: " && request.replacesLost && isOnlyCopy",
+        replace: "",
       },
     ],
     plan: drawn("3/2/2", corrupting),

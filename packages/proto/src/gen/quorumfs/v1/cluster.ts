@@ -337,6 +337,8 @@ export interface DamageCounts {
   recordsRepaired: number;
   chunksDamaged: number;
   chunksRepaired: number;
+  /** Files and ranges of names that the node has lost as their only copy, until the loss is accepted. */
+  lost?: number | undefined;
 }
 
 /** How far a DataNode is behind the other replicas, and its progress with partitions that are moving. */
@@ -1886,7 +1888,7 @@ export const DegradedChunks: MessageFns<DegradedChunks> = {
 };
 
 function createBaseDamageCounts(): DamageCounts {
-  return { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 0, chunksRepaired: 0 };
+  return { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 0, chunksRepaired: 0, lost: undefined };
 }
 
 export const DamageCounts: MessageFns<DamageCounts> = {
@@ -1902,6 +1904,9 @@ export const DamageCounts: MessageFns<DamageCounts> = {
     }
     if (message.chunksRepaired !== 0) {
       writer.uint32(32).uint64(message.chunksRepaired);
+    }
+    if (message.lost !== undefined) {
+      writer.uint32(40).uint64(message.lost);
     }
     return writer;
   },
@@ -1951,6 +1956,14 @@ export const DamageCounts: MessageFns<DamageCounts> = {
             message.chunksRepaired = reader.safeUint64();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.lost = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1972,6 +1985,7 @@ export const DamageCounts: MessageFns<DamageCounts> = {
     message.recordsRepaired = object.recordsRepaired ?? 0;
     message.chunksDamaged = object.chunksDamaged ?? 0;
     message.chunksRepaired = object.chunksRepaired ?? 0;
+    message.lost = object.lost ?? undefined;
     return message;
   },
 };

@@ -27,7 +27,7 @@ export const LossKind = {
   LOSS_KIND_POSSIBLY_OLD: 1,
   /** LOSS_KIND_OLD - A newer version was acknowledged. */
   LOSS_KIND_OLD: 2,
-  /** LOSS_KIND_MISSING - Chunks of the file survive, but no record. */
+  /** LOSS_KIND_MISSING - The file or version has no record any more. */
   LOSS_KIND_MISSING: 3,
   /** LOSS_KIND_UNREADABLE - The record survives, but not all chunks. */
   LOSS_KIND_UNREADABLE: 4,
@@ -107,6 +107,12 @@ export interface ListLostVersionsResponse {
   files: FileLoss[];
 }
 
+export interface AcceptLostRecordsRequest {
+}
+
+export interface AcceptLostRecordsResponse {
+}
+
 export interface CheckFilesRequest {
   layout: number;
   bucket: string;
@@ -129,6 +135,13 @@ export interface FileLoss {
   modifiedAtMs: number;
   /** For UNREADABLE, the number of bytes that are gone. */
   lostBytes: number;
+  /** Set if the names are unknown: files from `path` on may be MISSING. */
+  range?: LostPaths | undefined;
+}
+
+export interface LostPaths {
+  /** The last path, inclusive; absent for the end of the bucket. */
+  to?: string | undefined;
 }
 
 export interface ListConflictsRequest {
@@ -958,6 +971,92 @@ export const ListLostVersionsResponse: MessageFns<ListLostVersionsResponse> = {
   },
 };
 
+function createBaseAcceptLostRecordsRequest(): AcceptLostRecordsRequest {
+  return {};
+}
+
+export const AcceptLostRecordsRequest: MessageFns<AcceptLostRecordsRequest> = {
+  encode(_: AcceptLostRecordsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcceptLostRecordsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcceptLostRecordsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AcceptLostRecordsRequest>, I>>(base?: I): AcceptLostRecordsRequest {
+    return AcceptLostRecordsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AcceptLostRecordsRequest>, I>>(_: I): AcceptLostRecordsRequest {
+    const message = createBaseAcceptLostRecordsRequest();
+    return message;
+  },
+};
+
+function createBaseAcceptLostRecordsResponse(): AcceptLostRecordsResponse {
+  return {};
+}
+
+export const AcceptLostRecordsResponse: MessageFns<AcceptLostRecordsResponse> = {
+  encode(_: AcceptLostRecordsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcceptLostRecordsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcceptLostRecordsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AcceptLostRecordsResponse>, I>>(base?: I): AcceptLostRecordsResponse {
+    return AcceptLostRecordsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AcceptLostRecordsResponse>, I>>(_: I): AcceptLostRecordsResponse {
+    const message = createBaseAcceptLostRecordsResponse();
+    return message;
+  },
+};
+
 function createBaseCheckFilesRequest(): CheckFilesRequest {
   return { layout: 0, bucket: "" };
 }
@@ -1081,7 +1180,16 @@ export const CheckFilesResponse: MessageFns<CheckFilesResponse> = {
 };
 
 function createBaseFileLoss(): FileLoss {
-  return { kind: 0, bucket: "", path: "", versionId: undefined, size: 0, modifiedAtMs: 0, lostBytes: 0 };
+  return {
+    kind: 0,
+    bucket: "",
+    path: "",
+    versionId: undefined,
+    size: 0,
+    modifiedAtMs: 0,
+    lostBytes: 0,
+    range: undefined,
+  };
 }
 
 export const FileLoss: MessageFns<FileLoss> = {
@@ -1106,6 +1214,9 @@ export const FileLoss: MessageFns<FileLoss> = {
     }
     if (message.lostBytes !== 0) {
       writer.uint32(56).uint64(message.lostBytes);
+    }
+    if (message.range !== undefined) {
+      LostPaths.encode(message.range, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -1179,6 +1290,14 @@ export const FileLoss: MessageFns<FileLoss> = {
             message.lostBytes = reader.safeUint64();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.range = LostPaths.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1203,6 +1322,64 @@ export const FileLoss: MessageFns<FileLoss> = {
     message.size = object.size ?? 0;
     message.modifiedAtMs = object.modifiedAtMs ?? 0;
     message.lostBytes = object.lostBytes ?? 0;
+    message.range = (object.range !== undefined && object.range !== null)
+      ? LostPaths.fromPartial(object.range)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseLostPaths(): LostPaths {
+  return { to: undefined };
+}
+
+export const LostPaths: MessageFns<LostPaths> = {
+  encode(message: LostPaths, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.to !== undefined) {
+      writer.uint32(10).string(message.to);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LostPaths {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLostPaths();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.to = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<LostPaths>, I>>(base?: I): LostPaths {
+    return LostPaths.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<LostPaths>, I>>(object: I): LostPaths {
+    const message = createBaseLostPaths();
+    message.to = object.to ?? undefined;
     return message;
   },
 };
@@ -1782,7 +1959,10 @@ export const RecoveryServiceService = {
       asBuffer(ReinstateVersionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReinstateVersionsResponse => ReinstateVersionsResponse.decode(value),
   },
-  /** Served by DataNodes. Lists the files for which the node holds chunks of a lost version. */
+  /**
+   * Served by DataNodes. Lists the files for which the node holds chunks of a lost version, and the files and ranges of
+   * names whose only records it has lost.
+   */
   listLostVersions: {
     path: "/quorumfs.v1.RecoveryService/ListLostVersions" as const,
     requestStream: false as const,
@@ -1793,6 +1973,18 @@ export const RecoveryServiceService = {
     responseSerialize: (value: ListLostVersionsResponse): Buffer =>
       asBuffer(ListLostVersionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListLostVersionsResponse => ListLostVersionsResponse.decode(value),
+  },
+  /** Served by DataNodes. Gives up the files whose only records the node has lost. Idempotent. */
+  acceptLostRecords: {
+    path: "/quorumfs.v1.RecoveryService/AcceptLostRecords" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AcceptLostRecordsRequest): Buffer =>
+      asBuffer(AcceptLostRecordsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AcceptLostRecordsRequest => AcceptLostRecordsRequest.decode(value),
+    responseSerialize: (value: AcceptLostRecordsResponse): Buffer =>
+      asBuffer(AcceptLostRecordsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AcceptLostRecordsResponse => AcceptLostRecordsResponse.decode(value),
   },
   /** Served by DataNodes. Lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles: {
@@ -1857,8 +2049,13 @@ export interface RecoveryServiceServer extends UntypedServiceImplementation {
    * Idempotent.
    */
   reinstateVersions: handleUnaryCall<ReinstateVersionsRequest, ReinstateVersionsResponse>;
-  /** Served by DataNodes. Lists the files for which the node holds chunks of a lost version. */
+  /**
+   * Served by DataNodes. Lists the files for which the node holds chunks of a lost version, and the files and ranges of
+   * names whose only records it has lost.
+   */
   listLostVersions: handleServerStreamingCall<ListLostVersionsRequest, ListLostVersionsResponse>;
+  /** Served by DataNodes. Gives up the files whose only records the node has lost. Idempotent. */
+  acceptLostRecords: handleUnaryCall<AcceptLostRecordsRequest, AcceptLostRecordsResponse>;
   /** Served by DataNodes. Lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles: handleServerStreamingCall<CheckFilesRequest, CheckFilesResponse>;
   /** Served by DataNodes. Lists the versions that the node has kept because another voted with an old copy of its store. */
@@ -1943,7 +2140,10 @@ export interface RecoveryServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReinstateVersionsResponse) => void,
   ): ClientUnaryCall;
-  /** Served by DataNodes. Lists the files for which the node holds chunks of a lost version. */
+  /**
+   * Served by DataNodes. Lists the files for which the node holds chunks of a lost version, and the files and ranges of
+   * names whose only records it has lost.
+   */
   listLostVersions(
     request: ListLostVersionsRequest,
     options?: Partial<CallOptions>,
@@ -1953,6 +2153,22 @@ export interface RecoveryServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ListLostVersionsResponse>;
+  /** Served by DataNodes. Gives up the files whose only records the node has lost. Idempotent. */
+  acceptLostRecords(
+    request: AcceptLostRecordsRequest,
+    callback: (error: ServiceError | null, response: AcceptLostRecordsResponse) => void,
+  ): ClientUnaryCall;
+  acceptLostRecords(
+    request: AcceptLostRecordsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AcceptLostRecordsResponse) => void,
+  ): ClientUnaryCall;
+  acceptLostRecords(
+    request: AcceptLostRecordsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AcceptLostRecordsResponse) => void,
+  ): ClientUnaryCall;
   /** Served by DataNodes. Lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles(request: CheckFilesRequest, options?: Partial<CallOptions>): ClientReadableStream<CheckFilesResponse>;
   checkFiles(

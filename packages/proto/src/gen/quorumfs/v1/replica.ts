@@ -94,7 +94,11 @@ export interface ReadVote {
 }
 
 export interface PrepareVote {
-  ballot: Ballot | undefined;
+  ballot:
+    | Ballot
+    | undefined;
+  /** If the replica is the file's only one and has lost its value, it promises as if there were none. */
+  replacesLost?: boolean | undefined;
 }
 
 export interface AcceptVote {
@@ -220,7 +224,11 @@ export interface RangeReadRequest {
    * The sender lists delete markers too, so a group may end at one as it does at a live file. A node that ignores this
    * only returns more records.
    */
-  withMarkers?: boolean | undefined;
+  withMarkers?:
+    | boolean
+    | undefined;
+  /** Returns what is left of a range in which the node has lost records, instead of failing. */
+  skipsLost?: boolean | undefined;
 }
 
 export interface RangeReadResponse {
@@ -765,13 +773,16 @@ export const ReadVote: MessageFns<ReadVote> = {
 };
 
 function createBasePrepareVote(): PrepareVote {
-  return { ballot: undefined };
+  return { ballot: undefined, replacesLost: undefined };
 }
 
 export const PrepareVote: MessageFns<PrepareVote> = {
   encode(message: PrepareVote, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.ballot !== undefined) {
       Ballot.encode(message.ballot, writer.uint32(10).fork()).join();
+    }
+    if (message.replacesLost !== undefined) {
+      writer.uint32(16).bool(message.replacesLost);
     }
     return writer;
   },
@@ -797,6 +808,14 @@ export const PrepareVote: MessageFns<PrepareVote> = {
             message.ballot = Ballot.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.replacesLost = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -817,6 +836,7 @@ export const PrepareVote: MessageFns<PrepareVote> = {
     message.ballot = (object.ballot !== undefined && object.ballot !== null)
       ? Ballot.fromPartial(object.ballot)
       : undefined;
+    message.replacesLost = object.replacesLost ?? undefined;
     return message;
   },
 };
@@ -1744,6 +1764,7 @@ function createBaseRangeReadRequest(): RangeReadRequest {
     delimiter: "",
     takesSharedVotes: undefined,
     withMarkers: undefined,
+    skipsLost: undefined,
   };
 }
 
@@ -1772,6 +1793,9 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     }
     if (message.withMarkers !== undefined) {
       writer.uint32(72).bool(message.withMarkers);
+    }
+    if (message.skipsLost !== undefined) {
+      writer.uint32(80).bool(message.skipsLost);
     }
     return writer;
   },
@@ -1853,6 +1877,14 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
             message.withMarkers = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.skipsLost = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1878,6 +1910,7 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     message.delimiter = object.delimiter ?? "";
     message.takesSharedVotes = object.takesSharedVotes ?? undefined;
     message.withMarkers = object.withMarkers ?? undefined;
+    message.skipsLost = object.skipsLost ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,163 @@
+/**
+ * What damage has taken from a DataNode that holds the only copy (PROTOCOL.md, "Lost records"): names it for the report,
+ * and gives it up when the operator accepts the loss.
+ */
+import { Buffer } from "node:buffer";
+import {
+  bucketOfTwin,
+  type BucketId,
+  type CancelSignal,
+  describePrincipal,
+  isTwinBucketId,
+  parseEntryPath,
+  type Principal,
+  QuorumError,
+} from "@quorumfs/core";
+import { type FileLoss, LossKind } from "@quorumfs/proto";
+import type { BucketView } from "../../cluster/cluster-view.js";
+import { asPromise } from "../../serve/large-files/current-file.js";
+import type { DamagedFile } from "../../store/records/file-table.js";
+import { partsIn, pathsOf } from "../../store/records/lost-ranges.js";
+import type { SettleResult } from "../../vote/coordinator/operations.js";
+import type { Parts } from "../parts.js";
+import type { DataIntegrity } from "../scrub/data-integrity.js";
+import { recordWalk } from "../scrub/walks.js";
+import { type ReinstateOptions, reinstateVersions } from "./reinstate.js";
+import { withRetries } from "./retries.js";
+
+export interface LostRecordsOptions
+  extends
+    ReinstateOptions,
+    Parts<"disk" | "replica" | "coordinator" | "chunks" | "events" | "cluster" | "jobs" | "isStoreRebuilt"> {
+  readonly integrity: Pick<DataIntegrity, "ledger" | "onRecordDamage" | "repairRecords">;
+}
+
+const noSurvivor = { kind: LossKind.LOSS_KIND_MISSING, size: 0, modifiedAtMs: 0, lostBytes: 0 } as const;
+
+export class LostRecords {
+  readonly #options: LostRecordsOptions;
+
+  constructor(options: LostRecordsOptions) {
+    this.#options = options;
+    // Finds the rows that a rebuild has left in place of lost records, so that they are counted or repaired.
+    const survey = async (signal: CancelSignal) => {
+      for await (const _ of this.#damagedFiles(signal));
+      return true;
+    };
+    if (options.isStoreRebuilt) options.jobs.get("damage").worker({ name: "lost-records", work: survey }).wake();
+  }
+
+  /** The lost files and ranges that are known without a scan. */
+  get count(): number {
+    const { replica, integrity } = this.#options;
+    const damaged = integrity.ledger.pendingCounts.record;
+    return replica.repair.lostRanges.length + (damaged > 0 && replica.repair.hasOnlyCopies ? damaged : 0);
+  }
+
+  /** Reads all records, so that it also finds damage which nothing has touched yet. A file may come more than once. */
+  async *list(signal: CancelSignal): AsyncGenerator<FileLoss> {
+    const { store, replica, chunks, cluster } = this.#options;
+    if (!replica.repair.hasOnlyCopies) return;
+    for await (const file of this.#damagedFiles(signal)) yield* this.#lossOf(file);
+    // So that `status` shows what the scan has found.
+    cluster.sendHeartbeatNow();
+    const ranges = replica.repair.lostRanges;
+    if (ranges.length === 0) return;
+    for (const id of store.view.buckets.keys()) {
+      for (const range of partsIn(ranges, id)) {
+        const { from, to } = pathsOf(range, id);
+        const versionId = isTwinBucketId(id) ? "unknown" : undefined;
+        yield { ...noSurvivor, bucket: this.#nameOf(id), path: from, versionId, range: { to } };
+      }
+    }
+    // Chunks are stored under the name of their file, which is so known even if its record is not.
+    let last: DamagedFile | undefined;
+    for await (const { key, isRetired } of chunks.entries()) {
+      if (signal.aborted) return;
+      if (isRetired || (key.owner.bucket === last?.bucket && key.owner.path === last.path)) continue;
+      last = key.owner;
+      if (replica.repair.isInLostRange(last)) yield* this.#lossOf(last);
+    }
+  }
+
+  /**
+   * Makes the newest surviving version of each lost file current, and deletes the files that have none. Idempotent.
+   */
+  async accept(by: Principal | undefined, signal: CancelSignal): Promise<void> {
+    const { store, replica, integrity, events } = this.#options;
+    const files: DamagedFile[] = [];
+    for await (const file of this.#damagedFiles(signal)) files.push(file);
+    const ranges = replica.repair.lostRanges.length;
+    if (files.length + ranges === 0) return;
+    // Older versions first, so that none that is lost is made current.
+    for (const file of files) if (isTwinBucketId(file.bucket)) await this.#giveUp(file, signal);
+    for (const bucket of store.view.buckets.values()) {
+      const isLost = (path: string) => replica.repair.isLost({ bucket: bucket.id, path });
+      await reinstateVersions(this.#options, { bucket, isAtRisk: isLost }, signal);
+    }
+    for (const file of files) await this.#giveUp(file, signal);
+    await replica.repair.forgetLostRanges();
+    await integrity.repairRecords();
+    this.#options.cluster.sendHeartbeatNow();
+    const fields = { files: files.length, ranges, by: describePrincipal(by) };
+    events.notice(
+      "loss.accepted",
+      `lost files: ${files.length}, and ranges of names: ${ranges}, were given up`,
+      fields,
+    );
+  }
+
+  async *#damagedFiles(signal: CancelSignal): AsyncGenerator<DamagedFile> {
+    const { store, replica, integrity, disk, clock } = this.#options;
+    const found: DamagedFile[] = [];
+    const walk = recordWalk({ disk, clock, onDamage: (file) => void found.push(file) });
+    const never = new AbortController().signal;
+    for (let after: Uint8Array | undefined = Buffer.alloc(0); after;) {
+      if (signal.aborted) throw new QuorumError({ code: "cancelled", message: "cancelled by the caller" });
+      ({ after } = await walk.step(after, never));
+      for (const file of found.splice(0)) {
+        integrity.onRecordDamage(file);
+        if (store.view.buckets.has(file.bucket) && replica.repair.isLost(file)) yield file;
+      }
+      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+    }
+  }
+
+  *#lossOf(file: DamagedFile): Generator<FileLoss> {
+    if (!this.#options.store.view.buckets.has(file.bucket)) return;
+    const name = {
+      bucket: this.#nameOf(file.bucket),
+      ...(isTwinBucketId(file.bucket) ? versionOf(file) : { path: file.path }),
+    };
+    const value = this.#options.replica.registerHint(file.bucket, file.path)?.value;
+    if (!value) return yield { ...noSurvivor, ...name };
+    const { size, modifiedAtMs } = value;
+    yield { kind: LossKind.LOSS_KIND_UNREADABLE, ...name, size, modifiedAtMs, lostBytes: size };
+  }
+
+  /** Writes a tombstone, unless the file has been replaced meanwhile. */
+  async #giveUp({ bucket: id, path }: DamagedFile, signal: CancelSignal): Promise<void> {
+    const { store, coordinator, clock } = this.#options;
+    const bucket: BucketView | undefined = store.view.buckets.get(id);
+    if (!bucket) return;
+    await withRetries(clock, signal, (deadlineMs) => {
+      const request = { bucket, path, deadlineMs, orTombstone: true, replacesLost: true };
+      return asPromise<SettleResult>((done) => coordinator.settle(request, done), signal);
+    });
+  }
+
+  #nameOf(bucket: BucketId): string {
+    const id = isTwinBucketId(bucket) ? bucketOfTwin(bucket) : bucket;
+    return this.#options.store.view.buckets.get(id)?.name ?? `#${id}`;
+  }
+}
+
+function versionOf({ path }: DamagedFile): { readonly path: string; readonly versionId: string } {
+  try {
+    const entry = parseEntryPath(path);
+    return { path: entry.path, versionId: String(entry.id) };
+  } catch {
+    // The damage has reached the key.
+    return { path: path.split("\0", 1)[0] ?? "", versionId: "unknown" };
+  }
+}

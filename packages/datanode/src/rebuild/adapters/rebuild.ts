@@ -1,0 +1,89 @@
+/** Rebuilds a DataNode's damaged store on disk, and says what that has cost. */
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import { type Disk, type Log, QuorumError } from "@quorumfs/core";
+import { privateFile } from "@quorumfs/platform";
+import { type DamagedStoreOptions, openLmdbDisk, rebuildStore } from "@quorumfs/storage";
+import { fileOfKey } from "../../maintain/scrub/walks.js";
+import type { EarlierEvent } from "../../observe/event-outbox.js";
+import { voteRowChecks } from "../../store/records/row-checks.js";
+import { type IdentityCopy, identityCopyOf } from "../identity-copy.js";
+import { planRebuild, rebuildRowChecks } from "../rebuild-plan.js";
+
+/** In the store's directory: a CRC-32 in decimal, a space, and an {@link IdentityCopy} as JSON. */
+const identityFile = "identity";
+
+const loggedDamageMax = 20;
+
+/**
+ * @param options.directory of the closed store
+ * @param options.cause why the store could not be used
+ * @returns the events to report
+ * @throws QuorumError `corrupt`: the node's identity is lost; `cause`, if the store is sound; what `rebuildStore` throws
+ */
+export async function rebuildDamagedStore(
+  options: Pick<DamagedStoreOptions, "directory" | "keys"> & { readonly cause: unknown; readonly log: Log },
+): Promise<readonly EarlierEvent[]> {
+  const { directory, keys, cause, log } = options;
+  const { message: reason } = QuorumError.from(cause);
+  const canOpen = await opens({ directory, keys });
+  const identityCopy = await readIdentityCopy(directory);
+  const { plan, original } = await rebuildStore({ directory, keys, rowChecks: rebuildRowChecks }, (damaged) => {
+    // Whatever has stopped the start, it is not in this store.
+    if (canOpen && damaged.damage.length === 0) throw cause;
+    log.error("store.rebuilding", { directory, reason, damage: damaged.damage.slice(0, loggedDamageMax) });
+    const planned = planRebuild(damaged, identityCopy);
+    if (planned) return planned;
+    const message =
+      `${reason}; the store in ${directory} no longer says which node it belongs to, so it cannot be rebuilt. ` +
+      "Keep the whole data directory: `quorumfs salvage` writes out the files in it. See RECOVERY.md";
+    throw new QuorumError({ code: "corrupt", message, cause });
+  });
+  const { lostKeys, lostRanges, isOnlyCopy, damage } = plan;
+  for (const key of lostKeys) log.error("record.lost", { ...fileOfKey(key) });
+  for (const { start, end } of lostRanges)
+    log.error("records.range-lost", { from: fileOfKey(start), to: end && fileOfKey(end) });
+  const counts = { files: lostKeys.length, ranges: lostRanges.length };
+  const hasLoss = counts.files + counts.ranges > 0;
+  const outcome = hasLoss ? "some records were destroyed" : "all records are intact";
+  const rebuilt: EarlierEvent = {
+    kind: "store.rebuilt",
+    message: `rebuilt its damaged store; ${outcome}, and the original is in ${original}`,
+    fields: { original, damage: damage[0] ?? reason, ...counts },
+  };
+  if (!hasLoss || !isOnlyCopy) return [rebuilt];
+  const message = `damage has destroyed the only records of files: ${counts.files}, and of ranges of names: ${counts.ranges}; run quorumfs recover report`;
+  return [rebuilt, { kind: "records.lost", message, fields: counts }];
+}
+
+/** Call it after each start. A failure is only logged, since the node can run without the copy. */
+export async function saveIdentityCopy(options: {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly log: Log;
+}): Promise<void> {
+  const path = join(options.directory, identityFile);
+  try {
+    const text = JSON.stringify(identityCopyOf(options.disk));
+    await privateFile(path).write(`${crc32(text)} ${text}`);
+  } catch (error) {
+    options.log.warn("store.identity-not-copied", { path, error });
+  }
+}
+
+async function opens(options: Pick<DamagedStoreOptions, "directory" | "keys">): Promise<boolean> {
+  try {
+    await openLmdbDisk({ ...options, rowChecks: voteRowChecks }).close();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** @returns undefined if it is missing or damaged */
+async function readIdentityCopy(directory: string): Promise<IdentityCopy | undefined> {
+  const content = await readFile(join(directory, identityFile), "utf8").catch(() => "");
+  const [, checksum, text = ""] = /^(\d+) (.*)$/.exec(content) ?? [];
+  return Number(checksum) === crc32(text) ? (JSON.parse(text) as IdentityCopy) : undefined;
+}

@@ -1,0 +1,138 @@
+/**
+ * Decides what a DataNode's new store holds, given what is left of the damaged one (PROTOCOL.md, "Lost records").
+ * Intact rows are kept. What follows from other rows is left out, and the start works it out again, as it does after a
+ * release that did not keep it up to date. A lost record never becomes an absent one.
+ */
+import { Buffer } from "node:buffer";
+import { assignmentsOf, counterJumpMax, type Disk, partitionCount, type TableWrite } from "@quorumfs/core";
+import { Cluster } from "@quorumfs/proto";
+import {
+  type DamagedStore,
+  isInRange,
+  isSealedRow,
+  type LostRange,
+  type RebuiltStore,
+  SealedTable,
+  soleKeyOf,
+} from "@quorumfs/storage";
+import { ClusterView } from "../cluster/cluster-view.js";
+import { formatWrite } from "../cluster/store-format.js";
+import { isIntact, openChunkRow, placeKey } from "../store/chunks/chunk-rows.js";
+import { Ceiling, ceilingWrite } from "../store/records/ceiling.js";
+import { Floors } from "../store/records/floors.js";
+import { LostRanges, lostTable } from "../store/records/lost-ranges.js";
+import { wholeRange } from "../store/records/record-key.js";
+import { voteRowChecks } from "../store/records/row-checks.js";
+import { type IdentityCopy, identityWrites } from "./identity-copy.js";
+
+const sealedTables = ["node", "holdings", "access", "upkeep", "conflicts", "digests", lostTable];
+const derivedTables = ["digests", "tombstones", "chunk-summary", "chunk-digests", "chunk-retired"];
+/** Tables in which a lost row is a forgotten vote, or leaves open what the node may vote on. */
+const voteTables = ["promises", "holdings", lostTable];
+
+const isChunkRow = (key: Buffer, row: Buffer): boolean => row.length >= 4 && isIntact(key, row);
+
+export const rebuildRowChecks = {
+  ...voteRowChecks,
+  ...Object.fromEntries(sealedTables.map((name) => [name, isSealedRow])),
+  ...Object.fromEntries(["chunks", "chunk-leases", "chunk-kept", "chunk-owners"].map((name) => [name, isChunkRow])),
+};
+
+export interface RebuildPlan extends RebuiltStore {
+  /** The keys of the records that are known to be lost. */
+  readonly lostKeys: readonly Buffer[];
+  /** The ranges in which others may be. */
+  readonly lostRanges: readonly LostRange[];
+  /** False if other nodes have the same files, or that is unknown. */
+  readonly isOnlyCopy: boolean;
+  readonly damage: readonly string[];
+}
+
+/** @returns undefined if nothing says which node the store belongs to */
+export function planRebuild(store: DamagedStore, identityCopy: IdentityCopy | undefined): RebuildPlan | undefined {
+  const disk = tablesOf(store);
+  const hasLost = (table: string): boolean => store.table(table).lost.length > 0;
+  const identity = identityWrites(disk, { copy: identityCopy, mayBeLost: hasLost("node") });
+  if (!identity) return undefined;
+  const clusterRow = new SealedTable(disk.table("node")).get(Buffer.from("cluster"));
+  const cluster = clusterRow && Cluster.decode(clusterRow);
+  const view = cluster && ClusterView.of(cluster);
+  const isOnlyCopy = view !== undefined && assignmentsOf(view.layout).every(({ nodes }) => nodes.length <= 1);
+  const { lostKeys, ranges } = lostRecordsOf(store);
+  // If the list of lost ranges is damaged itself, any record may be lost.
+  const rangeWrites = new LostRanges(disk).add(hasLost(lostTable) ? [everything] : ranges, view?.buckets.keys());
+  const isCeilingGuessed = !Ceiling.isStoredIn(disk) && ["records", "promises", "floors"].some(hasLost);
+  const hasForgottenVotes = ranges.length > 0 || voteTables.some(hasLost) || isCeilingGuessed;
+  const repairs = [
+    ...identity,
+    ...rangeWrites,
+    ...boundWrites(store, disk, isCeilingGuessed),
+    ...(hasLost("holdings") && cluster ? [formatWrite(disk, cluster)] : []),
+    // No row fails its checksum as surely as an empty one.
+    ...lostKeys.map((key) => ({ table: disk.table("records"), key, value: Buffer.alloc(0) })),
+  ];
+  function* writes(): Generator<{ table: string; key: Uint8Array; value: Uint8Array | undefined }> {
+    yield* keptRows(store);
+    for (const { table, key, value } of repairs) yield { table: table.name, key, value };
+  }
+  const areCommitsLost = store.areCommitsLost || (hasForgottenVotes && !isOnlyCopy);
+  return { writes: writes(), areCommitsLost, lostKeys, lostRanges: ranges, isOnlyCopy, damage: store.damage };
+}
+
+const everything: LostRange = { start: wholeRange.start, end: undefined };
+
+function* keptRows(store: DamagedStore): Generator<{ table: string; key: Buffer; value: Buffer }> {
+  // Without its stamps, readers of the change feed learn that they have missed changes.
+  const droppedNodeRows = store.table("changes").lost.length > 0 ? /^(summarized$|feed-run-)/ : /^summarized$/;
+  for (const table of store.tableNames.filter((name) => !derivedTables.includes(name))) {
+    // A store without any row of `holdings` holds what its layout assigns to it.
+    if (table === "holdings" && store.table(table).lost.length > 0) continue;
+    for (const { key, value } of store.table(table).rows()) {
+      if (table !== "node" || !droppedNodeRows.test(key.toString("latin1"))) yield { table, key, value };
+    }
+  }
+  if (store.table("chunk-places").lost.length === 0) return;
+  for (const { key, value } of store.table("chunks").rows()) {
+    const row = openChunkRow(key, value);
+    if (row) yield { table: "chunk-places", key: placeKey(row.place), value: key };
+  }
+}
+
+function lostRecordsOf(store: DamagedStore): { readonly lostKeys: Buffer[]; readonly ranges: readonly LostRange[] } {
+  const records = store.table("records");
+  const ranges = records.lost.filter((range) => !soleKeyOf(range));
+  const lostKeys = records.lost.flatMap((range) => soleKeyOf(range) ?? []);
+  // Content that has a row of its own is stored under the key of its record.
+  for (const { key } of ranges.length > 0 ? store.table("contents").rows() : []) {
+    if (ranges.some((range) => isInRange(key, range)) && !records.get(key)) lostKeys.push(Buffer.from(key));
+  }
+  return { lostKeys, ranges };
+}
+
+/** Restores the ceiling and the floors, if either is lost. Too high a value only makes the replica refuse more. */
+function boundWrites(store: DamagedStore, disk: Pick<Disk, "table">, isCeilingGuessed: boolean): readonly TableWrite[] {
+  const floors = new Floors(disk);
+  const known = new Ceiling({ disk, highestFloor: floors.highest }).counter ?? 0;
+  // Nothing bounds the lost counters then. This is beyond any file's number of writes, and only the only copy goes on.
+  const ceiling = isCeilingGuessed ? known + counterJumpMax / 2 : known;
+  const lostFloors = store.table("floors").lost;
+  const floorWrites = Array.from({ length: partitionCount }, (_, partition) => floors.raise(partition, ceiling)).filter(
+    ({ key }) => lostFloors.some((range) => isInRange(key, range)),
+  );
+  return [ceilingWrite(disk, ceiling), ...floorWrites];
+}
+
+/** Lets the classes that read a store's small tables read what is left of them. */
+function tablesOf(store: DamagedStore): Pick<Disk, "table"> {
+  return {
+    table: (name) => ({
+      name,
+      get: (key) => store.table(name).get(key),
+      *range({ start, end }) {
+        const range = { start: Buffer.from(start), end: end && Buffer.from(end) };
+        for (const row of store.table(name).rows()) if (isInRange(row.key, range)) yield row;
+      },
+      count: () => [...store.table(name).rows()].length,
+    }),
+  };
+}
