@@ -30,6 +30,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "store.rebuilt": "Check the disk. See [a damaged store](RECOVERY.md#a-damaged-store).",
   "records.lost": "Run `quorumfs recover report`. See [a damaged store](RECOVERY.md#a-damaged-store).",
   "loss.accepted": "",
+  "records.restored": "See [the spare records](RECOVERY.md#the-only-records-are-gone).",
   "quarantine.filled": "See [the quarantine](RECOVERY.md#the-quarantine).",
   "quarantine.emptied": "",
   "clock.wrong": "[ClockWrong](ALERTS.md#quorumfsclockwrong)",

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { addressOf, type Log, noop, type Tracer } from "@quorumfs/core";
 import { installedVersion, ownDirectory, processClock, systemClock, systemRandom } from "@quorumfs/platform";
@@ -28,11 +29,12 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertificate } from "@quorumfs/security";
 import { type BinaryConfig, binaryConfigOf, configFor, flags } from "./config.js";
 import { type DataNode, startDataNode } from "./datanode.js";
-import { store } from "./machine/adapters/machine-directory.js";
+import { spareStore, store } from "./machine/adapters/machine-directory.js";
 import { locateStore } from "./machine/adapters/metadata-directory.js";
 import type { Slot } from "./machine/adapters/node-process.js";
 import { startMachine } from "./machine/adapters/start-machine.js";
 import { rebuildDamagedStore, saveIdentityCopy } from "./rebuild/adapters/rebuild.js";
+import { restoreIfLost, spareDirectoryAt } from "./maintain/spare/adapters/spare-directory.js";
 import { voteRowChecks } from "./store/records/row-checks.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "./supervisor.js";
 import { type MetricsPage, openMetricsPage } from "./metrics-page.js";
@@ -99,7 +101,11 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot): Promise<
   const node = await superviseNode({
     begin: (earlierRuns, signal) =>
       startRun(config, earlierRuns, { storesDirectory, tracer, log, signal, page, keyRing, certificate, onStarted }),
-    setAside: () => setStoreAside({ dataDirectory: storesDirectory, store }).directory,
+    setAside: () => {
+      // First, or the next run would restore the refused store from it.
+      if (existsSync(join(dataDirectory, spareStore))) setStoreAside({ dataDirectory, store: spareStore });
+      return setStoreAside({ dataDirectory: storesDirectory, store }).directory;
+    },
     rebuild: (cause) =>
       rebuildDamagedStore({ directory: join(storesDirectory, store), keys: keyRing?.keys, cause, log }),
     log,
@@ -164,6 +170,8 @@ async function startRun(
   const storeMeter = new StoreMeter();
   let endRun: (runEnd: RunEnd) => void = noop;
   const ended = new Promise<RunEnd>((resolve) => (endRun = resolve));
+  const spare = { dataDirectory: config.dataDirectory, spareStore, storesDirectory, store, keys: keyRing?.keys, log };
+  const restored = await restoreIfLost(spare);
   const disk = openLmdbDisk({
     mayBlock: config.blockingJournal,
     directIo: config.directIo,
@@ -202,6 +210,7 @@ async function startRun(
       content,
       volumes,
       setAsideStores: setAsideStoresIn(config.dataDirectory, storesDirectory),
+      spareDirectory: spareDirectoryAt(spare),
       hasMetadataDirectory: config.metadataDirectory !== undefined,
       auditFiles: await openAuditFilesWithKeyCopy({
         directory: join(config.dataDirectory, "audit"),
@@ -219,7 +228,7 @@ async function startRun(
       storeMeter,
       countsOperations: config.countsOperations,
       metricsAddress: page.serving ? metricsAddressOf(page.serving, config) : "",
-      earlierEvents: events,
+      earlierEvents: [...events, ...restored],
       signal,
       onFatal: (error) => endRun({ kind: "failed", error }),
       onLeft: () => endRun({ kind: "left" }),

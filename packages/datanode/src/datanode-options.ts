@@ -13,6 +13,7 @@ import type { Metrics } from "@quorumfs/service/metrics";
 import type { SetAsideStores } from "@quorumfs/storage";
 import type { DataNodeConfig } from "./config.js";
 import type { ReencryptionOptions } from "./maintain/scrub/reencryption.js";
+import type { SpareDirectory } from "./maintain/spare/spare-records.js";
 import type { AuditFiles } from "./observe/audit/audit-files.js";
 import type { Checkup } from "./maintain/checkup-routes.js";
 import type { EarlierEvent } from "./observe/event-outbox.js";
@@ -42,6 +43,8 @@ export interface DataNodeOptions {
   readonly volumes?: VolumeProbes;
   /** The stores that earlier runs have set aside. Without it, they do not count as part of the quarantine. */
   readonly setAsideStores?: SetAsideStores;
+  /** Where the node keeps spare records while it holds the only copy of files. Without it, it keeps none. */
+  readonly spareDirectory?: SpareDirectory;
   /** Audit log files. Without them the node refuses operations that a bucket requires to be audited. */
   readonly auditFiles?: AuditFiles;
   readonly clock: Clock;

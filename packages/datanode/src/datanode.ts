@@ -19,6 +19,7 @@ import { Maintenance } from "./maintain/maintain.js";
 import { Digests } from "./maintain/resync/digests.js";
 import { startReencryption } from "./maintain/scrub/reencryption.js";
 import { checkupRoutes, healthRoute } from "./maintain/checkup-routes.js";
+import { SpareRecords } from "./maintain/spare/spare-records.js";
 import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
 import { AuditHeads } from "./observe/audit/audit-heads.js";
 import { AuditLog } from "./observe/audit/audit-log.js";
@@ -121,16 +122,31 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const changedBuckets = new ChangedBuckets({ next: digests, runId: local.identity.runId });
   const owedFiles = new OwedFiles({ disk, clock });
   jobs.get("owner-checks").watch(() => ({ items: owedFiles.count }));
-  const replica = new LocalReplica({
+  const spare: SpareRecords | undefined =
+    options.spareDirectory &&
+    new SpareRecords({
+      directory: options.spareDirectory,
+      disk,
+      local,
+      replica: () => replica,
+      next: changedBuckets,
+      job: jobs.get("spare-records"),
+      events,
+      ...ports,
+    });
+  const replica: LocalReplica = new LocalReplica({
     conflicts,
     owedFiles,
     changeLog,
     context,
     disk: digests.disk,
     onDiskFailure,
-    onDamage: (file) => maintain.integrity.onRecordDamage(file),
+    onDamage: (file) => {
+      spare?.onDamage(file);
+      maintain.integrity.onRecordDamage(file);
+    },
     onVotesDurable: () => cluster.announceVotes(),
-    changes: changedBuckets,
+    changes: spare ?? changedBuckets,
     talliesOf: (request) => digests.talliesOf(request),
     countsOf: (buckets, weights) => digests.countsOf(buckets, weights),
     changedBuckets,
@@ -202,6 +218,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     countsOperations: options.countsOperations ?? true,
   });
   const feed = new Feed({ ...shared, vote, changeLog });
+  const isStoreRebuilt = options.earlierEvents?.some(({ kind }) => kind === "store.rebuilt");
   const maintain: Maintenance = new Maintenance({
     ...shared,
     vote,
@@ -210,7 +227,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     digests,
     diskFault,
     setAsideStores: options.setAsideStores,
-    isStoreRebuilt: options.earlierEvents?.some(({ kind }) => kind === "store.rebuilt"),
+    isStoreRebuilt,
+    spare,
   });
 
   let sources: DataNodeSources | undefined = {
@@ -245,11 +263,14 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     sources = undefined;
     await store.close();
     await vote.close();
+    await spare?.close();
   };
   let closing: Promise<void> | undefined;
   const close = () => (closing ??= closeAll());
 
   try {
+    await spare?.open();
+    if (isStoreRebuilt) spare?.compare();
     // `guard` rejects calls until the node votes; `protect` rejects callers that are not authorized.
     const gatedRoutes = cluster.guard([
       ...time.guard(serve.routes),
@@ -319,7 +340,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     maintain.start();
     log.info("datanode.serving", { node: nodeId, address, incarnation });
   });
-  if (options.encryption) startReencryption({ ...options.encryption, node: store.chunks, jobs, clock, log });
+  if (options.encryption) startReencryption({ ...options.encryption, spare, node: store.chunks, jobs, clock, log });
   await clocksRead;
   return {
     nodeId,

@@ -63,6 +63,10 @@ export const eventKinds = {
   "store.rebuilt": { severity: "warning", meaning: "A DataNode has rebuilt its damaged store from what was intact." },
   "records.lost": { severity: "error", meaning: "Damage has destroyed the only records of some files." },
   "loss.accepted": { severity: "info", meaning: "An operator has given up the files whose records were lost." },
+  "records.restored": {
+    severity: "warning",
+    meaning: "A DataNode has taken lost records of large files from its spare; the message says which may be old.",
+  },
   "quarantine.filled": {
     severity: "warning",
     meaning: "A DataNode keeps chunk files that its records do not account for.",

@@ -110,6 +110,22 @@ export async function openIdentity(options: {
   return { ...identity, incarnation, summarizedSince, starts };
 }
 
+/**
+ * Lets a store that was restored from its spare continue the history of the lost one. Nobody knows how many commits
+ * that had made, so its last run ends with the highest number. The node reports the loss itself, and since no other
+ * node has voted with it, none has to be protected from it. A spare that has missed a whole run is still refused.
+ */
+export async function closeLostRun(disk: Disk, random: Random): Promise<void> {
+  const table = new SealedTable(disk.table("node"));
+  const incarnation = readIncarnation(table) + 1;
+  const { starts } = StoreHistory.decode(table.get(keys.history) ?? new Uint8Array());
+  const end = { incarnation, runId: random.bytes(runIdBytes), commits: Number.MAX_SAFE_INTEGER };
+  await disk.commit([
+    table.write(keys.incarnation, encoder.encode(String(incarnation))),
+    table.write(keys.history, StoreHistory.encode({ starts: [...starts, end] }).finish()),
+  ]);
+}
+
 /** Durably records that the cluster has permanently refused this store. */
 export async function rememberFault(disk: Disk, fault: RememberedFault): Promise<void> {
   const table = new SealedTable(disk.table("node"));

@@ -19,6 +19,7 @@ const priorities = {
   "deleted-chunks": "upkeep",
   "change-logs": "upkeep",
   quarantine: "upkeep",
+  "spare-records": "upkeep",
   scrub: "upkeep",
   encryption: "upkeep",
 } as const satisfies Record<string, Priority>;

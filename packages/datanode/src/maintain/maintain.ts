@@ -41,6 +41,7 @@ export class Maintenance {
       onScrubbed: () => {
         reconciler.onScrubbed();
         digests.recount();
+        options.spare?.compare();
         this.tombstones.onScrubbed();
       },
     }));

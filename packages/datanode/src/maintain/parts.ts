@@ -11,6 +11,7 @@ import type { Store } from "../store/store.js";
 import type { Voting } from "../vote/vote.js";
 import type { Digests } from "./resync/digests.js";
 import { PartitionGate } from "./resync/partition-gate.js";
+import type { SpareRecords } from "./spare/spare-records.js";
 
 export interface MaintenanceOptions {
   readonly fileAudit: FileAudit;
@@ -28,6 +29,7 @@ export interface MaintenanceOptions {
   readonly diskFault: () => string | undefined;
   /** This is the first run on a store that was rebuilt after damage. */
   readonly isStoreRebuilt?: boolean | undefined;
+  readonly spare?: Pick<SpareRecords, "compare" | "putBackAll"> | undefined;
   readonly uploadLeaseMs: number;
   readonly quarantineMs: number;
   readonly scrubPeriodMs: number;

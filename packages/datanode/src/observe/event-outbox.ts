@@ -33,6 +33,7 @@ const nodeEventKinds = [
   "store.rebuilt",
   "records.lost",
   "loss.accepted",
+  "records.restored",
   "quarantine.filled",
   "quarantine.emptied",
   "clock.wrong",

@@ -29,7 +29,9 @@ export class CountingRandom implements Random {
   }
 }
 
-type StartOptions = Partial<Pick<DataNodeOptions, "metricsAddress" | "earlierEvents" | "network" | "certificateId">> & {
+type StartOptions = Partial<
+  Pick<DataNodeOptions, "metricsAddress" | "earlierEvents" | "network" | "certificateId" | "spareDirectory">
+> & {
   /** At a new address, a node does not serve until a SuperNode has admitted it. */
   readonly keepsPort?: boolean;
 };

@@ -15,8 +15,12 @@ import { processesMax } from "../process-count.js";
 /** Directory of a node's store, relative to its data directory. */
 export const store = "records";
 
+/** Directory of a node's spare records, which is always beside its chunks. */
+export const spareStore = "spare-records";
+
+/** Whether a node has its store here, or can restore it. */
 export function hasStore(directory: string): boolean {
-  return existsSync(join(directory, store));
+  return existsSync(join(directory, store)) || existsSync(join(directory, spareStore));
 }
 
 /** @param number the process's number, starting at 1 */

@@ -9,6 +9,7 @@ import {
   type CancelSignal,
   describePrincipal,
   isTwinBucketId,
+  noop,
   parseEntryPath,
   type Principal,
   QuorumError,
@@ -28,7 +29,7 @@ import { withRetries } from "./retries.js";
 export interface LostRecordsOptions
   extends
     ReinstateOptions,
-    Parts<"disk" | "replica" | "coordinator" | "chunks" | "events" | "cluster" | "jobs" | "isStoreRebuilt"> {
+    Parts<"disk" | "replica" | "coordinator" | "chunks" | "events" | "cluster" | "jobs" | "isStoreRebuilt" | "spare"> {
   readonly integrity: Pick<DataIntegrity, "ledger" | "onRecordDamage" | "repairRecords">;
 }
 
@@ -58,6 +59,7 @@ export class LostRecords {
   async *list(signal: CancelSignal): AsyncGenerator<FileLoss> {
     const { store, replica, chunks, cluster } = this.#options;
     if (!replica.repair.hasOnlyCopies) return;
+    await this.#options.spare?.putBackAll(signal).catch(noop);
     for await (const file of this.#damagedFiles(signal)) yield* this.#lossOf(file);
     // So that `status` shows what the scan has found.
     cluster.sendHeartbeatNow();
@@ -85,6 +87,7 @@ export class LostRecords {
    */
   async accept(by: Principal | undefined, signal: CancelSignal): Promise<void> {
     const { store, replica, integrity, events } = this.#options;
+    await this.#options.spare?.putBackAll(signal);
     const files: DamagedFile[] = [];
     for await (const file of this.#damagedFiles(signal)) files.push(file);
     const ranges = replica.repair.lostRanges.length;

@@ -18,6 +18,7 @@ const retryLongestMs = 60_000;
 export interface ReencryptionOptions {
   readonly records: Rewritable;
   readonly chunks: Rewritable;
+  readonly spare?: Rewritable | undefined;
   readonly keyRing: Pick<KeyRing, "isComplete" | "complete" | "plainStores">;
   readonly meter: StoreMeter;
   /** Knows which chunk files are missing. They need their old key if their volume returns. */
@@ -44,7 +45,11 @@ export function startReencryption(options: ReencryptionOptions): void {
 
   async function work(signal: AbortSignal): Promise<boolean> {
     if (!(await encrypt("records", signal)) || !(await encrypt("chunks", signal))) return false;
-    if (node.isTakingInventory) return false;
+    for (let step; (step = await options.spare?.rewriteSome());) {
+      await job.spend(step.bytes, signal);
+      if (signal.aborted) return false;
+    }
+    if (signal.aborted || node.isTakingInventory) return false;
     if (node.lostChunks > 0) {
       const message = `chunk files are missing: ${node.lostChunks}; waiting until they are repaired, or their files are deleted`;
       throw new QuorumError({ code: "unavailable", message });

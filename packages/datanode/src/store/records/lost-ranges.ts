@@ -71,7 +71,7 @@ export class LostRanges {
   }
 }
 
-function lostRangeOfRow(key: Uint8Array, value: Uint8Array): LostRange {
+export function lostRangeOfRow(key: Uint8Array, value: Uint8Array): LostRange {
   return { start: Buffer.from(key.subarray(keyPrefix.length)), end: value.length > 0 ? Buffer.from(value) : undefined };
 }
 

@@ -1,8 +1,9 @@
-import type { Log } from "@quorumfs/core";
+import { highestUnder, type Log, sameBallot, withContent } from "@quorumfs/core";
 import type { LostRange } from "@quorumfs/storage";
 import { nameOf } from "../../store/records/file-name.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { recordKey } from "../../store/records/record-key.js";
+import type { ValuedRegister } from "../../store/records/record.js";
 import type { ReplicaState } from "./replica-state.js";
 
 /**
@@ -103,6 +104,38 @@ export class ReplicaRepair {
     if (file.forgotten || file.unsynced > 0) return false;
     this.#state.files.abandon(file);
     return true;
+  }
+
+  /** An upper bound on the counters that this node has promised; undefined if it is lost. */
+  get ceiling(): number | undefined {
+    return this.#state.ceiling.counter;
+  }
+
+  /**
+   * Replaces a lost record, or its lost content, by an earlier copy. That is no vote, so it is safe only where no other
+   * node votes on the file. The next commit makes it durable.
+   *
+   * @returns `outdated` if the node knows that the file has changed since
+   */
+  putBack(
+    { bucket, path }: DamagedFile,
+    { accepted, value }: Omit<ValuedRegister, "promised">,
+  ): "put back" | "outdated" | "not now" {
+    const state = this.#state;
+    const { ceiling } = this;
+    if (!state.holds(bucket, path)) return "outdated";
+    if ((state.files.find(nameOf(bucket, path))?.unsynced ?? 0) > 0 || ceiling === undefined) return "not now";
+    const file = state.fileOf(bucket, path);
+    // Also loads the promise.
+    const known = state.files.registerOf(file, { withPromise: true })?.value;
+    if (!file.forgotten && !(known && sameBallot(known.version, value.version))) return "outdated";
+    // The versions that follow must not take the number of one that is lost.
+    const promised = highestUnder(ceiling);
+    const register = known
+      ? { accepted: file.record?.accepted ?? accepted, value: withContent(known, value.content) }
+      : { accepted, value };
+    state.write(file, state.files.store(file, { ...register, promised }));
+    return "put back";
   }
 
   /** Makes the next access to a forgotten file read it from disk again. */

@@ -1,0 +1,74 @@
+/**
+ * What the store `spare-records/` holds. Part of the storage format.
+ *
+ *     records, contents   as in `records/`, for large files and for the heads of versioned files with large versions
+ *     node, holdings      as in `records/`, as far as the node needs them to take its place in the cluster again
+ *     spare               "state" → a sealed row of JSON: {@link SpareState}
+ */
+import { Buffer } from "node:buffer";
+import { type Content, type Disk, inlineBytesMax, type TableWrite } from "@quorumfs/core";
+import { SealedTable } from "@quorumfs/storage";
+import { timeText } from "./adapters/time-text.js";
+import { asBuffer } from "../../store/records/as-buffer.js";
+import { keySeed } from "../../store/records/record-key.js";
+import { openRecord, type StoredRecord } from "../../store/records/record.js";
+
+export interface SpareState {
+  /** The id of the store that it copies, in hexadecimal. */
+  readonly store: string;
+  /** It has every change until this time; undefined until it has been complete once. */
+  readonly asOfMs?: number | undefined;
+  /** The store's ceiling at the last write. */
+  readonly ceiling: number;
+  /** Set by a clean stop: it has every change of this run. */
+  readonly completeRun?: number | undefined;
+}
+
+export const stateKey = Buffer.from("state");
+
+export const nodeKeys = ["store-id", "incarnation", "member", "fault", "history", "cluster"].map((name) =>
+  Buffer.from(name),
+);
+
+export function parseState(row: Uint8Array | undefined): SpareState | undefined {
+  return row && (JSON.parse(asBuffer(row).toString()) as SpareState);
+}
+
+export function stateWrite(spare: Disk, state: SpareState): TableWrite {
+  return new SealedTable(spare.table("spare")).write(stateKey, Buffer.from(JSON.stringify(state)));
+}
+
+/** What a user has to know of files that come from a spare which may have lagged. */
+export function doubtText(asOfMs: number | undefined): string {
+  if (asOfMs === undefined) return "the spare was not complete yet, so files may be missing or old";
+  return `a file that was replaced or deleted after ${timeText(asOfMs)} may be back as it was before`;
+}
+
+export function isLarge(record: StoredRecord | undefined): boolean {
+  return record !== undefined && record.size > inlineBytesMax;
+}
+
+/** A record with its verified content. */
+export interface WholeRecord {
+  readonly record: StoredRecord;
+  readonly content: Content;
+}
+
+/**
+ * Verifies a record and its content.
+ *
+ * @param contentRow reads the row of the table `contents`, if there has to be one
+ * @returns undefined if either is damaged
+ */
+export function openWhole(
+  bytes: Buffer,
+  row: Uint8Array,
+  contentRow: () => Uint8Array | undefined,
+): WholeRecord | undefined {
+  const key = { bytes, seed: keySeed(bytes) };
+  const record = openRecord(key, asBuffer(row));
+  if (record?.isTombstone) return { record, content: { kind: "none" } };
+  const stored = record?.contentInTable ? contentRow() : record?.contentInRecord;
+  const content = stored && record?.checkedContent(key, stored);
+  return record && content && { record, content };
+}

@@ -1,0 +1,190 @@
+/** What must hold of the spare records. The mutation tests run the same stories with one rule removed. */
+import assert from "node:assert/strict";
+import { firstPageIndex, QuorumError } from "@quorumfs/core";
+import { encodeManifest } from "@quorumfs/rpc";
+import { settle } from "../../../../platform/test/virtual-clock.js";
+import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { restoreFromSpare } from "../../../src/maintain/spare/restore.js";
+import type { SpareDirectory } from "../../../src/maintain/spare/spare-records.js";
+import { stateWrite } from "../../../src/maintain/spare/spare-rows.js";
+import { pathOfKey, recordKey } from "../../../src/store/records/record-key.js";
+import { extentOf, noise, owner } from "../../serve/large-files/fixture.js";
+import { LargeClient } from "../../serve/large-files/large-client.js";
+import { filesBucket } from "../../support/fake-super-node.js";
+import { CountingRandom, SmallCluster } from "../../support/small-cluster.js";
+
+const bytes = noise(140_000, 1);
+
+class MemorySpare implements SpareDirectory {
+  disk: MemoryDisk | undefined;
+  isFull = false;
+  setAsideCount = 0;
+
+  exists(): boolean {
+    return this.disk !== undefined;
+  }
+
+  open() {
+    if (this.isFull) throw new QuorumError({ code: "unavailable", message: "the disk is full" });
+    return Object.assign((this.disk = new MemoryDisk(this.disk)), { rewriteSome: async () => undefined });
+  }
+
+  remove(): void {
+    this.disk = undefined;
+  }
+
+  setAside(): void {
+    this.setAsideCount += 1;
+    this.remove();
+  }
+
+  get paths(): readonly string[] {
+    return this.disk?.table("records").rows.map(({ key }) => pathOfKey(key)) ?? [];
+  }
+}
+
+async function onCluster(nodes: number, story: (world: Awaited<ReturnType<typeof startWorld>>) => Promise<void>) {
+  const world = await startWorld(nodes);
+  try {
+    await story(world);
+  } finally {
+    await world.cluster.close();
+  }
+}
+
+async function startWorld(nodes: number) {
+  const quorum = Math.floor(nodes / 2) + 1;
+  const cluster = await SmallCluster.start({
+    nodes,
+    buckets: [{ ...filesBucket, readQuorum: quorum, writeQuorum: quorum }],
+  });
+  const spare = new MemorySpare();
+  const wait = async (seconds = 3) => {
+    for (let left = seconds * 2; left > 0; left -= 1) {
+      await cluster.clock.advance(500);
+      await settle();
+    }
+  };
+  const stop = async () => {
+    await cluster.nodes[0]?.close();
+    return new MemoryDisk(cluster.disks[0]);
+  };
+  const start = async (disk: MemoryDisk, spareDirectory?: MemorySpare) => {
+    await cluster.startNode(0, disk, spareDirectory && { spareDirectory });
+    await wait();
+  };
+  await start(await stop(), spare);
+  const restored = async (from = spare.disk) => {
+    const disk = new MemoryDisk();
+    await restoreFromSpare({ spare: new MemoryDisk(from), disk, random: new CountingRandom() });
+    return disk;
+  };
+  const reports = () => cluster.superNode.events.filter(({ kind }) => kind === "records.restored");
+  return { cluster, spare, client: new LargeClient(cluster), wait, stop, start, restored, reports };
+}
+
+function garble(disk: MemoryDisk, path: string): MemoryDisk {
+  void disk.commit([{ table: disk.table("records"), key: recordKey(owner.bucket, path).bytes, value: noise(200, 2) }]);
+  return disk;
+}
+
+export const stories: Readonly<Record<string, () => Promise<void>>> = {
+  "the spare follows large files, in one commit for many": () =>
+    onCluster(1, async ({ cluster, spare, client, wait }) => {
+      const commits = spare.disk?.commits ?? 0;
+      for (const [at, path] of ["deleted", "kept", "now small"].entries()) await client.write(path, at + 1, bytes);
+      await cluster.files(0).put("small", "x");
+      await wait();
+      assert.deepEqual(spare.paths, ["deleted", "kept", "now small"], "large files are not in the spare");
+      assert.equal(spare.disk?.commits, commits + 1);
+      await cluster.files(0).delete("deleted");
+      await cluster.files(0).put("now small", "x");
+      await wait();
+      assert.deepEqual(spare.paths, ["kept"], "what is gone is still in the spare");
+    }),
+
+  "a node that has replicas keeps no spare": () =>
+    onCluster(3, async ({ spare, client, wait }) => {
+      await client.write("a", 1, bytes);
+      await wait();
+      assert.equal(spare.exists(), false, "there is a spare");
+    }),
+
+  "what a release without a spare has changed is filled in": () =>
+    onCluster(1, async ({ cluster, spare, client, stop, start }) => {
+      await client.write("deleted", 1, bytes);
+      await start(await stop());
+      await cluster.files(0).delete("deleted");
+      await client.write("new", 2, bytes);
+      await start(await stop(), spare);
+      assert.deepEqual(spare.paths, ["new"], "the spare is out of date");
+    }),
+
+  "a spare that cannot be written stops no write, and catches up": () =>
+    onCluster(1, async ({ spare, client, wait }) => {
+      spare.isFull = true;
+      spare.disk?.fail();
+      await client.write("a", 1, bytes);
+      await wait();
+      await client.write("b", 2, bytes);
+      spare.isFull = false;
+      await wait(10);
+      assert.deepEqual(spare.paths, ["a", "b"], "the spare is out of date");
+    }),
+
+  "the spare of another store is set aside, not emptied": () =>
+    onCluster(1, async ({ spare, client, stop, start }) => {
+      await client.write("a", 1, bytes);
+      const disk = await stop();
+      const foreign = (spare.disk = new MemoryDisk(spare.disk));
+      await foreign.commit([stateWrite(foreign, { store: "another", ceiling: 0 })]);
+      await start(disk, spare);
+      assert.equal(spare.setAsideCount, 1, "it was not set aside");
+    }),
+
+  "a restored store serves a paged manifest, repeats no version, and calls no lost file absent": () =>
+    onCluster(1, async ({ cluster, spare, client, wait, stop, start, restored }) => {
+      await client.upload("paged", 1, bytes);
+      const inner = encodeManifest({ extents: [extentOf(1, bytes)], hashState: new Uint8Array(100) });
+      await client.upload("paged", 1, inner, { chunkBytes: 100, first: firstPageIndex });
+      const pages = { ...extentOf(1, inner, 100), first: firstPageIndex };
+      await client.put("paged", 1, { pages }, { size: bytes.length, bytes });
+      await client.write("a", 2, bytes);
+      await cluster.files(0).put("small", "x");
+      await wait();
+      const lagging = new MemoryDisk(spare.disk);
+      let lostVersion = 0;
+      for (let count = 0; count < 100; count += 1)
+        lostVersion = (await cluster.files(0).put("a", `${count}`)).file?.version ?? 0;
+      await stop();
+      spare.disk = lagging;
+      await start(await restored(), spare);
+      assert.deepEqual(await client.held(0, "paged", 1, 3), [0, 1, 2], "the chunks were not taken back");
+      assert.deepEqual(await client.read("a"), Buffer.from(bytes));
+      await assert.rejects(cluster.files(0).get("small"), { code: "corrupt" }, "a lost file reads as absent");
+      const { file } = await cluster.files(0).put("a", "next");
+      assert.ok((file?.version ?? 0) > lostVersion, "a version number was given out twice");
+    }),
+
+  "a damaged record is put back, and reported as certain if the spare was complete": () =>
+    onCluster(1, async ({ spare, client, wait, stop, start, reports }) => {
+      await client.write("a", 1, bytes);
+      await start(garble(await stop(), "a"), spare);
+      await client.get("a").catch(() => wait());
+      assert.deepEqual(await client.read("a").catch(String), Buffer.from(bytes), "it was not put back");
+      assert.doesNotMatch(reports()[0]?.message ?? "may be", /may be/);
+    }),
+
+  "a record from a spare that may have lagged is reported as possibly old": () =>
+    onCluster(1, async ({ spare, client, wait, stop, start, reports }) => {
+      await client.write("a", 1, bytes);
+      await wait();
+      const lagging = new MemoryDisk(spare.disk);
+      await client.write("a", 2, noise(140_000, 2));
+      const disk = await stop();
+      spare.disk = lagging;
+      await start(garble(disk, "a"), spare);
+      assert.deepEqual(await client.read("a"), Buffer.from(bytes));
+      assert.match(reports()[0]?.message ?? "", /replaced or deleted after 2023-/, "it came back unannounced");
+    }),
+};

@@ -1,0 +1,88 @@
+/** Mutation tests for PROTOCOL.md, "Spare records": removing any one rule must fail a story. */
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import type { stories } from "../../../../datanode/test/maintain/spare/stories.js";
+import { loadPatched, type SourcePatch } from "../../patched-sources.js";
+
+const spare = "datanode/src/maintain/spare/spare-records.ts";
+const copier = "datanode/src/maintain/spare/row-copier.ts";
+const restore = "datanode/src/maintain/spare/restore.ts";
+
+/** Each patch replaces an expression. `story` is a part of the story's name. */
+const mutants: readonly (SourcePatch & { rule: string; story: string; failure: RegExp })[] = [
+  {
+    rule: "only a sole holder keeps a spare",
+    story: "has replicas",
+    file: spare,
+    find: "nodes.length === 1",
+    replace: "true",
+    failure: /there is a spare/,
+  },
+  {
+    rule: "the end of a large version is copied",
+    story: "follows large files",
+    file: spare,
+    find: "isLarge(before)",
+    replace: "false",
+    failure: /still in the spare/,
+  },
+  {
+    rule: "a spare that has missed a run is compared",
+    story: "release without a spare",
+    file: spare,
+    find: "state?.completeRun === local.identity.incarnation - 1",
+    replace: "true",
+    failure: /out of date/,
+  },
+  {
+    rule: "another store's spare is kept",
+    story: "another store",
+    file: spare,
+    find: "state.store !== this.#storeId",
+    replace: "false",
+    failure: /not set aside/,
+  },
+  {
+    rule: "a lost record is put back",
+    story: "as certain",
+    file: copier,
+    find: "this.#isOnlyCopy(file)",
+    replace: "false",
+    failure: /not put back/,
+  },
+  {
+    rule: "a spare that may have lagged says so",
+    story: "may have lagged",
+    file: spare,
+    find: "doubtText(this.#asOfMs)",
+    replace: '""',
+    failure: /unannounced/,
+  },
+  {
+    rule: "counters go on above those that are lost",
+    story: "restored store",
+    file: restore,
+    find: "state.ceiling + counterGap",
+    replace: "state.ceiling",
+    failure: /given out twice/,
+  },
+];
+
+let mutant: { stories: typeof stories };
+
+// All mutants share one build, in which a global variable selects the rule to remove.
+beforeAll(async () => {
+  const patches = mutants.map(({ file, find, replace }, index) => ({
+    file,
+    find,
+    replace: `(globalThis.removedRule === ${index} ? ${replace} : ${find})`,
+  }));
+  mutant = await loadPatched("datanode/test/maintain/spare/stories.ts", patches);
+});
+
+afterAll(() => void delete globalThis.removedRule);
+
+test.each(mutants)("a story fails without this rule: $rule", async (row) => {
+  globalThis.removedRule = mutants.indexOf(row);
+  const [, story] = Object.entries(mutant.stories).find(([name]) => name.includes(row.story));
+  await expect(story()).rejects.toThrow(row.failure);
+});
