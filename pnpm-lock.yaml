@@ -246,6 +246,9 @@ importers:
       '@quorumfs/core':
         specifier: workspace:*
         version: link:../core
+      '@quorumfs/datanode':
+        specifier: workspace:*
+        version: link:../datanode
       '@quorumfs/diagnostics':
         specifier: workspace:*
         version: link:../diagnostics

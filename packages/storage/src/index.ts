@@ -2,9 +2,10 @@ export { type ContentFilesOptions, openContentFiles } from "./adapters/content-f
 export { type DamagedStore, type DamagedStoreOptions, readDamagedStore } from "./adapters/damaged-store.js";
 export { lockDirectory } from "./adapters/directory-lock.js";
 export { type CommittedGroup, openLmdbDisk } from "./adapters/lmdb-disk.js";
-export { hasDataKeys, KeyRing } from "./adapters/key-ring.js";
+export { hasDataKeys, KeyRing, readDataKeys } from "./adapters/key-ring.js";
 export { openDiskProbe } from "./adapters/open-disk-probe.js";
 export { isEncrypted, requireRoomToEncrypt } from "./adapters/open-tables.js";
+export { readContentFile } from "./adapters/read-content-file.js";
 export { type FileSystem, nodeFileSystem, type OpenFile } from "./adapters/released-file-system.js";
 export { isBeingRebuilt, rebuildStore, type RebuiltStore } from "./adapters/rebuild-store.js";
 export { type SetAside, type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters/set-aside.js";
@@ -22,5 +23,5 @@ export {
   type SalvagedTable,
   soleKeyOf,
 } from "./salvage/salvaged-table.js";
-export { isSealedRow, SealedTable } from "./sealed-table.js";
+export { isSealedRow, SealedTable, unsealed } from "./sealed-table.js";
 export { watchedDisk } from "./watched-disk.js";

@@ -38,6 +38,7 @@ import { replicate } from "./replicate.js";
 import { restore, undelete } from "./restore.js";
 import { rm } from "./rm.js";
 import { role } from "./role.js";
+import { salvage } from "./salvage.js";
 import { scrub } from "./scrub.js";
 import { cert, secret, token } from "./security.js";
 import { session, whoami } from "./session.js";
@@ -110,6 +111,7 @@ export const commands: readonly Command[] = [
   cert,
   layout,
   recover,
+  salvage,
   jobs,
   scrub,
   quarantine,

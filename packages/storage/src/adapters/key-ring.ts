@@ -137,6 +137,18 @@ function keysFrom(
   return { dataKeys: [nextKey()], isComplete: false, isNew: true };
 }
 
+/**
+ * Reads a node's data keys without taking a lock or changing a file.
+ *
+ * @param key the operator's
+ * @throws QuorumError `unavailable`: a later release has written them
+ */
+export function readDataKeys(dataDirectory: string, key: Uint8Array): DataKeys | "another key" | "damaged" {
+  const texts = fileNames.map((name) => readIfExists(join(dataDirectory, name)));
+  const stored = unwrapNewestIntact(texts, key) ?? "damaged";
+  return typeof stored === "object" ? new DataKeys(stored.dataKeys) : stored;
+}
+
 /** Whether there are data keys in a data directory. */
 export function hasDataKeys(dataDirectory: string): boolean {
   return fileNames.some((name) => readIfExists(join(dataDirectory, name)) !== undefined);

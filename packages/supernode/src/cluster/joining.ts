@@ -250,7 +250,8 @@ function checkCertificate(view: JoinView, id: NodeId, certificateId: string): Me
   if (!owner.isRolledBack) {
     throw refuse(
       "permission_denied",
-      `this DataNode has the certificate of node ${owner.id}, but another store; ${advice}`,
+      `this DataNode has the certificate of node ${owner.id}, but another store; if no other node has its files, ` +
+        `first save them with \`quorumfs salvage\`; ${advice}`,
     );
   }
   if (view.healthOf(owner.id) === "up") {

@@ -16,7 +16,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   diagnostics: ["client", "core"],
   connectors: ["client", "core", "platform", "s3-gateway"],
   mount: ["client", "core", "platform"],
-  cli: ["client", "connectors", "core", "diagnostics", "mount", "platform", "security", "service"],
+  cli: ["client", "connectors", "core", "datanode", "diagnostics", "mount", "platform", "security", "service"],
   datanode: ["core", "platform", "proto", "rpc", "security", "service", "storage"],
   "workload-generator": ["client", "core", "platform", "service"],
   catalog: ["client", "core", "platform", "service"],
@@ -70,6 +70,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
 const parts: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   datanode: {
     machine: [],
+    salvage: ["machine", "store", "cluster", "maintain"],
     observe: [],
     jobs: [],
     store: ["observe", "jobs"],
