@@ -3,7 +3,7 @@
  * right to mount.
  */
 import { spawn } from "node:child_process";
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { QuorumError } from "@quorumfs/core";
@@ -61,6 +61,16 @@ export async function createVolume(path: string, { kind, bytes }: { kind: Volume
 /** Mounts an ext4 volume again, which replays its log. Its loop device goes when it is unmounted. */
 export function mountImage(path: string): Promise<void> {
   return runCommand("mount", ["-t", "ext4", "-o", "loop", imageOf(path), path]);
+}
+
+/**
+ * Moves an unmounted volume that has lost power to a new image file. Any mount namespace that was created meanwhile
+ * still holds the dead file system, and mounting the old file would return that one.
+ */
+export async function renewImage(path: string): Promise<void> {
+  const image = imageOf(path);
+  await runCommand("cp", ["--sparse=always", image, `${image}.new`]);
+  await rename(`${image}.new`, image);
 }
 
 /** Waits for processes that are still exiting. An image that was detached lazily could be mounted twice at once. */

@@ -294,6 +294,8 @@ export class TestBed {
       ...(encrypt ? ["--encrypt-with", keyFile] : []),
       // Short leases, so that unused chunks are deleted before the end of the run.
       ...["--upload-lease", uploadLease, "--retire-after", "3s", "--scrub-period", "0"],
+      // A frozen disk stops a node that writes from its main thread. Any other goes on answering, and has to say so.
+      ...(this.#options.volumes === "ext4" && id % 3 !== 1 ? ["--no-blocking-journal"] : []),
     ];
   }
 

@@ -2,7 +2,7 @@
 import { noop, QuorumError } from "@quorumfs/core";
 import type { ProcessMember } from "@quorumfs/local-cluster";
 import { emptyDirectory } from "../adapters/node-files.js";
-import { controlVolume } from "../adapters/volumes.js";
+import { controlVolume, renewImage } from "../adapters/volumes.js";
 import { toleratedMs } from "../audit/false-claims.js";
 import type { FaultKind, FaultTools } from "./fault.js";
 import { namesOf, pickHealthy } from "./processes.js";
@@ -27,9 +27,11 @@ export const powerLoss: FaultKind = {
       count: () => victims.length,
       inject: () =>
         forEachVictim(async (node) => {
-          await controlVolume(bed.node(node).member.directory, "cut power");
+          const { directory } = bed.node(node).member;
+          await controlVolume(directory, "cut power");
           await bed.kill(node);
           await bed.detachVolume(node);
+          await renewImage(directory);
         }),
       heal: () =>
         forEachVictim(async (node) => {
