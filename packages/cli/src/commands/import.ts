@@ -25,6 +25,14 @@ export const importCommand = command({
     },
     "skip-unreadable": { ...toggle, describe: "Go on with the newer versions of a key after one that cannot be read" },
     "accept-damaged": { ...toggle, describe: "Copy content that does not match the store's ETag or checksum" },
+    "accept-losses": {
+      type: "number",
+      default: 0,
+      requiresArg: true,
+      describe:
+        "Purge up to this many versions, accounts and settings in a pass, even if their loss looks like an accident",
+    },
+    "accept-source": { ...text, describe: "Go on although the MinIO at the URL has this other deployment id" },
     interval: { ...text, default: "10s", describe: "Time between status lines, and between the passes of --follow" },
     "s3-region": { ...text, describe: "The store's region", defaultDescription: "AWS_REGION or us-east-1" },
   },

@@ -19,6 +19,8 @@ type Arguments = Readonly<
     Record<"dry-run" | "follow" | "again" | "verify" | "content" | "skip-unreadable" | "accept-damaged", boolean> & {
       buckets: readonly string[];
       accounts: boolean | undefined;
+      "accept-losses": number;
+      "accept-source": string | undefined;
       "s3-region": string | undefined;
     }
 >;
@@ -38,6 +40,9 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
   if (!values.content && !verify) throw invalidArgument("--no-content needs --verify");
   if (!/^https?:\/\/[^/@?#]+\/?$/.test(url) || !URL.canParse(url))
     throw invalidArgument("URL must be the store's address without a key or a path, such as http://minio:9000");
+  const consent = { sourceId: values["accept-source"], lossesMax: values["accept-losses"] };
+  if (!Number.isSafeInteger(consent.lossesMax) || consent.lossesMax < 0)
+    throw invalidArgument("--accept-losses must be a whole number, 0 or more");
   const intervalMs = parseInterval("interval", values.interval);
   const call = { timeoutMs: config.timeoutMs, signal };
   const store = s3StoreOf(environment, { endpoint: url, region: values["s3-region"] });
@@ -50,6 +55,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
     buckets,
     accounts,
     again: values.again,
+    consent,
     skipsUnreadable: values["skip-unreadable"],
     acceptsDamage: values["accept-damaged"],
     parallel: config.parallel,
@@ -66,7 +72,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
     else {
       await plan(run);
       if (report.planned.bytes > report.planned.versions * largeVersionBytes) tuneHeap("large transfers");
-      if (!isDryRun) await (follow ? followChanges(run) : copyAndEnd(run));
+      await (isDryRun ? work.check() : follow ? followChanges(run) : copyAndEnd(run));
     }
   } finally {
     await printer.flush();

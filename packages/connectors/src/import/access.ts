@@ -34,8 +34,6 @@ export interface AccountItem extends Item {
 export interface AccountChanges {
   /** In the order in which they can be written. */
   readonly items: readonly AccountItem[];
-  /** Removals that are not made, because the source may be another store. */
-  readonly withheld: readonly AccountItem[];
   readonly counts: Readonly<Record<"users" | "serviceAccounts" | "groups" | "policies", number>>;
 }
 
@@ -47,8 +45,6 @@ interface AccountsOptions extends Destination {
   readonly isSession: boolean;
   /** The cluster's buckets that have files, and do not come from the source. */
   readonly otherBuckets: readonly string[];
-  /** When the source's oldest bucket was created; Infinity if it has none. */
-  readonly oldestBucketMs: number;
   readonly remarks: Remark[];
   readonly nowMs: number;
 }
@@ -89,7 +85,7 @@ class AccountPlanner {
   }
 
   plan(): AccountChanges {
-    const { source, remarks } = this.#options;
+    const { source } = this.#options;
     const attached = new Set([...source.users, ...source.groups].flatMap(({ policies }) => policies));
     for (const [name, document] of source.policies) this.#planPolicy(name, document, attached.has(name));
     for (const group of source.groups) this.#planGroup(group);
@@ -97,13 +93,8 @@ class AccountPlanner {
     for (const user of source.users) this.#planUser(user);
     const serviceAccounts = source.serviceAccounts.filter((account) => this.#planServiceAccount(account)).length;
     const { keys, documents } = this.#removals();
-    const isSameStore = this.#isSameStore();
-    const withheld = isSameStore ? [] : [...keys, ...documents];
-    const message = "the source lacks it, but it stays: a source whose buckets are all new may be another store";
-    for (const { subject } of withheld) remarks.push({ subject, message });
     return {
-      items: isSameStore ? [...keys, ...this.#items.values(), ...documents] : [...this.#items.values()],
-      withheld,
+      items: [...keys, ...this.#items.values(), ...documents],
       counts: { users: this.#parents.size, serviceAccounts, groups: this.#groups.size, policies: this.#policies.size },
     };
   }
@@ -265,13 +256,6 @@ class AccountPlanner {
       createHmac("sha256", this.#options.sourcePair.secretKey).update(secretKey).digest("base64"),
     ]);
     return [allow, enabled, groups, policies, pairs, parent, limit, expiresAtMs, label || "", description || ""];
-  }
-
-  /** An empty MinIO at the old address must not remove the accounts. It has no bucket that is older than they are. */
-  #isSameStore(): boolean {
-    const { ledger, oldestBucketMs } = this.#options;
-    const imported = [...this.#present.keys.values()].filter(({ name }) => ledger.has(`key/${name}`));
-    return imported.every(({ createdAtMs }) => oldestBucketMs <= createdAtMs);
   }
 
   /** What an import has written, and the source no longer has. */

@@ -13,12 +13,15 @@ import { isOutage } from "../replicate/retries.js";
 import { S3Refusal } from "../s3/adapters/s3-connection.js";
 import type { BucketPass } from "./bucket-pass.js";
 import { ContentCheck } from "./content-check.js";
+import { fateOf, isLoss, type Losses } from "./losses.js";
 import { clientKeyMessage, conflictMessage, passedMessage, unencryptedRemark } from "./messages.js";
 import { needsClientKey, withObject } from "./source-object.js";
 import { type Addition, describedAttributes, type Expected } from "./target-bucket.js";
 import {
   type Copy,
+  findById,
   hasForeignVersions,
+  hasNewId,
   type Histories,
   isCopyOf,
   isSameLock,
@@ -39,6 +42,8 @@ export interface CopyCounts {
 export interface CopyPass extends BucketPass {
   readonly counts: CopyCounts;
   readonly isEncrypted: boolean;
+  /** Those that were counted and judged before this pass. It follows no others. */
+  readonly losses: Losses;
   /** Whether to ask about each imported version whose tags and lock the listing does not show. */
   readonly isThorough: boolean;
   /** Whether to go on with newer versions after one that the source cannot deliver. It can then never be added. */
@@ -95,6 +100,12 @@ async function align(pass: CopyPass, histories: Histories): Promise<void> {
   if (histories.copies.newest) {
     for await (const match of matchesOf(histories)) {
       pass.stopping.throwIfAborted();
+      if (!("copy" in match)) continue;
+      if (!hasNewId(match.copy) && isLoss(await fateOf(histories.source, match)) && !pass.losses.has(match.copy)) {
+        if (pass.isThorough)
+          await pass.fail(match.copy, "the source has lost it or its lock during this run; run it again");
+        return;
+      }
       if (match.kind === "both" && (await update(pass, match.version, match.copy))) hasChanged = true;
       if (match.kind === "extra" && (await purge(pass, histories, match.copy))) hasChanged = true;
     }
@@ -130,9 +141,8 @@ async function purge(pass: CopyPass, { source }: Histories, copy: Copy): Promise
   const keep = (reason: string) => pass.fail(copy, `it is kept in the cluster: ${reason}`).then(() => false);
   // The next null version replaces this one when it is written.
   if (copy.id === "null" && (await findById(source, copy))) return false;
-  if (copy.id === String(copy.sequence))
-    return keep("it has a new id, so the source cannot be asked whether it is gone");
-  // An empty store at the old address must not empty the cluster. Some stores round times down to seconds.
+  if (hasNewId(copy)) return keep("it has a new id, so the source cannot be asked whether it is gone");
+  // A date cannot prove that the bucket is the same, but it can disprove it. Some stores round times down to seconds.
   const { createdMs } = pass.source.facts;
   if (createdMs === undefined)
     return keep("the source does not tell when its bucket was created; allow its key s3:ListAllMyBuckets");
@@ -150,11 +160,6 @@ async function purge(pass: CopyPass, { source }: Histories, copy: Copy): Promise
     pass.counts.purged += 1;
   });
   return true;
-}
-
-async function findById(source: Histories["source"], { id }: Copy): Promise<SourceVersion | undefined> {
-  for await (const version of source.oldestFirst()) if (version.id === id) return version;
-  return undefined;
 }
 
 /** A refused change of an old version must not hold up the newer ones. */

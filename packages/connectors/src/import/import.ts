@@ -1,22 +1,25 @@
 /** Moves the buckets of an S3 store into the cluster. See docs/FROM-MINIO.md. */
 import { setMaxListeners } from "node:events";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, countText, invalidArgument, QuorumError, type Random } from "@quorumfs/core";
+import { assert, type Clock, countText, invalidArgument, noop, QuorumError, type Random } from "@quorumfs/core";
 import { obstacleToOrigins } from "../backup/restore-origins.js";
 import { Retries } from "../replicate/retries.js";
 import type { Reporter } from "../reporter.js";
 import { S3Connection, type S3ConnectionOptions } from "../s3/adapters/s3-connection.js";
 import { unlessMissing } from "../unless-missing.js";
 import { type BucketPass, forEachKey } from "./bucket-pass.js";
+import type { Consent } from "./continuity.js";
 import { type CopyCounts, copyKey } from "./copy-key.js";
+import { Losses } from "./losses.js";
 import { hiddenKeysMessage } from "./messages.js";
 import { type Remark, SettingsImport, type SettingsPlan } from "./settings.js";
-import { SourceBucket } from "./source-bucket.js";
+import { type BucketFacts, SourceBucket } from "./source-bucket.js";
 import { listBuckets, type ListedBucket } from "./source-listing.js";
 import { type Survey, surveyBucket } from "./survey.js";
 import { TargetBucket } from "./target-bucket.js";
 import { Turns } from "./turns.js";
 import { type VerifyCounts, verifyKey } from "./verify-key.js";
+import { isCopyOf } from "./version.js";
 
 type PlannedBucket = SettingsPlan["buckets"][number];
 
@@ -36,6 +39,7 @@ export interface ImportOptions {
   readonly accounts: boolean;
   /** Whether to go on with buckets whose import has ended. */
   readonly again: boolean;
+  readonly consent: Consent;
   readonly skipsUnreadable: boolean;
   readonly acceptsDamage: boolean;
   readonly parallel: number;
@@ -53,6 +57,11 @@ interface Selection {
   readonly names: readonly string[];
 }
 
+interface Surveyed {
+  readonly losses: Losses;
+  readonly facts: BucketFacts;
+}
+
 export class Import {
   /** Updated as the work goes on. */
   readonly copyCounts: CopyCounts = { copied: 0, bytes: 0, updated: 0, purged: 0 };
@@ -60,6 +69,8 @@ export class Import {
   readonly #options: ImportOptions;
   readonly #retries: Retries;
   readonly #turns: Turns;
+  /** By bucket: what the plan, or the beginning of this pass, has found. */
+  readonly #surveyed = new Map<string, Surveyed>();
 
   constructor(options: ImportOptions) {
     this.#turns = new Turns(options, options.random);
@@ -86,7 +97,7 @@ export class Import {
     const selection = await this.#select(this.#settings(accounts));
     let isMinio = false;
     await this.#forEachBucket(selection, async (pass, bucket) => {
-      const survey = await surveyBucket(pass, { isEncrypted: cluster.buckets.areEncrypted() });
+      const survey = await this.#survey(pass);
       await onEvent({ event: "bucket", ...bucket, ...survey });
       await this.#reportUploads(pass);
       isMinio ||= pass.source.isMinio;
@@ -99,23 +110,53 @@ export class Import {
     await this.#report("remark", selection.plan.remarks);
   }
 
+  /** Follows {@link plan}, and writes nothing. @throws QuorumError `precondition_failed` if {@link copy} would stop */
+  async check(): Promise<void> {
+    await this.#settings(this.#options.accounts).check([...this.#surveyed.keys()]);
+  }
+
   /**
    * Copies what the cluster lacks, and follows what has changed.
    *
    * @param pass `first` and `last` include the accounts. `last` also looks for changes that the listing does not show,
    *   and then turns on the settings that would have disturbed the import, such as lifecycle rules.
+   * @throws QuorumError `precondition_failed`, before it changes anything, if the source may have had an accident
    */
   async copy(pass: "first" | "later" | "last"): Promise<void> {
+    try {
+      await this.#copy(pass);
+    } finally {
+      this.#surveyed.clear();
+    }
+  }
+
+  async #copy(pass: "first" | "later" | "last"): Promise<void> {
     const { accounts, again, cluster, skipsUnreadable, acceptsDamage } = this.#options;
     const settings = this.#settings(accounts && pass !== "later");
     const selection = await this.#select(settings);
     const names = selection.plan.buckets.map(({ name }) => name);
     await this.#turns.take(names, { again });
+    // The copy reports the same findings.
+    const silent = { fail: async () => {}, remark: noop };
+    await this.#forEachBucket(selection, async (bucketPass, { name }) => {
+      if (!this.#surveyed.has(name)) await this.#survey({ ...bucketPass, ...silent });
+    });
     await this.#report("remark", [...selection.plan.remarks, ...(await settings.prepare(selection.names))]);
     const [counts, isEncrypted, isThorough] = [this.copyCounts, cluster.buckets.areEncrypted(), pass === "last"];
-    await this.#forEachBucket(selection, async (bucketPass) => {
-      const checkTurn = () => this.#turns.check(bucketPass.source.facts.name);
-      const copyPass = { ...bucketPass, counts, isEncrypted, isThorough, skipsUnreadable, acceptsDamage, checkTurn };
+    await this.#forEachBucket(selection, async (bucketPass, { name }) => {
+      const checkTurn = () => this.#turns.check(name);
+      const losses = this.#surveyed.get(name)?.losses;
+      assert(losses !== undefined, "every bucket is surveyed before it is copied");
+      const copyPass = {
+        ...bucketPass,
+        losses,
+        counts,
+        isEncrypted,
+        isThorough,
+        skipsUnreadable,
+        acceptsDamage,
+        checkTurn,
+      };
       await forEachKey(copyPass, (histories) => copyKey(copyPass, histories));
       if (pass === "last") await this.#reportUploads(bucketPass);
     });
@@ -143,8 +184,38 @@ export class Import {
   }
 
   #settings(accounts: boolean): SettingsImport {
-    const { source, cluster, call } = this.#options;
-    return new SettingsImport({ source, cluster, call, accounts });
+    const { source, cluster, call, consent } = this.#options;
+    const versions = {
+      tallies: () => [...this.#surveyed.values()].map(({ losses }) => losses.tally),
+      hasWitness: () => this.#hasWitness(),
+    };
+    return new SettingsImport({ source, cluster, call, accounts, consent, versions });
+  }
+
+  async #survey(pass: BucketPass): Promise<Survey> {
+    const { facts } = pass.source;
+    const losses = new Losses(facts.name);
+    const survey = await surveyBucket(pass, { isEncrypted: this.#options.cluster.buckets.areEncrypted(), losses });
+    this.#surveyed.set(facts.name, { losses, facts });
+    return survey;
+  }
+
+  /** Asks the source again, since the survey may be hours old. */
+  async #hasWitness(): Promise<boolean> {
+    for (const { losses, facts } of this.#surveyed.values()) {
+      const source = new SourceBucket(this.#options.source, facts, this.#retries);
+      try {
+        for (const copy of losses.witnesses) {
+          for await (const version of source.versions(copy.key)) {
+            if (version.key !== copy.key) break;
+            if (isCopyOf(copy, version)) return true;
+          }
+        }
+      } finally {
+        source.close();
+      }
+    }
+    return false;
   }
 
   async #select(settings: SettingsImport): Promise<Selection> {

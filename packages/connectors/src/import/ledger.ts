@@ -9,10 +9,13 @@ import { hash } from "node:crypto";
 import type { QuorumFs } from "@quorumfs/client";
 import { isRecord, QuorumError } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
+import type { Evidence } from "./continuity.js";
 
 export const importsBucket = ".imports";
 // A save fails only because that of another import has succeeded, and each import saves a few times in a pass.
 const saveAttemptsMax = 100;
+/** The entry with MinIO's deployment id. The ledgers of 0.3.0 lack it. */
+const sourceEntry = "source";
 
 type Digests = Map<string, readonly string[]>;
 
@@ -52,6 +55,23 @@ export class Ledger {
   /** Whether an import has written it, even if somebody has changed it since. */
   has(id: string): boolean {
     return this.#digestsById.has(id);
+  }
+
+  /** Whether no import from this address has written anything. */
+  get isEmpty(): boolean {
+    return this.#saved.size === 0;
+  }
+
+  /** Compares MinIO's deployment id with that of the earlier imports. */
+  identityOf(id: string | undefined): Evidence["identity"] {
+    const known = this.#digestsById.get(sourceEntry);
+    if (id === undefined || !known) return "unknown";
+    return known.includes(digestOf(id)) ? "same" : "other";
+  }
+
+  /** The next {@link change} saves it. */
+  adoptSource(id: string): void {
+    this.adopt(sourceEntry, id);
   }
 
   /** `keep`: it differs, and is not the import's to change. */

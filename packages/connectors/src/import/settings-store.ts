@@ -8,7 +8,6 @@ import {
   S3Refusal,
   type S3Request,
 } from "../s3/adapters/s3-connection.js";
-import { bucketsOf } from "./source-listing.js";
 
 /** The largest is the export of the accounts, which is compressed. */
 const answerBytesMax = 16 * 1024 * 1024;
@@ -43,11 +42,10 @@ export class SettingsStore {
     return new SettingsStore(options, /^minio/i.test(header("server")) || /^[\da-f]{64}$/.test(header("x-amz-id-2")));
   }
 
-  /** @returns when its oldest bucket was created; Infinity if it shows none @throws QuorumError `unavailable` */
-  async oldestBucketMs(): Promise<number> {
-    const answer = await this.#ask("", {});
-    const buckets = answer.outcome === "found" ? bucketsOf(answer.document) : [];
-    return buckets.reduce((oldestMs, { createdMs = Infinity }) => Math.min(oldestMs, createdMs), Infinity);
+  /** @returns undefined unless it is MinIO, and the key has `admin:ServerInfo` @throws QuorumError `unavailable` */
+  async deploymentId(): Promise<string | undefined> {
+    const answer = this.isMinio ? await this.admin("info") : undefined;
+    return answer?.outcome === "found" ? /"deploymentID":\s*"([\w-]+)"/.exec(answer.bytes.toString())?.[1] : undefined;
   }
 
   /** @param resource such as `versioning` @throws QuorumError `unavailable` */

@@ -21,7 +21,8 @@ import {
   type Stage,
   writeSettings,
 } from "./bucket-settings.js";
-import { type Destination, Ledger } from "./ledger.js";
+import { type Consent, isProven, requireContinuity, type Tally } from "./continuity.js";
+import { type Destination, isSame, type Item, Ledger } from "./ledger.js";
 import { readMinioAccounts } from "./minio-accounts.js";
 import { reasonOf, type Remark, sayTo } from "./remark.js";
 import { SettingsStore, type StoreOptions } from "./settings-store.js";
@@ -36,6 +37,13 @@ export interface SettingsImportOptions extends Destination {
   readonly source: StoreOptions;
   /** Whether to import MinIO's users, service accounts, groups and policies. */
   readonly accounts: boolean;
+  readonly consent: Consent;
+  /** What the listings have shown of the buckets' versions. They are judged together with the settings and accounts. */
+  readonly versions: {
+    readonly tallies: () => readonly Tally[];
+    /** Whether the source has, right now, a version exactly as it was copied. */
+    readonly hasWitness: () => Promise<boolean>;
+  };
 }
 
 export interface SettingsPlan {
@@ -96,11 +104,16 @@ export class SettingsImport {
     return { buckets, accounts: accounts?.counts, remarks };
   }
 
+  /** Writes nothing. @throws QuorumError as {@link prepare} */
+  async check(names: readonly string[]): Promise<void> {
+    await this.#judge(await this.#read(names));
+  }
+
   /**
    * Makes the buckets ready for the objects, and imports the accounts.
    *
    * @returns the remarks that no call has returned yet
-   * @throws QuorumError as {@link plan}, before it changes anything
+   * @throws QuorumError as {@link plan}, or if the source may have had an accident; before it changes anything
    */
   prepare(names: readonly string[]): Promise<readonly Remark[]> {
     return this.#apply(names, "interim");
@@ -129,7 +142,7 @@ export class SettingsImport {
     if (!accounts && this.#options.accounts && reading.store.isMinio) {
       differences.push({ subject: "accounts", message: "not compared, because the source does not give them out" });
     }
-    for (const item of accounts ? [...accounts.items, ...accounts.withheld] : []) {
+    for (const item of accounts?.items ?? []) {
       if (reading.ledger.verdict(item) !== "same") differences.push({ subject: item.subject, message: describe(item) });
     }
     return differences;
@@ -150,13 +163,7 @@ export class SettingsImport {
     const reading = await this.#read(names);
     const { ledger, remarks } = reading;
     const destination = { ...this.#options, ledger };
-    const found = [];
-    for (const bucket of reading.buckets) {
-      const present = await presentBucket(destination, bucket.name);
-      if (present) await admit(destination, bucket, present);
-      found.push({ bucket, present });
-    }
-    const accountItems = (await this.#accounts(reading))?.items ?? [];
+    const { found, accountItems } = await this.#judge(reading);
     const changes: { present: PresentBucket; items: SettingItem[] }[] = [];
     for (const { bucket, present: existing } of found) {
       const present = existing ?? (await createBucket(destination, bucket));
@@ -172,6 +179,37 @@ export class SettingsImport {
       for (const { write } of accountWrites) await write();
     });
     return this.#unsaid(remarks);
+  }
+
+  /** Checks everything that can refuse a change. @returns the buckets and accounts as the cluster has them */
+  async #judge(reading: Reading) {
+    const { store, ledger } = reading;
+    const { consent, versions } = this.#options;
+    const found = [];
+    const settings: Item[] = [];
+    for (const bucket of reading.buckets) {
+      const present = await presentBucket(this.#options, bucket.name);
+      found.push({ bucket, present });
+      if (!present) continue;
+      await admit({ ...this.#options, ledger }, bucket, present);
+      // A setting that is only postponed or stands in for the final one is not the source's doing.
+      const items = itemsOf(ledger, present, bucket.final).filter(({ verdict }) => verdict !== "keep");
+      settings.push(
+        ...items.filter((item) => item.verdict === "same" || !isSame(item.present, bucket.interim[item.kind])),
+      );
+    }
+    const accountItems = (await this.#accounts(reading))?.items ?? [];
+    // The evidence is gathered last, so that it covers a source that was exchanged while it was read.
+    const id = await store.deploymentId();
+    const identity = ledger.identityOf(id);
+    const evidence = { id, identity, hasWitness: identity === "unknown" && (await versions.hasWitness()) };
+    const tallies = [
+      tallyOf("bucket settings", settings, ledger),
+      tallyOf("accounts and policies", accountItems, ledger),
+    ];
+    requireContinuity([...versions.tallies(), ...tallies], evidence, consent);
+    if (id !== undefined && (ledger.isEmpty || isProven(evidence, consent))) ledger.adoptSource(id);
+    return { found, accountItems };
   }
 
   async #read(names: readonly string[]): Promise<Reading> {
@@ -230,7 +268,6 @@ export class SettingsImport {
       sourcePair,
       isSession,
       otherBuckets,
-      oldestBucketMs: await store.oldestBucketMs(),
       remarks,
       nowMs,
     });
@@ -243,4 +280,11 @@ export class SettingsImport {
   #unsaid(remarks: readonly Remark[]): Remark[] {
     return remarks.filter(({ subject, message }) => this.#said.size < this.#said.add(`${subject}: ${message}`).size);
   }
+}
+
+function tallyOf(what: string, items: readonly Item[], ledger: Ledger): Tally {
+  const imported = items.filter(({ id, present }) => ledger.has(id) && present !== undefined);
+  const changed = imported.filter((item) => ledger.verdict(item) === "write");
+  const lost = changed.filter(({ wanted }) => wanted === undefined).length;
+  return { what, imported: imported.length, lost, replaced: changed.length - lost };
 }

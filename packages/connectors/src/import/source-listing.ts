@@ -30,7 +30,7 @@ export async function listBuckets(connection: S3Connection): Promise<readonly Li
 }
 
 /** Reads an answer to ListBuckets. */
-export function bucketsOf(document: XmlElement | undefined): readonly ListedBucket[] {
+function bucketsOf(document: XmlElement | undefined): readonly ListedBucket[] {
   return childrenOf(childrenOf(document, "Buckets")[0], "Bucket").map((bucket) => ({
     name: textOf(bucket, "Name"),
     createdMs: dateOf(textOf(bucket, "CreationDate")).getTime() || undefined,

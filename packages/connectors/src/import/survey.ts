@@ -1,5 +1,6 @@
 /** Tells from the listings alone what an import would do with a bucket's objects. */
 import { type BucketPass, forEachKey } from "./bucket-pass.js";
+import type { Losses } from "./losses.js";
 import { clientKeyMessage, conflictMessage, newIdRemark, passedMessage, unencryptedRemark } from "./messages.js";
 import { hasForeignVersions, keepsId, matchesOf } from "./version.js";
 
@@ -15,11 +16,15 @@ export interface Survey {
   gone: number;
 }
 
-export async function surveyBucket(pass: BucketPass, { isEncrypted }: { readonly isEncrypted: boolean }) {
+export async function surveyBucket(
+  pass: BucketPass,
+  { isEncrypted, losses }: { readonly isEncrypted: boolean; readonly losses: Losses },
+) {
   const survey: Survey = { versions: 0, markers: 0, bytes: 0, missing: 0, missingBytes: 0, gone: 0 };
   await forEachKey(pass, async (histories) => {
     const isForeign = await hasForeignVersions(histories);
     for await (const match of matchesOf(histories)) {
+      if ("copy" in match && !isForeign) await losses.add(histories.source, match);
       if (match.kind === "extra") {
         if (!isForeign) survey.gone += 1;
         continue;

@@ -80,6 +80,16 @@ export function isCopyOf(copy: Copy, version: SourceVersion): boolean {
   );
 }
 
+export async function findById(source: Histories["source"], { id }: Copy): Promise<SourceVersion | undefined> {
+  for await (const version of source.oldestFirst()) if (version.id === id) return version;
+  return undefined;
+}
+
+/** Whether the cluster could not keep the source's id, so that the source cannot be asked about the version. */
+export function hasNewId({ id, sequence }: Copy): boolean {
+  return id === String(sequence);
+}
+
 export function keepsId({ id }: SourceVersion): boolean {
   return id === "null" || canKeepVersionId(id);
 }
@@ -98,6 +108,11 @@ export function isSameRetention({ retention: a }: VersionLock, { retention: b }:
 
 export function isSameLock(a: VersionLock, b: VersionLock): boolean {
   return isSameRetention(a, b) && a.legalHold === b.legalHold;
+}
+
+export function weakensLock(before: VersionLock, after: VersionLock): boolean {
+  if (before.legalHold && !after.legalHold) return true;
+  return (after.retention?.untilMs ?? 0) < (before.retention?.untilMs ?? 0);
 }
 
 /** Whether somebody else has written to the key in the cluster. An import then leaves all of it alone. */

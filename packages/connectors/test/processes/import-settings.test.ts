@@ -1,5 +1,4 @@
 /** Imports bucket settings and accounts into a cluster with TLS: from a real MinIO, and from a gateway as any S3 store. */
-import { ListBucketsCommand } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { AccessKeys, type KeyPair, publicAccessBlock, silentLog } from "@quorumfs/core";
@@ -41,7 +40,9 @@ function importFrom(url: string, { accessKey, secretKey }: KeyPair, cluster = fs
   const call = { timeoutMs: 60_000, signal: new AbortController().signal };
   const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey };
   const source = { endpoint: new URL(url), region: "us-east-1", credentials, ...call };
-  return new SettingsImport({ source, cluster, call, accounts: true });
+  const consent = { sourceId: undefined, lossesMax: 0 };
+  const versions = { tallies: () => [], hasWitness: () => Promise.resolve(true) };
+  return new SettingsImport({ source, cluster, call, accounts: true, consent, versions });
 }
 
 const linesOf = (remarks: readonly Remark[]) =>
@@ -181,18 +182,6 @@ describeProgram("minio")("from MinIO", () => {
     expect(lines).toMatch(/^accounts: .* admin:ExportIAM/m);
     expect(await fs.keys.export()).toEqual(before);
     expect((await settingsOf("reports")).quotaBytes).toBe(2 ** 30);
-  });
-
-  test("a MinIO that has lost its data removes no account", async () => {
-    const accounts = () => Promise.all([fs.keys.export(), fs.access.groups(), fs.access.policies()]);
-    const before = await accounts();
-    await run("admin user remove m writer");
-    for (const { Name } of (await store.s3.send(new ListBucketsCommand())).Buckets) await run(`rb --force m/${Name}`);
-    await run("mb m/anew");
-
-    expect(linesOf(await fromMinio().finish([]))).toMatch(/^key writer: .* it stays/m);
-    expect(await accounts()).toEqual(before);
-    expect(await fromMinio().verify([])).toContainEqual({ subject: "key writer", message: "not in the source" });
   });
 });
 

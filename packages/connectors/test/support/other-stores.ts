@@ -4,7 +4,13 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { CreateBucketCommand, DeleteObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import {
+  CreateBucketCommand,
+  DeleteObjectCommand,
+  ListBucketsCommand,
+  PutObjectCommand,
+  S3Client,
+} from "@aws-sdk/client-s3";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { temporaryDirectory } from "../../../local-cluster/src/adapters/temporary-directory.js";
@@ -23,6 +29,8 @@ export interface OtherStore extends AsyncDisposable {
   readonly s3: S3Client;
   /** The environment that `quorumfs` needs to reach the store. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Stops the store, lets `change` work on its directory, and starts it again at the same address. */
+  restart(change: (directory: string) => Promise<unknown>): Promise<void>;
 }
 
 interface Recipe {
@@ -94,8 +102,8 @@ export async function startOtherStore(name: StoreName): Promise<OtherStore> {
     MINIO_BROWSER: "off",
   };
   const options = { cwd: directory.path, env };
-  const server = spawn(name, args, { ...options, stdio: "ignore" });
-  const ended = once(server, "exit");
+  let server = spawn(name, args, { ...options, stdio: "ignore" });
+  let ended = once(server, "exit");
   const s3 = new S3Client({
     endpoint: url,
     region: "us-east-1",
@@ -129,5 +137,13 @@ export async function startOtherStore(name: StoreName): Promise<OtherStore> {
     await close();
     throw error;
   }
-  return { url, bucket, s3, environment, [Symbol.asyncDispose]: close };
+  const restart: OtherStore["restart"] = async (change) => {
+    server.kill("SIGKILL");
+    await ended;
+    await change(directory.path);
+    server = spawn(name, args, { ...options, stdio: "ignore" });
+    ended = once(server, "exit");
+    await until("is back", () => s3.send(new ListBucketsCommand()));
+  };
+  return { url, bucket, s3, environment, restart, [Symbol.asyncDispose]: close };
 }

@@ -65,7 +65,8 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
   /** Starts the step that runs until it is stopped, with a short time between its passes. */
   function startFollowing(url: string): Program {
     const [, ...args] = follow.replace("MINIO_URL", url).split(" ");
-    return new Program(binary("client"), [...args, "--interval", "200ms"], environmentOfSteps());
+    // The writer deletes half of a bucket between two passes.
+    return new Program(binary("client"), [...args, "--interval", "200ms", "--accept-losses", "1000"], environmentOfSteps());
   }
 
   const put = async (Bucket: string, Key: string, more: Partial<Parameters<S3["putObject"]>[0]> = {}) => {
@@ -160,7 +161,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
     expect(planned).toMatch(/^bucket photos \(new\): 9 versions .*2 delete markers[^]*^plan: /m);
     expect(planned).toMatch(/^remark: .*root-job/m);
     {
-      await using _writer = startWriter();
+      await using writer = startWriter();
       await using first = startFollowing(proxy.url);
       await cluster.until("the import has begun", () => has("photos/report"), 120_000);
       first.signal("SIGKILL");
@@ -182,6 +183,11 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
       await cluster.until("the changes have arrived", () => has("late/a"), 120_000);
       await second.said(/^following: .*, 3 updated/m);
       expect(await lifecycle()).toBeUndefined();
+      await writer[Symbol.asyncDispose]();
+      // The second pass from now begins after the writer's last deletion.
+      const passes = () => second.stdout.match(/^following: /gm)?.length ?? 0;
+      const passesBefore = passes();
+      await cluster.until("the deletions have arrived", async () => passes() >= passesBefore + 2, 120_000);
       second.signal("SIGINT");
       await second.ended;
       expect(second.stderr).toContain("has not ended");

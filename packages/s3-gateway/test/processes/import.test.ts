@@ -183,11 +183,11 @@ describeProgram("minio")("quorumfs import", () => {
     proxy.alter = ({ url }, answer) => {
       if (url === "/") answer.body = replaced(answer.body, /<CreationDate>\d{4}/g, "<CreationDate>2999");
     };
-    expect(await run()).toMatchObject({ code: 9, last: { purged: 0 } });
+    expect(await run("--accept-losses", "2")).toMatchObject({ code: 9, last: { purged: 0 } });
     proxy.alter = ({ url }, answer) => {
       if (url === "/") Object.assign(answer, { status: 403, body: Buffer.alloc(0) });
     };
-    expect(await run()).toMatchObject({ code: 9, last: { purged: 0 } });
+    expect(await run("--accept-losses", "2")).toMatchObject({ code: 9, last: { purged: 0 } });
     expect(await textOf("a/b")).toBe("a/b");
   });
 
