@@ -103,7 +103,7 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
   requireWholeNumber("timeout of deletions in ms", config.deletionTimeoutMs, { min: 1, max: 600_000 });
   requireWholeNumber("length of a lifecycle day in ms", config.lifecycleDayMs, { min: 100, max: dayMs });
   if (config.replicas !== 0) checkQuorum({ replicas: config.replicas, read: config.replicas, write: config.replicas });
-  if (config.initialNodes !== 0 && config.initialNodes < config.replicas) {
+  if (config.initialNodes > 1 && config.initialNodes < config.replicas) {
     throw invalidArgument(`${config.initialNodes} DataNodes cannot hold ${config.replicas} replicas of a file`);
   }
   checkGroupSettings(config);
@@ -157,7 +157,8 @@ export const flags = {
     type: "number",
     default: 0,
     defaultDescription: "same as --replicas",
-    describe: "Number of DataNodes to wait for before the cluster starts storing files; a machine counts once",
+    describe:
+      "Number of DataNodes to wait for before the cluster starts storing files; a machine counts once, and with 1 its disks hold the copies",
   },
   "first-bucket": { type: "boolean", default: true, describe: "Give a new cluster the bucket `files`" },
   "dead-after": {

@@ -1,7 +1,7 @@
-import { completeQuorum, firstLayout, type Layout, QuorumError } from "@quorumfs/core";
+import { byMachine, completeQuorum, firstLayout, type Layout, QuorumError } from "@quorumfs/core";
 import { type Bucket, Durability } from "@quorumfs/proto";
 import type { ClusterState } from "./cluster-state.js";
-import { completeMachines, unitOf, placementNode } from "./machines.js";
+import { completeMachines, placementNodes, unitOf } from "./machines.js";
 import type { Member } from "./member.js";
 
 /** The bucket that a cluster has from the start, unless `--first-bucket` is off. */
@@ -19,8 +19,12 @@ export function presentMembers(state: ClusterState): readonly Member[] {
 export function formingMessage(state: ClusterState, initialNodes: number): string | undefined {
   if (state.layout) return undefined;
   const needed = Math.max(state.replicas, initialNodes);
-  const joined = completeMachines(presentMembers(state)).length;
-  const forming = `the cluster is still forming: ${joined} of ${needed} ${unitOf(state.members)} have joined`;
+  const present = presentMembers(state);
+  const countsDisks = initialNodes === 1 && present.some(({ disk }) => disk !== undefined);
+  const [joined, unit] = countsDisks
+    ? [present.length, "disks"]
+    : [completeMachines(present).length, unitOf(state.members)];
+  const forming = `the cluster is still forming: ${joined} of ${needed} ${unit} have joined`;
   const { advice } = state.foreignNodes;
   return advice === undefined ? forming : `${forming}; ${advice}`;
 }
@@ -41,8 +45,11 @@ export function layoutIfDue(
 ): Layout | undefined {
   if (state.layout) return undefined;
   const present = completeMachines(presentMembers(state));
-  if (present.length < Math.max(state.replicas, initialNodes)) return undefined;
-  return firstLayout(present.flat().map(placementNode), state.replicas, partitions);
+  const nodes = placementNodes(present.flat(), { members: state.members, current: [], replicas: state.replicas });
+  // The first of several machines must not begin on its own disks, so only `--initial-nodes 1` allows that.
+  const machinesMin = initialNodes === 1 ? 1 : Math.max(state.replicas, initialNodes);
+  if (present.length < machinesMin || byMachine(nodes).length < state.replicas) return undefined;
+  return firstLayout(nodes, state.replicas, partitions);
 }
 
 export function defaultBucket(options: { id: number; replicas: number; wallMs: number }): Bucket {

@@ -19,7 +19,7 @@ import {
   unevenness,
 } from "@quorumfs/core";
 import type { LayoutPlan, Load, NodeShare, NodeTransfer, PartitionMove, ShardTable } from "@quorumfs/proto";
-import { placementNode, unitOf } from "../cluster/machines.js";
+import { placementNodes, unitOf } from "../cluster/machines.js";
 import type { Member, Role } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
 import { sameSet } from "./next-step.js";
@@ -110,10 +110,12 @@ export function makePlan(view: PlanView, request: PlanRequest): Plan {
   const successors = new Set(replacements.values());
   const holders = eligible.filter((member) => isHolder(member) || successors.has(member.id));
   const hostsWanted = Math.min(replicas, hostsOf(eligible).length);
-  const areHoldersEnough = byMachine(holders).length >= replicas && hostsOf(holders).length >= hostsWanted;
+  const context = { members, current, replicas };
+  const areHoldersEnough =
+    byMachine(placementNodes(holders, context)).length >= replicas && hostsOf(holders).length >= hostsWanted;
   const chosen = request.holdersOnly && areHoldersEnough ? holders : eligible;
-  if (byMachine(chosen).length < replicas) throw tooFewNodesError(chosen, replicas);
-  const nodes = chosen.map(placementNode);
+  const nodes = placementNodes(chosen, context);
+  if (byMachine(nodes).length < replicas) throw tooFewNodesError(nodes, replicas);
   // These nodes get no new partitions unless too few others are left.
   const noMore = chosen.filter((member) => isDown(member) || view.loadOf(member.id)?.full === true);
   const planOptions = {
@@ -131,7 +133,10 @@ export function makePlan(view: PlanView, request: PlanRequest): Plan {
   const transfers = transfersOf(moves, { current, targets, partitionBytes });
   const before = unevennessOf(
     held,
-    members.filter((member) => held.has(member.id)).map(placementNode),
+    placementNodes(
+      members.filter((member) => held.has(member.id)),
+      { ...context, replicas: layout.replicas },
+    ),
     layout.replicas,
   );
   const plan = {
@@ -167,12 +172,15 @@ export function planToWire(plan: Plan, estimatedMs: number): LayoutPlan {
 /** How many partitions each member holds, and how many it should. */
 export function sharesOf({ layout, members }: Pick<PlanView, "layout" | "members">): readonly NodeShare[] {
   const counts = holdings(destinations(layout));
-  const activeHolders = members.filter(({ id, role }) => role === "active" && counts.has(id));
+  const activeHolders = placementNodes(
+    members.filter(({ id, role }) => role === "active" && counts.has(id)),
+    { members, current: destinations(layout), replicas: layout.replicas },
+  );
   const { replicas } = layout;
   const partitions = assignmentsOf(layout).length;
   const ideal =
     byMachine(activeHolders).length >= replicas
-      ? idealShares(activeHolders.map(placementNode), { replicas, partitions })
+      ? idealShares(activeHolders, { replicas, partitions })
       : new Map<NodeId, number>();
   return members.map(({ id }) => ({
     node: id,
@@ -210,7 +218,8 @@ function withRole(member: Member, changes: readonly RoleChange[]): Member {
 
 function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly RoleChange[]): void {
   const membersById = new Map(members.map((member) => [member.id, member]));
-  const machines = new Map(members.map((member) => [member.id, machineOf(member)]));
+  const placed = placementNodes(members, { members, current: destinations(layout), replicas: layout.replicas });
+  const machines = new Map<number, string>(placed.map((node) => [node.id, machineOf(node)]));
   if (new Set(changes.map(({ node }) => node)).size < changes.length) throw invalidArgument("name each DataNode once");
   for (const { node, role, replacedBy } of changes) {
     const member = membersById.get(node);
@@ -231,14 +240,17 @@ function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly
       throw precondition(`DataNode ${replacedBy} is not active, so it cannot take over from DataNode ${node}`);
     }
     // The nodes of one machine have no partition in common, so one node can take over from several of them.
-    if (changes.some((change) => change.replacedBy === replacedBy && machines.get(change.node) !== machineOf(member))) {
+    if (
+      changes.some((change) => change.replacedBy === replacedBy && machines.get(change.node) !== machines.get(node))
+    ) {
       throw invalidArgument(`DataNode ${replacedBy} cannot replace more than one DataNode`);
     }
     // Compare destinations: a partition that the successor is already taking over from this node is no conflict.
-    const isInTheWay = (id: NodeId): boolean => id !== node && machines.get(id) === machineOf(successor);
+    const isInTheWay = (id: NodeId): boolean => id !== node && machines.get(id) === machines.get(replacedBy);
     const conflicts = destinations(layout).filter((nodes) => nodes.includes(node) && nodes.some(isInTheWay));
     if (conflicts.length > 0) {
-      const holder = successor.machine === undefined ? `DataNode ${replacedBy}` : `machine ${successor.machine}`;
+      const holder =
+        machines.get(replacedBy) !== successor.machine ? `DataNode ${replacedBy}` : `machine ${successor.machine}`;
       throw precondition(
         `${holder} already holds ${conflicts.length} of the partitions of DataNode ${node}, and cannot hold ` +
           "them twice; choose a DataNode that holds no files yet, or remove the node without a replacement",
@@ -299,7 +311,7 @@ function unevennessOf(
   return unevenness(held, idealShares(nodes, { replicas, partitions: replicaCount / replicas }));
 }
 
-function tooFewNodesError(remaining: readonly Member[], replicas: number): QuorumError {
+function tooFewNodesError(remaining: readonly PlacementNode[], replicas: number): QuorumError {
   const names = [...new Set(remaining.map(machineOf))];
   const nameList = names.length === 0 ? "none" : names.join(", ");
   const unit = unitOf(remaining);

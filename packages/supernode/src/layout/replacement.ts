@@ -5,7 +5,7 @@
  * promises still hold. Only a disk that was swapped for another is declared lost, once it is dead and holds nothing.
  */
 import { byMachine, destinations, holdersOf, hostsOf, type Layout, type NodeId, type Targets } from "@quorumfs/core";
-import { unitOf } from "../cluster/machines.js";
+import { placementNodes, unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
 import type { Change } from "./change.js";
@@ -140,9 +140,10 @@ function shortage({ layout, members, healthOf }: ReplacementView, holders: Reado
   const { replicas } = layout;
   const live = members.filter(({ id, role }) => role === "active" && healthOf(id) === "up");
   const usesSeparateHosts = hostsOf(members.filter(({ id }) => holders.has(id))).length >= replicas;
-  const count = Math.min(byMachine(live).length, usesSeparateHosts ? hostsOf(live).length : Infinity);
+  const placed = placementNodes(live, { members, current: destinations(layout), replicas });
+  const count = Math.min(byMachine(placed).length, usesSeparateHosts ? hostsOf(live).length : Infinity);
   if (count >= replicas) return undefined;
-  const unit = count < live.length ? "machines" : unitOf(members);
+  const unit = count < live.length ? "machines" : unitOf(placed.length > 0 ? placed : members);
   return `each file needs ${replicas} ${unit}, and only ${count} are up`;
 }
 

@@ -15,7 +15,7 @@ import {
 } from "@quorumfs/core";
 import type { ShardTable, ShardTables } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
-import { placementNode } from "../cluster/machines.js";
+import { placementNodes } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 
 /** The nodes that should hold shards, and how freely slots may move between them. */
@@ -50,7 +50,11 @@ export function currentTableOptions(state: ClusterState, layout: Layout): TableO
   const members = state.members.filter(({ id, role }) => role === "active" && holders.has(id));
   const isDownOrFull = ({ id }: Member) => state.healthOf(id) === "down" || state.loadOf(id)?.full === true;
   return {
-    nodes: members.map(placementNode),
+    nodes: placementNodes(members, {
+      members: state.members,
+      current: destinations(layout),
+      replicas: layout.replicas,
+    }),
     replicas: layout.replicas,
     partitions: assignmentsOf(layout).length,
     // These nodes get no new slots unless too few others are left.

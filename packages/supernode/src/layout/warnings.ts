@@ -8,7 +8,7 @@ import {
   isInternalBucket,
   type NodeId,
 } from "@quorumfs/core";
-import { unitOf } from "../cluster/machines.js";
+import { placementNodes, unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 import type { Plan, PlanView } from "./planning.js";
 import { shardWarnings } from "./shard-warnings.js";
@@ -22,7 +22,7 @@ export function warningsOf(
   return [
     ...quorumWarnings(view, plan),
     ...machineWarnings(view, plan, holders),
-    ...spareWarnings(plan, holders),
+    ...spareWarnings(view, plan, holders),
     ...zoneWarnings(plan, holders),
     ...downNodeWarnings(view, plan, holders),
     ...strictBucketWarnings(view, plan),
@@ -73,12 +73,17 @@ function machineWarnings(
   return warnings;
 }
 
-function spareWarnings({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
+function spareWarnings(
+  { members }: PlanView,
+  { replicas, targets }: Pick<Plan, "replicas" | "targets">,
+  holders: readonly Member[],
+): readonly string[] {
   // A single copy cannot be replaced, however many machines there are.
   if (replicas === 1) return [];
   // With exactly N hosts, a spare node does not help: a replacement never puts two replicas on one host by itself.
-  if (byMachine(holders).length > replicas && hostsOf(holders).length !== replicas) return [];
-  const unit = holders.length > replicas ? "machines" : unitOf(holders);
+  const placed = placementNodes(holders, { members, current: targets, replicas });
+  if (byMachine(placed).length > replicas && hostsOf(holders).length !== replicas) return [];
+  const unit = holders.length > replicas ? "machines" : unitOf(placed);
   return [`every file will be on all ${replicas} ${unit}: if one fails, it cannot be replaced until another one joins`];
 }
 

@@ -9,6 +9,7 @@
 import {
   assignmentsOf,
   byMachine,
+  destinations,
   type GroupLoss,
   holderGroup,
   holdersOf,
@@ -20,6 +21,7 @@ import {
   type QuorumSettings,
   quorumSize,
 } from "@quorumfs/core";
+import { placementNodes } from "../cluster/machines.js";
 import { makePlan, type Plan, type PlanView } from "../layout/planning.js";
 import { dataNodes } from "../layout/reason.js";
 
@@ -83,11 +85,12 @@ export function planRecovery(view: RecoveryView, newlyLost: readonly NodeId[]): 
   }
 
   const before = layout.recovery;
+  const placed = placementNodes(candidates, { members, current: destinations(layout), replicas: layout.replicas });
   // `resizedAt` is set even if N stays the same, because a group of survivors may have another size.
   const base: Layout = {
     ...layout,
     number,
-    replicas: Math.min(layout.replicas, byMachine(candidates).length),
+    replicas: Math.min(layout.replicas, byMachine(placed).length),
     resizedAt: number,
     recovery: {
       layout: number,
