@@ -16,6 +16,10 @@ import { voteTimeoutMsDefault } from "./vote/coordinator/vote-links.js";
 import { compareEveryMsDefault } from "./maintain/resync/catch-up.js";
 import { scrubPeriodMsDefault } from "./maintain/scrub/scrub.js";
 
+/** For `quorumfs-server`, which lets empty disks join. */
+export { parseRoster } from "./machine/adapters/machine-directory.js";
+export { joinFile } from "./machine/disks.js";
+
 /** The settings of a DataNode. */
 export interface DataNodeConfig {
   readonly host: string;

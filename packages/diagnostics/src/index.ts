@@ -1,5 +1,6 @@
 export { authorityFileName, clientCommands } from "./client-commands.js";
 export { deadMachines } from "./dead-machines.js";
+export { diskToleranceText } from "./disk-tolerance.js";
 export { examine } from "./doctor/checks.js";
 export { type Facts, gatewaysOf, gatherFacts } from "./doctor/facts.js";
 export { type Finding, type FindingLevel, summaryOf, summaryText } from "./doctor/finding.js";

@@ -71,7 +71,8 @@ async function start(config: ServerConfig): Promise<Running> {
   for (const reason of config.minio?.notices ?? []) log.warn("server.minio-setting", { reason });
   if (config.volumeNotice) log.warn("server.volume", { reason: config.volumeNotice });
   void keepBallast(config.dataDirectory, log);
-  const onReady = () => process.stdout.write(overview(config, directory));
+  const onReady = (disks: string | undefined) =>
+    process.stdout.write(`${disks ? `storage ${disks}\n` : ""}${overview(config, directory)}`);
   const server = new Server({ config, secret, directory, onReady, clock: systemClock(), random: systemRandom(), log });
   const readyz: HttpHandler = async (_request, response) => {
     const waitingFor = await server.waitingFor();

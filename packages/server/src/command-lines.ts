@@ -1,6 +1,7 @@
 /** The command line of each process that the server runs. Pure. */
 import { join } from "node:path";
 import { addressAt, endpointsOf, portOffsets, type ServerConfig } from "./config.js";
+import { copyDirectoryName } from "./disks/server-copy.js";
 import type { Role } from "./flags.js";
 
 export interface LaunchContext {
@@ -8,6 +9,12 @@ export interface LaunchContext {
   readonly isFounding: boolean;
   readonly secretFile: string;
 }
+
+/**
+ * After a start, a DataNode waits for its peers before it votes. Other machines may still be booting, but a machine's
+ * own disks start together, and a dead one should not keep the others from serving for a minute.
+ */
+const ownDisksWait = "10s";
 
 export function commandLine(role: Role, config: ServerConfig, context: LaunchContext): readonly string[] {
   const settings = {
@@ -38,6 +45,9 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
         // Only when founding: the number that the cluster has stored may have changed since.
         replicas: isFounding ? config.replicas : "",
         "initial-nodes": config.peers.length,
+        "copy-dir": config.keepsCopiesOnDisks
+          ? config.disks.map((disk) => join(disk, copyDirectoryName)).join(",")
+          : "",
         "console-host": minio?.console.host ?? listen,
         "console-port": minio?.console.port ?? self.port + portOffsets.console,
       };
@@ -49,6 +59,7 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
         "socket-dir": socketDirectory,
         "metrics-host": listen,
         "metrics-port": self.port + portOffsets.dataNodeMetrics,
+        "witness-wait": waitsOnlyForOwnDisks(config) ? ownDisksWait : "",
       };
     case "s3":
       return {
@@ -62,4 +73,9 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
         "metrics-port": self.port + portOffsets.s3Metrics,
       };
   }
+}
+
+function waitsOnlyForOwnDisks({ peers, self, disks, passedOn }: ServerConfig): boolean {
+  const isChosen = passedOn.datanode.some((arg) => arg.startsWith("--witness-wait="));
+  return !isChosen && disks.length > 1 && peers.every((peer) => peer === self);
 }

@@ -49,7 +49,12 @@ export interface ServerConfig extends LogConfig {
   readonly dataDirectory: string;
   /** In a container: why the data is not where the settings say, or is not safe there. */
   readonly volumeNotice?: string | undefined;
+  /** Whether the server has chosen `dataDirectory` itself, beside MinIO's drives. It may be gone at the next start. */
+  readonly hasWorkingDirectory: boolean;
   readonly disks: readonly string[];
+  readonly areDisksDrives: boolean;
+  /** Whether each disk gets a copy of the SuperNode's store, the secret and the authority. */
+  readonly keepsCopiesOnDisks: boolean;
   /** Whether the SuperNode is to rebuild its store from the DataNodes. */
   readonly reseeds: boolean;
   /** The arguments that are passed unchanged to each process. */
@@ -81,21 +86,33 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
       ? { host: explicitHost ?? (isWildcard(listen) ? machine.name.toLowerCase() : (listen ?? "127.0.0.1")), port }
       : findSelf(listedPeers, { host: explicitHost, port }, machine);
   const peers = listedPeers.length === 0 ? [self] : listedPeers;
-  const { supernodes, replicas = Math.min(3, peers.length), "secret-file": secretFile } = values;
+  const disks = listOf(values["disks"]).map((path) => resolve(path));
+  const isAlone = peers.every((peer) => peer === self);
+  // On a single machine, the disks stand in for machines.
+  const [domains, unit] = isAlone && disks.length > 1 ? [disks.length, "disks"] : [peers.length, "machines"];
+  const { supernodes, replicas = Math.min(3, domains), "secret-file": secretFile } = values;
   const duplicate = peers.map((peer) => addressAt(peer)).find((address, index, all) => all.indexOf(address) !== index);
   if (duplicate !== undefined) throw invalidArgument(`--peers lists ${duplicate} twice`);
-  if (peers.some((peer) => peer !== self) && secretFile === undefined) {
+  if (!isAlone && secretFile === undefined) {
     const need = minio ? "several machines need QUORUMFS_SECRET_FILE" : "--peers needs --secret-file";
     throw invalidArgument(`${need}: run \`quorumfs secret > secret\`, and copy it to all machines`);
   }
   if (![1, 3, 5].includes(supernodes)) throw invalidArgument(`--supernodes must be 1, 3 or 5, got ${supernodes}`);
-  if (!Number.isInteger(replicas) || replicas < 1 || replicas > peers.length) {
-    throw invalidArgument(`--replicas must be from 1 to the number of machines, ${peers.length}; got ${replicas}`);
+  if (!Number.isInteger(replicas) || replicas < 1 || replicas > domains) {
+    throw invalidArgument(`--replicas must be from 1 to the number of ${unit}, ${domains}; got ${replicas}`);
   }
   if (minio && values["access-key"] === minio.root.accessKey) {
     throw invalidArgument("--access-key must differ from MINIO_ROOT_USER");
   }
   const dataDirectory = resolve(values["data-dir"]);
+  const areDisksDrives = minio?.workingDirectory !== undefined;
+  const hasWorkingDirectory = dataDirectory === minio?.workingDirectory;
+  if (hasWorkingDirectory && !isAlone) {
+    // Only a SuperNode that is alone copies its store to the disks.
+    throw invalidArgument(
+      "with several machines, each needs --data-dir: a lasting directory that is on none of its drives",
+    );
+  }
   const s3Port = checkPort("--s3-port", values["s3-port"], 0);
   // The gateway's own default has the scheme https, and the host name, which nobody knows of a container.
   const publicUrl =
@@ -114,7 +131,11 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     buckets: listOf(values.buckets).map((name) => (checkBucketName(name), name)),
     tlsNames: parseTlsNames(values["tls-name"]),
     dataDirectory,
-    disks: listOf(values["disks"]).map((path) => resolve(path)),
+    hasWorkingDirectory,
+    disks,
+    areDisksDrives,
+    // The copies have secrets, which an encrypted disk of --disks is trusted not to give away.
+    keepsCopiesOnDisks: areDisksDrives || (isAlone && disks.length > 1 && !values["encrypt-with"]),
     reseeds: listOf(values["reseed-from"]).length > 0,
     passedOn: {
       supernode: argumentsOf(passedFlags.supernode, values),

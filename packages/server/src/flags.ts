@@ -40,7 +40,7 @@ export const ownFlags = {
   },
   replicas: {
     type: "number",
-    defaultDescription: "3, or as many as there are --peers",
+    defaultDescription: "3, or as many as there are --peers, or disks in a single machine",
     describe: "Copies of each file in a new cluster; `quorumfs layout apply --replicas` changes it later",
   },
   rebalance: {
@@ -78,7 +78,7 @@ export const ownFlags = {
 const managedFlags: ReadonlySet<string> = new Set([
   ...Object.keys(ownFlags),
   ...["advertise", "join", "supernode", "endpoint", "metrics-host", "metrics-port", "node-id", "initial-nodes"],
-  ...["tls", "insecure", "authority-dir", "spare", "lifecycle-day", "count-operations", "socket-dir"],
+  ...["tls", "insecure", "authority-dir", "spare", "lifecycle-day", "count-operations", "socket-dir", "copy-dir"],
   ...["console-host", "console-port", "console-token", "console-token-file"],
 ]);
 

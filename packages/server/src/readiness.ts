@@ -30,6 +30,13 @@ export async function readinessObstacle(
   }
   if (!hasDataNode) return undefined;
   if (!status.nodes.some((node) => runsOnMachine(self, node))) return "its DataNodes to join";
+  // A single machine has no next one to wait for, and must serve without a dead disk. It may take hours to refill one.
+  const isOnOwnDisks = status.nodes.every(
+    (node) => node.disk !== undefined && (runsOnMachine(self, node) || isDisplaced(node)),
+  );
+  // While copies are being made, `replicas` is still the smaller number.
+  if (isOnOwnDisks && (status.replicas > 1 || status.change))
+    return status.ready ? undefined : `its disks: ${status.condition}`;
   const emptyDown = await emptyDownNodes(cluster, status, shortTimeout);
   const countedNodes = status.nodes.filter((node) => !emptyDown.includes(node));
   const obstacles = countedNodes

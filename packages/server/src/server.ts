@@ -7,6 +7,7 @@
 import { once } from "node:events";
 import type { QuorumFs } from "@quorumfs/client";
 import { BackOff, type Clock, type Log, noop, pause, QuorumError, type Random } from "@quorumfs/core";
+import { diskToleranceText, emptyDownNodes } from "@quorumfs/diagnostics";
 import type { ClusterSecret } from "@quorumfs/security";
 import { askGateway, SharedCheck } from "@quorumfs/service/http";
 import { type Supervised, Supervisor } from "@quorumfs/service/process";
@@ -18,6 +19,7 @@ import { Changes } from "./changes.js";
 import { ClusterAccess } from "./cluster-access.js";
 import { addressAt, endpointsOf, type ServerConfig } from "./config.js";
 import { createKeyAndBuckets } from "./bootstrap.js";
+import { tendDisks } from "./disks/tend-disks.js";
 import type { Role } from "./flags.js";
 import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
 import { prepareLaunch } from "./launcher.js";
@@ -29,8 +31,8 @@ export interface ServerOptions {
   readonly config: ServerConfig;
   readonly secret: ClusterSecret;
   readonly directory: DataDirectory;
-  /** Called the first time that the machine is ready. */
-  readonly onReady: () => void;
+  /** Called the first time that the machine is ready, with how many of its disks may fail. */
+  readonly onReady: (disks: string | undefined) => void;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -105,6 +107,7 @@ export class Server {
     // A SuperNode that is no longer among the first peers may still be a voter, so it runs until it is removed.
     if (config.superNodes.includes(config.self) || directory.hasSuperNodeStore) this.#start("supernode");
     this.#start("datanode");
+    if (directory.disks) void tendDisks({ ...this.#options, disks: directory.disks, access: this.#access, signal });
     // In a new cluster, all wait for the SuperNode. The gateway is needed last, so it leaves the processor to the others.
     if (isNewCluster) await once(this.#changes.next, "abort");
     if (signal.aborted) return;
@@ -114,7 +117,7 @@ export class Server {
     this.#hasBeenReady = true;
     if (!this.#states.has("supernode"))
       void redirectToConsole(await this.#access.client(), { ...this.#options, signal });
-    onReady();
+    onReady(await this.#diskTolerance().catch(() => undefined));
     void this.#reportForeignPeers();
     this.#deliveries = this.#deliverEvents(await this.#access.client());
     void rebalanceIfNew(await this.#access.client(), { ...this.#options, signal });
@@ -286,7 +289,11 @@ export class Server {
       const status = await cluster.status(shortTimeout);
       if (status.outdated) return `an operator: ${status.condition}`;
       if (status.layout === undefined) return `the first DataNodes: ${status.condition}`;
-      if (!this.#bootstrap.signal.aborted) await createKeyAndBuckets(cluster, config, log);
+      if (!this.#bootstrap.signal.aborted) {
+        // The disks must be able to rebuild the data directory before the first object is stored.
+        await this.#options.directory.disks?.tend(() => Promise.resolve(undefined), log);
+        await createKeyAndBuckets(cluster, config, log);
+      }
       this.#bootstrap.abort();
       const localProcesses = { self: config.self, hasSuperNode: runs("supernode"), hasDataNode: runs("datanode") };
       this.#dataNodes = status.nodes.flatMap((node) => (runsOnMachine(config.self, node) ? node.id : []));
@@ -302,6 +309,13 @@ export class Server {
       if (code !== "unavailable") return `the cluster: ${message}`;
       return `a majority of the SuperNodes at ${endpointsOf(config).join(",")}`;
     }
+  }
+
+  async #diskTolerance(): Promise<string | undefined> {
+    if (this.#options.config.disks.length < 2) return undefined;
+    const cluster = await this.#access.client();
+    const status = await cluster.status(shortTimeout);
+    return diskToleranceText(status, await emptyDownNodes(cluster, status, shortTimeout));
   }
 
   /** Logs peers that belong to another cluster. That happens if several were first started without `--peers`. */

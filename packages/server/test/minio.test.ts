@@ -23,6 +23,8 @@ const contents = {
   "old2/.minio.sys/format.json": "{}",
   "folders/full/file": "",
   "ours/cluster-id": "1",
+  "several/_server/files": "",
+  "before1/_quorumfs/cluster-id": "1",
 };
 for (const [name, text] of Object.entries(contents)) {
   mkdirSync(dirname(join(root, name)), { recursive: true });
@@ -119,7 +121,9 @@ test.each([
   ["server", user, "name a directory"],
   ["gateway nas ~/data", user, "no gateway"],
   ["server ~/old{1...2}", user, "quorumfs import URL"],
-  ["server ~/disk{1...2}", user, `--disks ${root}/disk1,${root}/disk2`],
+  ["server http://minio{1...3}~/disk{1...2} --secret-file s", user, "each needs --data-dir"],
+  ["server ~/disk{1...2} --replicas 3", user, "number of disks, 2"],
+  ["server ~/several", user, "one of several drives"],
   ["server ~/data{1..4}", user, "like {1...4}"],
   ["server ~/data{1...99999999}", user, "at most 10000"],
   ["server http://minio{1...4}/data", user, "QUORUMFS_SECRET_FILE"],
@@ -179,6 +183,18 @@ test("the hosts of drives become peers, and of directories on one file system th
   expect(config).toMatchObject({ self: { host: "minio2" }, listen: "0.0.0.0", s3Port: 9100, replicas: 3 });
   expect(config.dataDirectory).toBe(`${root}/data1/_quorumfs`);
   expect(config.minio.notices).toEqual([expect.stringContaining("without parity"), expect.stringContaining("copies")]);
+});
+
+test("several drives are disks, and the server works beside them", async () => {
+  const config = await configOf("server ~/disk{1...4}");
+  expect(config).toMatchObject({ replicas: 3, hasWorkingDirectory: true, disks: { length: 4 } });
+  expect(config.dataDirectory).toContain(`${root}/.local/state/`);
+  expect(await configOf("server ~/a ~/b --data-dir ~/own")).toMatchObject({ replicas: 2, hasWorkingDirectory: false });
+});
+
+test("of several directories, the one that 0.3.0 has used stays the only one", async () => {
+  const config = await configOf("server ~/before{1...4}");
+  expect(config).toMatchObject({ dataDirectory: `${root}/before1/_quorumfs`, disks: [], replicas: 1 });
 });
 
 test("empty directories in the drive become buckets, and others are named", async () => {

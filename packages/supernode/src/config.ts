@@ -209,6 +209,13 @@ export const flags = {
     defaultDescription: "the host name and --host",
     describe: "Further names and addresses of this machine for its certificate",
   },
+  "copy-dir": {
+    type: "string",
+    default: "",
+    defaultDescription: "none",
+    describe:
+      "DIR,DIR,...: existing directories on other disks, in each of which a lone SuperNode keeps a copy of its store",
+  },
   "authority-dir": {
     type: "string",
     default: "",
@@ -232,6 +239,7 @@ export interface BinaryConfig extends LogConfig {
   readonly tls: TlsSettings;
   readonly secretFile: string | undefined;
   readonly dataDirectory: string;
+  readonly copyDirectories: readonly string[];
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -263,6 +271,7 @@ export function binaryConfigOf(values: SuperNodeFlags): BinaryConfig {
     },
     secretFile: values["secret-file"],
     dataDirectory: resolve(values["data-dir"]),
+    copyDirectories: values["copy-dir"] === "" ? [] : values["copy-dir"].split(",").map((path) => resolve(path)),
     ...logConfigOf(values),
   };
 }

@@ -1,6 +1,15 @@
 import type { ClusterStatus } from "@quorumfs/client";
 import { formatBytes, isInternalBucket, QuorumError } from "@quorumfs/core";
-import { costText, describeCoding, failuresText, gatewaysOf, quarantineText, schemeText } from "@quorumfs/diagnostics";
+import {
+  costText,
+  describeCoding,
+  diskToleranceText,
+  emptyDownNodes,
+  failuresText,
+  gatewaysOf,
+  quarantineText,
+  schemeText,
+} from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { printable, timeText } from "../output/wording.js";
@@ -40,6 +49,9 @@ export const status = command({
     const { condition, clusterId, version, startedAt, replicas, layout, change, nodes, buckets } = state;
     const facts = `cluster ${clusterId}  N = ${replicas}  layout ${layout ?? "none yet"}`;
     const superNode = `SuperNode ${version} since ${timeText(startedAt)}`;
+    // Only an operator may ask for the layout.
+    const emptyDown = await emptyDownNodes(cluster, state, operationOptions(context)).catch(() => []);
+    const disks = diskToleranceText(state, emptyDown);
     const changeLine = change ? `\n${changeText(change)}` : "";
     const quarantineLines = nodes.map(({ id, load }) =>
       load?.quarantine ? `\nnode ${id} has ${quarantineText(load.quarantine)} in quarantine` : "",
@@ -52,7 +64,7 @@ export const status = command({
     const protection = protectionTable(state);
     await context.printer.one(
       { ...state, gateways },
-      `${condition}\n${problems}${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
+      `${condition}\n${problems}${disks ? `${disks}\n` : ""}${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
     );
     if (faults.length > 0) throw new Reported(new QuorumError({ code: "internal", message: faults.join("; ") }), 1);
   },

@@ -12,6 +12,7 @@ import {
   repairedCount,
 } from "@quorumfs/core";
 import { lacksOnlyCopies } from "../sync-obstacles.js";
+import { ownDisksOf } from "../disk-tolerance.js";
 import { activeNodes, type Facts, shortName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, warning } from "./finding.js";
 
@@ -86,7 +87,8 @@ export function checkMachines(facts: Facts): readonly CheckResult[] {
   const names = hosts.length > 0 && hosts.length <= status.replicas ? ` (${hosts.join(", ")})` : "";
   const machines = `${countText(hosts.length, "machine")}${names}`;
   const faults: CheckResult[] = [];
-  if (hosts.length > 0 && hosts.length < status.replicas) {
+  const isOnOwnDisks = ownDisksOf(status).length >= status.replicas;
+  if (hosts.length > 0 && hosts.length < status.replicas && !isOnOwnDisks) {
     const copiesAtRisk = Math.ceil(status.replicas / hosts.length);
     faults.push(
       warning(
@@ -106,7 +108,10 @@ export function checkMachines(facts: Facts): readonly CheckResult[] {
       ),
     );
   }
-  return faultsOrOk(faults, `${countText(nodes.length, "DataNode")} on ${machines}`);
+  return faultsOrOk(
+    faults,
+    `${countText(nodes.length, "DataNode")} on ${machines}${isOnOwnDisks ? ", which has all copies" : ""}`,
+  );
 }
 
 export function checkZones(facts: Facts): readonly CheckResult[] {

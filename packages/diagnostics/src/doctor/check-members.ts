@@ -2,6 +2,7 @@
 import type { NodeInfo } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { deadMachines } from "../dead-machines.js";
+import { ownDisksOf } from "../disk-tolerance.js";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 
@@ -102,6 +103,7 @@ export function checkReplicas(facts: Facts): readonly CheckResult[] {
   const { replicas } = facts.status;
   const active = activeNodes(facts);
   const summary = `N = ${replicas}, ${countText(active.length, "active DataNode")}`;
+  const disks = ownDisksOf(facts.status).length;
   if (active.length < replicas) {
     return [
       error(
@@ -114,7 +116,9 @@ export function checkReplicas(facts: Facts): readonly CheckResult[] {
     return [
       warning(
         `${summary}: each file has only one copy, and is lost if that disk fails`,
-        "add two machines, and run: quorumfs layout apply --replicas 3",
+        disks > 0
+          ? `put copies on different disks, which needs room for them: quorumfs layout apply --replicas ${Math.min(3, disks)}`
+          : "add two machines, and run: quorumfs layout apply --replicas 3",
       ),
     ];
   }
@@ -122,7 +126,7 @@ export function checkReplicas(facts: Facts): readonly CheckResult[] {
     return [
       warning(
         `${summary}: writes need both copies, so one node that is down stops them`,
-        "run quorumfs layout apply --replicas 3, which keeps working with one node down",
+        `${disks === 2 ? "add a disk, and " : ""}run quorumfs layout apply --replicas 3, which keeps working with one node down`,
       ),
     ];
   }

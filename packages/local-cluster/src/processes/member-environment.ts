@@ -4,7 +4,7 @@ import { environmentName } from "@quorumfs/service/settings";
 /** These settings of the processes would contradict how the cluster is put together. */
 const refused = [
   ...["advertise", "join", "supernode", "spare", "initial-nodes", "node-id", "machine", "zone", "disks", "processes"],
-  ...["tls", "tls-cert", "tls-key", "tls-name", "authority-dir", "secret-file", "encrypt-with", "old-key"],
+  ...["tls", "tls-cert", "tls-key", "tls-name", "authority-dir", "copy-dir", "secret-file", "encrypt-with", "old-key"],
   ...[
     "reseed-from",
     "reseed-lost",

@@ -66,7 +66,11 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
   function startFollowing(url: string): Program {
     const [, ...args] = follow.replace("MINIO_URL", url).split(" ");
     // The writer deletes half of a bucket between two passes.
-    return new Program(binary("client"), [...args, "--interval", "200ms", "--accept-losses", "1000"], environmentOfSteps());
+    return new Program(
+      binary("client"),
+      [...args, "--interval", "200ms", "--accept-losses", "1000"],
+      environmentOfSteps(),
+    );
   }
 
   const put = async (Bucket: string, Key: string, more: Partial<Parameters<S3["putObject"]>[0]> = {}) => {

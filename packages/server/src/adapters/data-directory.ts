@@ -5,10 +5,11 @@ import { existsSync, mkdirSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { invalidArgument, type LogFields } from "@quorumfs/core";
-import { doubledFile, localError, privateFile, systemRandom } from "@quorumfs/platform";
+import { doubledFile, localError, privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { releaseBallastIfFull } from "@quorumfs/service/process";
 import type { ServerConfig } from "../config.js";
+import { DiskSet } from "../disks/adapters/disk-set.js";
 import type { Role } from "../flags.js";
 import { systemFiles } from "../minio/adapters/system-files.js";
 import { refuseMinioData, storeName } from "../minio/drives.js";
@@ -16,6 +17,8 @@ import { ownWhenFree } from "./own-when-free.js";
 
 export class DataDirectory {
   readonly secretFile: string;
+  /** Set if the disks have copies of this directory. */
+  readonly disks: DiskSet | undefined;
   /** What there was to warn of before the log could be opened. */
   readonly warnings: (readonly [event: string, fields?: LogFields])[] = [];
   readonly #repairs = { log: { warn: (...warning: [string, LogFields?]) => void this.warnings.push(warning) } };
@@ -27,6 +30,7 @@ export class DataDirectory {
   private constructor(config: ServerConfig) {
     this.#config = config;
     this.secretFile = config.secretFile ?? this.path("secret");
+    this.disks = config.keepsCopiesOnDisks ? new DiskSet(config, systemClock()) : undefined;
   }
 
   /** Locks the directory until this process ends, after waiting for another server to stop. @throws QuorumError */
@@ -126,6 +130,12 @@ export class DataDirectory {
       throw invalidArgument(
         `${dataDirectory} holds the store of a single process; move it to datanode or supernode in there`,
       );
+    }
+    if ((await this.disks?.restore()) && !this.#config.hasWorkingDirectory) {
+      this.warnings.push([
+        "server.directory-rebuilt",
+        { reason: `${dataDirectory} was empty, and was rebuilt from the disks` },
+      ]);
     }
     this.#clusterId = (await doubledFile(this.path("cluster-id"), this.#repairs).read())?.trim() ?? "";
     const markerPaths = [["cluster-id"], ["datanode", "records"]];

@@ -1,11 +1,13 @@
 /**
- * MinIO's drives, as a data directory and peers.
+ * MinIO's drives, as a data directory, disks and peers.
  *
- * MinIO spreads parity over the drives of one machine, whereas QuorumFS keeps one copy on a machine. So several disks
- * are refused, instead of silently losing that protection. Directories on one file system fail together anyway.
+ * A single drive holds the data directory. Several are disks, none of which may be needed more than the others, so the
+ * server works in a directory beside them that it can rebuild from any one.
  */
+import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { checkBucketName, invalidArgument } from "@quorumfs/core";
+import { copyDirectoryName } from "../disks/server-copy.js";
 import { expandRanges } from "./command.js";
 import type { LocalFiles } from "./local-files.js";
 
@@ -13,7 +15,10 @@ import type { LocalFiles } from "./local-files.js";
 export const storeName = "_quorumfs";
 
 export interface Drives {
+  /** With `disks`, the working directory. */
   readonly dataDirectory: string;
+  /** Empty if only one drive is used. */
+  readonly disks: readonly string[];
   /** Empty for a single machine. */
   readonly peers: readonly string[];
   /** The port in the drives' URLs, on which MinIO serves S3. */
@@ -34,12 +39,14 @@ export function refuseMinioData(directory: string, files: LocalFiles): void {
 }
 
 /** @throws QuorumError `invalid_argument` */
-export function drivesOf(patterns: readonly string[], files: LocalFiles): Drives {
+export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDirectory: string): Drives {
   const drives = patterns.flatMap(expandRanges).map(parseDrive);
   const distinct = <T>(of: (drive: Drive) => T): readonly T[] => [...new Set(drives.map(of))];
   const [hosts, paths] = [distinct(({ host }) => host), distinct(({ path }) => path)];
   const [first] = paths;
   if (first === undefined) throw invalidArgument("name a directory for the data, as in `server /data`");
+  if (paths.length > 1 && paths.some((path) => path.includes(",")))
+    throw invalidArgument("a drive's path cannot have a comma");
   for (const path of paths) refuseMinioData(path, files);
   const peers = hosts.length > 1 ? hosts : [];
   const command = `quorumfs-server${peers.length > 0 ? ` --peers ${peers.join(",")} --secret-file FILE` : ""}`;
@@ -49,29 +56,44 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles): Drives
       `the machines differ in their drives or ports; start each with \`${command} --data-dir DIRECTORY\``,
     );
   }
-  if (new Set(paths.map((path) => files.volumeOf(path))).size > 1) {
-    throw invalidArgument(
-      "QuorumFS keeps copies and parity on different machines, never on the disks of one; to use all disks on these " +
-        `terms, run \`${command} --data-dir DIRECTORY --disks ${paths.join(",")}\``,
-    );
-  }
+  const has = (path: string, name: string) => files.list(path)?.includes(name) === true;
+  const isOneVolume = new Set(paths.map((path) => files.volumeOf(path))).size === 1;
+  const used = paths.find((path) => has(path, copyDirectoryName));
+  if (used !== undefined && paths.length === 1)
+    throw invalidArgument(`${used} is one of several drives; list them all`);
+  // 0.3.0 used only the first of several directories on one file system. Several machines still do.
+  const single =
+    paths.find((path) => has(path, "cluster-id") || has(join(path, storeName), "cluster-id")) ??
+    (paths.length === 1 || (peers.length > 0 && isOneVolume && used === undefined) ? first : undefined);
   // A server that was started with --data-dir keeps its files where they are.
-  const isDataDirectory = files.list(first)?.includes("cluster-id") === true;
-  const folders = isDataDirectory ? [] : (files.list(first) ?? []).filter(isBucketName);
-  const entriesIn = (name: string) => files.list(join(first, name))?.length;
+  const isDataDirectory = single !== undefined && has(single, "cluster-id");
+  const hasOwnFiles = single === undefined ? paths.some((path) => has(path, "records")) : isDataDirectory;
+  const drive = single ?? first;
+  const folders = hasOwnFiles ? [] : (files.list(drive) ?? []).filter(isBucketName);
+  const entriesIn = (name: string) => files.list(join(drive, name))?.length;
   const unserved = folders.filter((name) => (entriesIn(name) ?? 0) > 0);
+  const workingName = `quorumfs-server-${hash("sha256", first).slice(0, 12)}`;
   return {
-    dataDirectory: isDataDirectory ? first : join(first, storeName),
+    dataDirectory:
+      single === undefined
+        ? join(files.stateDirectory(homeDirectory), workingName)
+        : isDataDirectory
+          ? single
+          : join(single, storeName),
+    disks: single === undefined ? paths : [],
     peers,
     port: drives[0]?.port || undefined,
     needsTls: drives[0]?.scheme === "https:",
     buckets: folders.filter((name) => entriesIn(name) === 0),
     notices: [
-      ...unserved.map((name) => `the files in ${join(first, name)} are not served; upload them with an S3 client`),
-      ...(paths.length > 1
-        ? [`${paths.join(", ")} are on one file system; only ${first} is used, without parity`]
+      ...unserved.map((name) => `the files in ${join(drive, name)} are not served; upload them with an S3 client`),
+      ...(single === undefined && isOneVolume ? [`${paths.join(", ")} are on one file system, and fail together`] : []),
+      ...(single !== undefined && paths.length > 1
+        ? [`of ${paths.join(", ")}, only ${single} is used, without parity`]
         : []),
-      ...(peers.length > 0 ? ["objects are stored as full copies; see `quorumfs bucket set --store` for parity"] : []),
+      ...(peers.length > 0 || (single === undefined && paths.length > 2)
+        ? ["objects are stored as full copies; see `quorumfs bucket set --store` for parity"]
+        : []),
     ],
   };
 }

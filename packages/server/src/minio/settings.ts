@@ -22,6 +22,8 @@ export interface MinioSettings {
   readonly buckets: readonly DefaultBucket[];
   readonly webhooks: readonly WebhookTarget[];
   readonly roles: readonly OpenIdRole[];
+  /** Set if several drives are used: the data directory unless `--data-dir` names one. */
+  readonly workingDirectory: string | undefined;
   /** Warnings for the start. */
   readonly notices: readonly string[];
 }
@@ -49,7 +51,7 @@ export function translateMinio(
     throw invalidArgument("MinIO's YAML file cannot be read; put its drives and addresses on the command line");
   }
   const volumes = variables.take("VOLUMES", "ENDPOINTS", "ARGS")?.match(/\S+/g) ?? [];
-  const drives = drivesOf(command.drives.length > 0 ? command.drives : volumes, files);
+  const drives = drivesOf(command.drives.length > 0 ? command.drives : volumes, files, context.homeDirectory);
   const givenAddress = (flag: "address" | "console-address", name: string, portName: string) => {
     const [text, port] = [variables.take(name), variables.take(portName)];
     const address = flags[flag] || text || (port && `:${port}`);
@@ -69,6 +71,7 @@ export function translateMinio(
   const consoleName = consoleNameOf(variables);
   const ours = {
     "data-dir": drives.dataDirectory,
+    disks: drives.disks.join(","),
     peers: drives.peers.join(","),
     "first-bucket": "false",
     "s3-port": String(s3Port),
@@ -111,6 +114,7 @@ export function translateMinio(
       buckets,
       webhooks,
       roles,
+      workingDirectory: drives.disks.length > 0 ? drives.dataDirectory : undefined,
       notices,
     },
   };

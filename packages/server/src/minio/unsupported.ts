@@ -15,7 +15,10 @@ const protections: Advice = [
   [/^(POLICY_(PLUGIN|OPA)|IAM_OPA)_/, "access decisions by another service; write them with `quorumfs policy set`"],
   [/^AUDIT_/, "an audit log in another service; QuorumFS keeps its own, which `quorumfs audit` turns on and reads"],
   [/^WORM$/, "objects that cannot be changed; use Object Lock, with `quorumfs bucket set --lock`"],
-  [/^STORAGE_CLASS_STANDARD$/, "parity across drives; code across machines with `quorumfs bucket set --store`"],
+  [
+    /^STORAGE_CLASS_STANDARD$/,
+    "a number of drives that may fail; choose it with --replicas and `quorumfs bucket set --store`",
+  ],
   [/^PROMETHEUS_AUTH_TYPE$/, "metrics that need a token; QuorumFS serves /metrics without one, also in the console"],
   [/^BROWSER_HSTS_/, "Strict-Transport-Security; let a proxy send that header"],
   [/^NOTIFY_WEBHOOK_CLIENT_/, "a client certificate for a webhook; use MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN"],

@@ -1,7 +1,14 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { noop, type QuorumError } from "@quorumfs/core";
-import { exposureWarning, installedVersion, ownDirectory, processClock, systemRandom } from "@quorumfs/platform";
+import {
+  doubledFile,
+  exposureWarning,
+  installedVersion,
+  ownDirectory,
+  processClock,
+  systemRandom,
+} from "@quorumfs/platform";
 import { createLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
 import { hasParent, keepBallast, processFacts, releaseBallastIfFull, runBinary } from "@quorumfs/service/process";
@@ -56,8 +63,11 @@ await runBinary({
     if (exposure) log.warn("secret.exposed", { reason: exposure });
     let fail: (error: QuorumError) => void = noop;
     const system = { clock: processClock(), random: systemRandom(), log };
-    const { dataDirectory } = config;
-    const { disk, repair } = await openStore({ ...system, dataDirectory, onDamage: (error) => fail(error) });
+    const { dataDirectory, copyDirectories: directories } = config;
+    const knownId =
+      directories.length > 0 ? await doubledFile(join(config.tls.directory, "cluster-id"), { log }).read() : undefined;
+    const disks = { directories, clusterId: knownId?.trim() };
+    const { disk, repair } = await openStore({ ...system, dataDirectory, disks, onDamage: (error) => fail(error) });
     let leave: () => void = noop;
     const ended = new Promise<void>((onLeft, reject) => {
       leave = onLeft;

@@ -84,7 +84,7 @@ export function rosterFile(dataDirectory: string): RosterFile {
   };
 }
 
-function parseRoster(text = ""): readonly RosterEntry[] {
+export function parseRoster(text = ""): readonly RosterEntry[] {
   return text
     .split("\n")
     .filter((line) => line !== "")

@@ -1,10 +1,10 @@
 /** Disk checks of a child process under `--disks`: an inspection before it starts, and regular probes afterwards. */
 import { existsSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
-import { rm, stat, writeFile } from "node:fs/promises";
+import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Clock, pause, QuorumError } from "@quorumfs/core";
 import { type DiskFacts, joinFile } from "../disks.js";
-import { hasStore } from "./machine-directory.js";
+import { hasStore, store } from "./machine-directory.js";
 
 const probeEveryMs = 10_000;
 
@@ -29,9 +29,13 @@ export async function inspectDisk(path: string): Promise<DiskFacts> {
 }
 
 /** Why the disk that was inspected can no longer be used; undefined if it can. Never rejects, but may hang. */
-export async function probeDisk(path: string, { volume }: DiskFacts): Promise<string | undefined> {
+export async function probeDisk(
+  path: string,
+  { volume, hasStore: hadStore }: Pick<DiskFacts, "volume" | "hasStore">,
+): Promise<string | undefined> {
   try {
     if (String((await stat(path, { bigint: true })).dev) !== volume) return "it is no longer mounted";
+    if (hadStore && !(await readdir(path)).includes(store)) return "it has been emptied";
     return await tryWrite(path);
   } catch (thrown) {
     return reasonOf(thrown);

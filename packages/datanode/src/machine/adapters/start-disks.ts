@@ -107,10 +107,12 @@ export async function startOnDisk(
     const facts = await inspectDisk(path);
     // How many disks may start, and how many of them share this disk's volume and therefore its capacity.
     const { count, onVolume } = await askToStart(facts);
-    void waitForDiskFailure(() => probeDisk(path, facts), systemClock()).then((reason) =>
+    let isServing = false;
+    void waitForDiskFailure(() => probeDisk(path, { ...facts, hasStore: isServing }), systemClock()).then((reason) =>
       reportFailure(new QuorumError({ code: "unavailable", message: `the disk has failed: ${reason}` })),
     );
     const node = await startNode({ ...slot, count, disk: { path, onVolume, joinToken: joinTokenOn(path) } });
+    isServing = true;
     removeJoinFile(path);
     return node;
   } catch (thrown) {

@@ -1,5 +1,6 @@
-import { existsSync, readdirSync, statSync } from "node:fs";
-import { dirname } from "node:path";
+import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { QuorumError } from "@quorumfs/core";
 import { readTextFile } from "@quorumfs/service/settings";
 import type { LocalFiles } from "../local-files.js";
@@ -20,5 +21,18 @@ export const systemFiles: LocalFiles = {
       return undefined;
     }
   },
+  stateDirectory: (homeDirectory) =>
+    isWritable(homeDirectory)
+      ? join(homeDirectory, ".local", "state")
+      : ([tmpdir(), "/dev/shm"].find(isWritable) ?? tmpdir()),
   volumeOf: (path) => (existsSync(path) ? statSync(path).dev : systemFiles.volumeOf(dirname(path))),
 };
+
+function isWritable(directory: string): boolean {
+  try {
+    accessSync(directory, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}

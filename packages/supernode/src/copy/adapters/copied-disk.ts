@@ -26,6 +26,7 @@ import {
   sealRow,
 } from "../contents.js";
 import type { CopyFile } from "./copy-file.js";
+import type { DiskCopies } from "./disk-copies.js";
 
 /** Damage that nobody reads would otherwise stay until the other copy is hit too. */
 const checkEveryMs = 10 * 60_000;
@@ -33,6 +34,7 @@ const checkEveryMs = 10 * 60_000;
 export interface CopiedDiskOptions {
   readonly store: Disk;
   readonly file: CopyFile;
+  readonly diskCopies: DiskCopies;
   /** Called if the store is damaged. The process must stop, and its next start rebuilds the store. */
   readonly onDamage: (error: QuorumError) => void;
   readonly clock: Clock;
@@ -86,7 +88,7 @@ export class CopiedDisk implements Disk {
   }
 
   async #commit(writes: readonly TableWrite[], rows: readonly ControlRow[]): Promise<void> {
-    const { store, file } = this.#options;
+    const { store, file, diskCopies } = this.#options;
     const [before, written] = [this.#seal, asTables(rows)];
     const staysAlone = written.table("voter").count() > 0 ? isAlone(written) : before !== undefined;
     if (!before) {
@@ -94,7 +96,7 @@ export class CopiedDisk implements Disk {
       if (staysAlone) await this.#sealAnew({ ...contentsOf(store), seal: undefined }, []);
     } else if (!staysAlone) {
       // First, because a member of a group must never come back as the SuperNode that it was on its own.
-      await file.remove();
+      await Promise.all([file.remove(), diskCopies.remove()]);
       this.#seal = undefined;
       await store.commit([...writes, ...toWrites(store, [sealRow(undefined)])]);
     } else {
@@ -109,6 +111,7 @@ export class CopiedDisk implements Disk {
       this.#seal = seal;
       if (this.#hasCopy) await file.append([...rows, sealRow(seal)]).catch(() => (this.#hasCopy = false));
       if (!this.#hasCopy || file.isLong) await this.#renewCopy();
+      else await diskCopies.append([...rows, sealRow(seal)]);
     }
   }
 
@@ -130,6 +133,7 @@ export class CopiedDisk implements Disk {
   async #renewCopy(): Promise<void> {
     const { file, log } = this.#options;
     const rows = this.#verifiedRows();
+    await this.#options.diskCopies.write([...rows, sealRow(this.#seal)]);
     try {
       await file.write([...rows, sealRow(this.#seal)]);
       this.#hasCopy = true;

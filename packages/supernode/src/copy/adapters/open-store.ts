@@ -10,6 +10,7 @@ import { hasLostCommits, lostCommitsWrite, openLmdbDisk, setStoreAside } from "@
 import { asTables, compareAges, type Contents, contentsOf, isWhole } from "../contents.js";
 import { CopiedDisk } from "./copied-disk.js";
 import { CopyFile, isUnreadable } from "./copy-file.js";
+import { DiskCopies } from "./disk-copies.js";
 
 const storeName = "control";
 const copyName = "control-copy";
@@ -17,6 +18,8 @@ const copyName = "control-copy";
 export interface StoreOptions {
   /** The caller must hold its lock. */
   readonly dataDirectory: string;
+  /** Directories on other disks for further copies. Those found there count only if they are of `clusterId`. */
+  readonly disks?: { readonly directories: readonly string[]; readonly clusterId: string | undefined };
   /** Called if damage is found later. The process must stop, and its next start rebuilds the store. */
   readonly onDamage: (error: QuorumError) => void;
   readonly clock: Clock;
@@ -39,6 +42,9 @@ export async function openStore(options: StoreOptions): Promise<OpenStore> {
     const rows = await file.read();
     if (rows === "damaged") log.warn("supernode.copy-damaged", { file: file.path });
     let copy = typeof rows === "string" ? undefined : contentsOf(asTables(rows));
+    const diskCopies = new DiskCopies({ ...options, directories: options.disks?.directories ?? [] });
+    const ofDisks = await diskCopies.newest(options.disks?.clusterId);
+    if (ofDisks && (!copy || compareAges(ofDisks, copy) > 0)) copy = ofDisks;
     let found = await openWhole(options);
     let repair: string | undefined;
     if (typeof found === "string") {
@@ -47,17 +53,17 @@ export async function openStore(options: StoreOptions): Promise<OpenStore> {
       repair = `the SuperNode's store was damaged (${found}), and was rebuilt from its copy; the old one is in ${directory}`;
       found = await openWhole(options);
       if (typeof found === "string") throw lostError(dataDirectory, `cannot be created (${found})`);
-    } else if (!found.contents.identity && copy?.identity) {
+    } else if (!found.contents.identity && copy?.identity && copy !== ofDisks) {
       repair = "the SuperNode's store was missing or empty, and was rebuilt from its copy";
     }
     const { contents } = found;
     store = found.store;
-    if (!contents.identity && rows === "damaged") throw lostError(dataDirectory, "is empty");
+    if (!contents.identity && rows === "damaged" && !copy) throw lostError(dataDirectory, "is empty");
     if (contents.identity && copy?.identity && copy.identity.clusterId !== contents.identity.clusterId) {
       await file.moveTo(`${file.path}-of-${copy.identity.clusterId}`);
       copy = undefined;
     }
-    const disk = new CopiedDisk({ ...options, store, file });
+    const disk = new CopiedDisk({ ...options, store, file, diskCopies });
     // The copy has every commit that was acknowledged, also those of a journal that is gone.
     if (!copy || compareAges(copy, contents) < 0) await disk.start(contents, []);
     else await disk.start(copy, hasLostCommits(store) ? [lostCommitsWrite(store, false)] : []);

@@ -1,0 +1,239 @@
+/** One `quorumfs-server` whose disks are its failure domains. In each group, a test continues where the last one ended. */
+import { randomBytes } from "node:crypto";
+import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import type { KeyPair } from "@quorumfs/core";
+import { diskToleranceText, emptyDownNodes } from "@quorumfs/diagnostics";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+
+jest.setTimeout(600_000);
+
+const root = { accessKey: "admin", secretKey: "root password" };
+const policy = JSON.stringify({
+  Version: "2012-10-17",
+  Statement: [{ Effect: "Allow", Action: ["s3:*"], Resource: ["arn:aws:s3:::data/*"] }],
+});
+const portsPerServer = 182;
+let directory: string;
+let port: number;
+let programs: Program[] = [];
+let cluster: QuorumFs | undefined;
+let files: Map<string, Buffer>;
+let appKey: KeyPair;
+
+const pathOf = (...names: string[]) => join(directory, ...names);
+const until = (what: string, condition: () => Promise<unknown>) =>
+  waitUntil({ what, condition: () => condition().then(Boolean), timeoutMs: 300_000, clock: systemClock() });
+
+beforeAll(async () => {
+  buildOnce();
+  directory = await mkdtemp(join(tmpdir(), "quorumfs-own-disks-"));
+  await mkdir(pathOf("home"));
+  port = await freePorts({ host: "127.0.0.1", count: 3 * portsPerServer, random: systemRandom() });
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  await stop();
+  await rm(directory, { recursive: true, force: true });
+});
+
+function launch(args: readonly string[], machine = 0): Program {
+  const first = port + machine * portsPerServer;
+  const program = new Program(
+    `${clone}packages/server/bin/quorumfs-server.js`,
+    [...args, `--port=${first}`, `--s3-port=${first + 181}`],
+    { HOME: pathOf("home"), MINIO_ROOT_USER: root.accessKey, MINIO_ROOT_PASSWORD: root.secretKey },
+  );
+  programs.push(program);
+  return program;
+}
+
+async function start(args: readonly string[], key: () => KeyPair = () => root): Promise<Program> {
+  const server = launch(args);
+  await server.said(/^ready /m);
+  const login = await logIn(`127.0.0.1:${port}`, key());
+  cluster = await connect({ endpoints: login.endpoints, login });
+  return server;
+}
+
+async function stop(): Promise<void> {
+  await cluster?.close();
+  await Promise.all(programs.map((program) => (program.signal("SIGTERM"), program.ended)));
+  [cluster, programs] = [undefined, []];
+}
+
+/** As a container that is created anew, which has nothing but its drives. */
+async function startAnew(drives: string): Promise<Program> {
+  await rm(pathOf("home", ".local"), { recursive: true, force: true });
+  return start(["server", pathOf(drives), "--address", `127.0.0.1:${port + 181}`]);
+}
+
+async function fill(): Promise<void> {
+  files = new Map(Array.from({ length: 24 }, (_, index) => [`${index}`, randomBytes(index < 6 ? 300_000 : 100)]));
+  await untilWhole();
+  await cluster.buckets.create("data");
+  for (const [key, content] of files) await until(`${key} is stored`, () => cluster.put(`data/${key}`, content));
+  await cluster.access.setPolicy("app", policy);
+  appKey = await cluster.keys.create("app", { policies: ["app"] });
+}
+
+/** Writes one more object, and reads them all, with a key whose only rights come from a policy. */
+async function expectAllServed(): Promise<void> {
+  const credentials = { accessKeyId: appKey.accessKey, secretAccessKey: appKey.secretKey };
+  const endpoint = `http://127.0.0.1:${port + 181}`;
+  const s3 = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials });
+  const added = { Bucket: "data", Key: `${files.size}`, Body: randomBytes(200_000) };
+  await until("the gateway takes an object", () => s3.send(new PutObjectCommand(added)));
+  files.set(added.Key, added.Body);
+  for (const [Key, content] of files) {
+    const { Body } = await s3.send(new GetObjectCommand({ Bucket: "data", Key }));
+    expect(content.equals(await Body.transformToByteArray())).toBe(true);
+  }
+  s3.destroy();
+}
+
+function untilTolerance(text: string): Promise<unknown> {
+  return until(`the status says ${text}`, async () => diskToleranceText(await cluster.status(), [])?.includes(text));
+}
+
+function untilWhole(): Promise<unknown> {
+  return until("all copies are on disks that are up and in sync", async () => {
+    const status = await cluster.status();
+    const gone = await emptyDownNodes(cluster, status, {});
+    const nodes = status.nodes.filter((node) => !gone.includes(node));
+    return !status.change && nodes.every(({ state, load }) => state === "up" && load?.sync?.state === "in_sync");
+  });
+}
+
+function untilSwapped(disk: string): Promise<unknown> {
+  return until("a second node has joined at the disk's path", async () => {
+    return (await cluster.nodes()).filter((node) => node.disk === pathOf(disk)).length === 2;
+  });
+}
+
+async function empty(disk: string): Promise<void> {
+  for (const name of await readdir(pathOf(disk))) await rm(pathOf(disk, name), { recursive: true, maxRetries: 10 });
+}
+
+/** Runs the server while a disk is dead: its path leads to a file. */
+async function without(disk: string, drives: string, check: () => Promise<void>): Promise<void> {
+  await stop();
+  await rename(pathOf(disk), pathOf("unplugged"));
+  await writeFile(pathOf(disk), "");
+  try {
+    await startAnew(drives);
+    await check();
+  } finally {
+    await stop();
+    await rm(pathOf(disk));
+    await rename(pathOf("unplugged"), pathOf(disk));
+  }
+}
+
+describe("four drives", () => {
+  const drives = "disk{1...4}";
+
+  test("the server says how many may fail", async () => {
+    const server = await startAnew(drives);
+    await fill();
+    expect(server.stdout).toMatch(/^storage 4 disks, 3 copies of each file: .*may fail$/m);
+    await untilTolerance("4 disks, 3 copies of each file: 1 disk may fail");
+  });
+
+  // The last test of this group goes without disk2.
+  test.each(isSoak ? ["disk1", "disk2", "disk3", "disk4"] : ["disk1", "disk4"])(
+    "without %s, a new container serves all objects and keys",
+    (disk) =>
+      without(disk, drives, async () => {
+        await untilTolerance("1 down or not refilled yet; no other disk may fail");
+        await expectAllServed();
+        // The disk that is missing now must not take this key back when it returns.
+        appKey = await cluster.keys.create(`app-${disk}`, { policies: ["app"] });
+      }),
+  );
+
+  test("a disk that is emptied while the server runs refills by itself, and then stands in for another", async () => {
+    await startAnew(drives);
+    await untilWhole();
+    await empty("disk1");
+    await untilSwapped("disk1");
+    await untilWhole();
+    expect(await readdir(pathOf("disk1", "_server"))).toEqual(expect.arrayContaining(["files", "rows"]));
+    await without("disk2", drives, expectAllServed);
+  });
+});
+
+test("of two drives, an emptied one refills by itself", async () => {
+  await stop();
+  await startAnew("mirror{1...2}");
+  await untilTolerance("2 disks, 2 copies of each file: if 1 disk fails, nothing is lost");
+  await fill();
+  for (const disk of ["mirror1", "mirror2"]) {
+    await stop();
+    await empty(disk);
+    await startAnew("mirror{1...2}");
+    await untilTolerance("if 1 disk fails, nothing is lost");
+    await untilWhole();
+    await until("the recovery is finished", async () => (await cluster.recovery.status()) === undefined);
+    await expectAllServed();
+  }
+});
+
+describe("--disks with one copy, as 0.3.0 set it up", () => {
+  const disks = () => ["a", "b", "c"].map((name) => pathOf(name));
+  const args = () => ["--data-dir", pathOf("old"), "--disks", disks().join(","), "--allow-http"];
+  const secretKey = () => ClusterSecret.read(pathOf("old", "secret")).key;
+
+  test("doctor tells how to get copies on different disks, and that outlives a disk and the data directory", async () => {
+    await stop();
+    for (const disk of disks()) await mkdir(disk).then(() => writeFile(join(disk, "join"), ""));
+    const server = await start([...args(), "--replicas", "1"], secretKey);
+    expect(server.stdout).toContain("no disk may fail");
+    await fill();
+    await stop();
+    for (const path of [...disks(), pathOf("old")]) await rm(join(path, "_server"), { recursive: true });
+
+    await start(args(), secretKey);
+    await using doctor = new Program(`${clone}packages/cli/bin/quorumfs.js`, ["doctor", "--no-disk"], {
+      QUORUMFS_LOGIN: pathOf("old", "supernode", "admin-login.json"),
+    });
+    await doctor.ended;
+    expect(doctor.stdout).toMatch(/put copies on different disks[^]*--replicas 3/);
+    await cluster.layout.apply([], { replicas: 3 });
+    await untilWhole();
+
+    await stop();
+    await rm(pathOf("old"), { recursive: true });
+    await empty("a");
+    await start(args(), secretKey);
+    await expectAllServed();
+    await untilSwapped("a");
+    await untilWhole();
+  });
+
+  test("growing to three machines moves the copies onto different ones", async () => {
+    await stop();
+    await writeFile(pathOf("secret"), await readFile(pathOf("old", "secret")), { mode: 0o600 });
+    const peers = [0, 1, 2].map((machine) => `127.0.0.1:${port + machine * portsPerServer}`).join(",");
+    const shared = ["--peers", peers, "--secret-file", pathOf("secret"), "--rebalance"];
+    for (const machine of [1, 2]) launch([...shared, "--data-dir", pathOf(`new-${machine}`)], machine);
+    await start([...args(), ...shared], secretKey);
+    await until("the first machine has one copy of each partition", async () => {
+      const { change, shares } = await cluster.layout.show();
+      const own = (await cluster.nodes()).filter(({ disk }) => disk !== undefined).map(({ id }) => id);
+      const held = shares.filter(({ node }) => own.includes(node)).reduce((sum, { partitions }) => sum + partitions, 0);
+      return !change && held === 1024;
+    });
+    await expectAllServed();
+  });
+});
