@@ -2,7 +2,14 @@ import { existsSync, lstatSync, readdirSync, renameSync, rmSync, statSync } from
 import { join } from "node:path";
 import { type Log, noop, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
-import { isEncrypted, type KeyRing, openLmdbDisk, setStoreAside, syncDirectory } from "@quorumfs/storage";
+import {
+  isBeingRebuilt,
+  isEncrypted,
+  type KeyRing,
+  openLmdbDisk,
+  setStoreAside,
+  syncDirectory,
+} from "@quorumfs/storage";
 import type { EarlierEvent } from "../../../observe/event-outbox.js";
 import { voteRowChecks } from "../../../store/records/row-checks.js";
 import { restoreFromSpare } from "../restore.js";
@@ -94,7 +101,7 @@ async function writeDraft(directory: string, options: SpareOptions): ReturnType<
 
 function hasTables(directory: string): boolean {
   // A rebuild was interrupted while it exchanged the files, and the start completes it.
-  if (["rebuilt", "installing"].some((name) => existsSync(join(directory, name)))) return true;
+  if (isBeingRebuilt(directory)) return true;
   const parts = [...(isEncrypted(directory) ? [] : ["."]), "encrypted", "plain"];
   return parts.some((part) => statSync(join(directory, part, "data.mdb"), { throwIfNoEntry: false })?.size);
 }
