@@ -24,7 +24,7 @@ import { formatBytes, invalidArgument, type Log, QuorumError } from "@quorumfs/c
 import { privateFile, volumeSpace } from "@quorumfs/platform";
 import { lockDirectory, syncDirectory } from "@quorumfs/storage";
 import { contains } from "../disks.js";
-import { store } from "./machine-directory.js";
+import { spareStore, store } from "./machine-directory.js";
 
 const idPattern = /^[0-9a-f]{32}$/;
 
@@ -160,7 +160,9 @@ async function complete(id: string, { dataDirectory, metadataDirectory, log }: D
   if (!existsSync(home) && !existsSync(`${home}.new`)) {
     const ifLost = existsSync(moved)
       ? `rename ${moved} to ${store}`
-      : `delete the file ${records}, and any tls/ beside it, to join as a new node`;
+      : existsSync(join(dataDirectory, spareStore))
+        ? `run "rm ${records}", and the next start restores the large files`
+        : `delete the file ${records}, and any tls/ beside it, to join as a new node`;
     const message =
       `the records of ${dataDirectory} are not in ${metadataDirectory}, which has no directory ${id}; ` +
       `mount its volume, correct --metadata-dir or, if they are lost, ${ifLost}`;
