@@ -174,6 +174,7 @@ async function startRun(
   const restored = await restoreIfLost(spare);
   const disk = openLmdbDisk({
     mayBlock: config.blockingJournal,
+    isSuspect: (): boolean => volumes.records.isWriting,
     directIo: config.directIo,
     directory: join(storesDirectory, store),
     log,

@@ -1,5 +1,5 @@
 /** What `quorumfs-server` says of its health while a disk hangs, a quorum is lost, or its volume was away for a boot. */
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
@@ -88,6 +88,17 @@ class Machine {
 
   async get(key: string): Promise<string | undefined> {
     return (await this.#s3.send(new GetObjectCommand({ Bucket: "uploads", Key: key }))).Body?.transformToString();
+  }
+
+  /** Stops one of its processes until the result is disposed of. */
+  pause(role: "supernode" | "s3"): Disposable {
+    const parent = this.program?.pid;
+    const children = readFileSync(`/proc/${parent}/task/${parent}/children`, "utf8").trim().split(" ");
+    const pid = Number(
+      children.find((one) => readFileSync(`/proc/${one}/cmdline`, "utf8").includes(`quorumfs-${role}.js`)),
+    );
+    process.kill(pid, "SIGSTOP");
+    return { [Symbol.dispose]: () => void process.kill(pid, "SIGCONT") };
   }
 
   /** Boots on an empty directory until `isFarEnough` resolves, and stops with the real one back in place. */
@@ -195,8 +206,23 @@ describe("one machine", () => {
     await until("status is content", async () => (await site.quorumfs("status")).code === 0);
   });
 
+  test("is not ready while its gateway hangs, but needs no SuperNode to be ready again", async () => {
+    if (process.platform !== "linux") return;
+    using _superNode = machine.pause("supernode");
+    {
+      using _gateway = machine.pause("s3");
+      await until("it is not ready", async () =>
+        /^503 .*gateway: it does not answer/.test(await machine.ask(90, "/readyz")),
+      );
+      expect(await machine.ask(90, "/healthz")).toMatch(/^200/);
+    }
+    await machine.ready();
+    await machine.put("without-a-supernode");
+  });
+
   test("whose records hang under a write is not ready, and nothing is restarted", async () => {
     if (!volumes.records) return;
+    await site.quorumfs("wait", "--in-sync", "--timeout=3m");
     volumes.records.freeze();
     const writing = machine.put("c").catch(() => undefined);
     await machine.untilAll(/^503/);
@@ -213,7 +239,8 @@ describe("one machine", () => {
   });
 });
 
-test("a single machine serves its objects again after a boot without its volume", async () => {
+// It founds a cluster of its own then, so nothing of the real one changes.
+(isSoak ? test : test.skip)("a single machine serves its objects again after a boot without its volume", async () => {
   const site = new Site();
   try {
     await site.create(1);

@@ -30,6 +30,8 @@ export interface JournalOptions {
    * Whether the main thread may wait for a fast disk. Set it only if nothing else shares the process; default false.
    */
   readonly mayBlock?: boolean;
+  /** While this is true, the main thread does not wait even then, because the disk may hang. */
+  readonly isSuspect?: () => boolean;
   /** Whether the journal bypasses the page cache where it can, which saves a third of the CPU time; default false. */
   readonly directIo?: boolean;
 }
@@ -47,10 +49,12 @@ export class JournalFile {
   /** The same files opened for direct I/O, and the aligned buffer used to write them. */
   #direct: { readonly files: Segments; readonly buffer: Uint8Array } | undefined;
   readonly #blocking: BlockingCalls | undefined;
+  readonly #isSuspect: () => boolean;
   #current: 0 | 1 = 0;
   #offset = labelBytes;
 
-  constructor(directory: string, { mayBlock = false, directIo = false }: JournalOptions = {}) {
+  constructor(directory: string, { mayBlock = false, isSuspect = () => false, directIo = false }: JournalOptions = {}) {
+    this.#isSuspect = isSuspect;
     this.#blocking = mayBlock && usesDsync ? new BlockingCalls() : undefined;
     const flags = constants.O_RDWR | constants.O_CREAT | (usesDsync ? constants.O_DSYNC : 0);
     this.#files = openSegments(directory, flags);
@@ -121,7 +125,7 @@ export class JournalFile {
 
   #write(file: number, frame: Uint8Array, offset: number, end: End): void {
     const fromMs = performance.now();
-    if (frame.length > smallFrameBytesMax || !this.#blocking?.isAllowed(fromMs))
+    if (frame.length > smallFrameBytesMax || !this.#blocking?.isAllowed(fromMs) || this.#isSuspect())
       return writeAll(file, [frame], offset, (error) => (error || usesDsync ? end(error) : fdatasync(file, end)));
     try {
       writeAllSync(file, frame, offset);

@@ -9,6 +9,8 @@ export interface VolumeProbe {
   readonly directory: string;
   /** Equal for the probes of one file system. */
   readonly device: bigint;
+  /** Whether a write is under way, or hangs. */
+  readonly isWriting: boolean;
   /** Overwrites one page durably. Hangs if the disk does, and rejects if it fails, but not if it is only full. */
   write(): Promise<void>;
   /** Does not wait for a write, which may hang. Idempotent. */
@@ -23,7 +25,9 @@ export function openVolumeProbe(directory: string): VolumeProbe {
   const path = join(directory, "volume-probe");
   let file: FileHandle | undefined;
   let writing: Promise<void> | undefined;
+  let isWriting = false;
   const write = async (): Promise<void> => {
+    isWriting = true;
     try {
       if (!file) {
         file = await open(path, constants.O_WRONLY | constants.O_CREAT | (usesDsync ? constants.O_DSYNC : 0), 0o600);
@@ -33,11 +37,16 @@ export function openVolumeProbe(directory: string): VolumeProbe {
       if (!usesDsync) await file.datasync();
     } catch (error) {
       if (!exhaustionOf(error)) throw error;
+    } finally {
+      isWriting = false;
     }
   };
   return {
     directory,
     device: statSync(directory, { bigint: true }).dev,
+    get isWriting() {
+      return isWriting;
+    },
     write: () => (writing = write()),
     close: () =>
       void writing
