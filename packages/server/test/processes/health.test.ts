@@ -356,6 +356,7 @@ describe("three machines", () => {
     await second.untilAll(/^503 .*too few DataNodes answer/);
     expect(await second.ask(181, "/minio/health/cluster/read")).toMatch(/^503/);
     expect(await second.ask(90, "/healthz")).toMatch(/^200/);
+    first.start();
     third.start();
     await second.ready();
   });
