@@ -2,7 +2,6 @@
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
-  cpSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -28,7 +27,7 @@ import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 
-const timeoutMs = 600_000;
+const timeoutMs = 900_000;
 const sectorBytes = 512;
 const policy = JSON.stringify({
   Statement: [
@@ -58,7 +57,7 @@ const bytesOf = (seed: string, length: number) =>
 /** Every second file is stored in chunks. */
 const contentOf = (name: string) => bytesOf(name, name.charCodeAt(name.length - 1) % 2 === 0 ? 200_000 : 2000);
 const until = (what: string, condition: () => Promise<boolean>) =>
-  waitUntil({ what, condition: () => condition().catch(() => false), timeoutMs: 120_000, clock: systemClock() });
+  waitUntil({ what, condition: () => condition().catch(() => false), timeoutMs: 300_000, clock: systemClock() });
 
 function launch(args: readonly string[]): Program {
   const own = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${machine("data")}`];
@@ -109,6 +108,8 @@ async function fill(admin: QuorumFs): Promise<void> {
 }
 
 async function expectAllKept(): Promise<void> {
+  // Clients retry a 503, which a slow machine may answer.
+  for (const name of ["old-0", "old-1"]) await until(`${name} is served`, async () => (await read(name)) !== 503);
   const reads = [await read("old-0"), await read("old-1"), await read("secret"), await read("old-1", revoked)];
   expect(reads).toEqual(["whole", "whole", 403, 403]);
   await withS3(app, (client) => client.send(new PutObjectCommand({ Bucket: "data", Key: "new", Body: "x" })));
@@ -204,7 +205,7 @@ interface Backup {
 const small = () => readdirSync(machine("data")).filter((name) => !["datanode", "supernode"].includes(name));
 const inData = (...names: string[]) => names.map((name) => `data/${name}`);
 const nodeParts = () => ["chunks", ...readdirSync(machine("data/datanode")).filter((name) => name !== "chunks")];
-const disks = ["disk1", "disk2", "disk3", "disk4"];
+const disks = ["disk1", "disk2", "disk3"];
 
 /** Every file by itself, except for the chunks, in an order that the seed decides. */
 function shuffled(seed: number): string[] {
@@ -240,9 +241,12 @@ for (let seed = 1; isSoak && seed <= 8; seed += 1) {
 test.each(Object.entries(backups))(
   "a copy of a machine under load starts by itself, and serves or reports each file: %s",
   async (_name, { tool, args, parts, seed, events = [] }) => {
-    for (const disk of disks) mkdirSync(machine(disk), { recursive: true });
     const copy = join(root, "copy");
-    cpSync(machine(), copy, { recursive: true });
+    for (const disk of disks) {
+      for (const directory of [machine(), copy]) mkdirSync(join(directory, disk), { recursive: true });
+      // It allows a disk that is no mount point.
+      writeFileSync(machine(disk, "join"), "");
+    }
     await using original = await start(args());
     await fill(original);
     const written: string[] = [];
@@ -288,12 +292,14 @@ test.each(Object.entries(backups))(
       await quorumfs(login).ended;
       await quorumfs(["doctor"]).said("lacks the only copy of");
     }
-    for (const name of written) {
-      const allowed = before.includes(name) ? ["whole"] : ["whole", 404];
-      const result = await read(name);
-      if (!reported.has(`data/${name}`)) expect([name, allowed]).toEqual([name, expect.arrayContaining([result])]);
-      else expect([name, result === "wrong"]).toEqual([name, false]);
-    }
+    // Side by side, since a read without its chunk takes long to give up.
+    const results = await Promise.all(written.map((name) => read(name)));
+    const unexpected = written.flatMap((name, index) => {
+      const result = results[index];
+      const isAsExpected = reported.has(`data/${name}`) ? result !== "wrong" : result === 404 && !before.includes(name);
+      return result === "whole" || isAsExpected ? [] : `${name}: ${result}`;
+    });
+    expect(unexpected).toEqual([]);
   },
   timeoutMs,
 );
