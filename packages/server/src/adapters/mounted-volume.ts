@@ -3,6 +3,8 @@ import { join, relative } from "node:path";
 import type { ServerConfig } from "../config.js";
 import { chooseVolume, imageVolumesVariable, isWithin } from "../image-volume.js";
 
+const mountsFile = "/proc/self/mountinfo";
+
 /**
  * In our image, moves the data directory, and the logs in it, to the volume that is mounted.
  *
@@ -13,7 +15,7 @@ export function onMountedVolume(config: ServerConfig): ServerConfig {
   // Whoever names disks has chosen the paths.
   if (imagePaths.length !== 2 || config.disks.length > 0) return config;
   const { dataDirectory, notice } = chooseVolume(config.dataDirectory, imagePaths, {
-    mounts: readFileSync("/proc/self/mountinfo", "utf8"),
+    mounts: existsSync(mountsFile) ? readFileSync(mountsFile, "utf8") : "",
     user: process.getuid?.(),
     exists: existsSync,
     mayWrite,

@@ -1,7 +1,7 @@
 /** `quorumfs-server` on one machine, as a CI job starts it. */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { chmod, mkdtemp, open, readFile, rm, stat } from "node:fs/promises";
+import { chmod, mkdtemp, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
@@ -11,7 +11,7 @@ import { systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { waitUntil } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { binary, buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
 
@@ -82,6 +82,20 @@ test("a new secret file is private, and the server warns of one that is not", as
   expect(secretMode).toBe(0o600);
   await server.said("every user of this machine can read the secret");
 });
+
+test("a separate service stops on a directory that is in use, before it changes anything", async () => {
+  await server.said(/^ready /m);
+  await writeFile(join(directory, "key"), randomBytes(32).toString("hex"), { mode: 0o600 });
+  const flags = { supernode: [], datanode: [`--encrypt-with=${directory}/key`] };
+  for (const role of ["supernode", "datanode"] as const) {
+    const dataDir = `${directory}/data/${role}`;
+    const args = ["--port=0", `--data-dir=${dataDir}`, `--log-dir=${directory}/logs`, ...flags[role]];
+    await using second = new Program(binary(role), args);
+    expect(await second.ended).toMatchObject({ code: 5 });
+    expect(second.stderr).toContain(`${dataDir} is in use by process`);
+    expect(await readdir(dataDir)).not.toContain("data-keys.json");
+  }
+}, 180_000);
 
 test("the machines keep their key, even if there is another operator", async () => {
   await server.said(/^ready /m);
