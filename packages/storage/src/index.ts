@@ -1,6 +1,6 @@
+export { lockDirectory } from "@quorumfs/platform";
 export { type ContentFilesOptions, openContentFiles } from "./adapters/content-files.js";
 export { type DamagedStore, type DamagedStoreOptions, readDamagedStore } from "./adapters/damaged-store.js";
-export { lockDirectory } from "./adapters/directory-lock.js";
 export { type CommittedGroup, openLmdbDisk } from "./adapters/lmdb-disk.js";
 export { hasDataKeys, KeyRing, readDataKeys } from "./adapters/key-ring.js";
 export { openDiskProbe } from "./adapters/open-disk-probe.js";

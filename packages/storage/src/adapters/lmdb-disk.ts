@@ -14,7 +14,7 @@
  */
 import { dirname, resolve } from "node:path";
 import { type Disk, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
-import { volumeSpace } from "@quorumfs/platform";
+import { lockDirectory, volumeSpace } from "@quorumfs/platform";
 import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
 import type { FrameCipher } from "../encryption/frame-cipher.js";
@@ -25,7 +25,6 @@ import { Layer } from "../journal/layer.js";
 import { LayeredTable } from "../journal/layered-table.js";
 import { journalTable } from "../journal/lost-commits.js";
 import { SealedTable } from "../sealed-table.js";
-import { lockDirectory } from "./directory-lock.js";
 import { JournalFile, type JournalOptions } from "./journal-file.js";
 import { appliedWrite, drainedWrite, replay, type ReplayResult, writesOf } from "./journal-replay.js";
 import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";

@@ -10,11 +10,11 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { noop, QuorumError } from "@quorumfs/core";
+import { lockDirectory } from "@quorumfs/platform";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { journalTable, lostCommitsWrite } from "../journal/lost-commits.js";
 import { SealedTable } from "../sealed-table.js";
 import { type DamagedStore, type DamagedStoreOptions, readDamagedStore } from "./damaged-store.js";
-import { lockDirectory } from "./directory-lock.js";
 import { appliedWrite } from "./journal-replay.js";
 import type { LmdbWrite } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";

@@ -1,1 +1,0 @@
-export { lockDirectory } from "@quorumfs/platform";
