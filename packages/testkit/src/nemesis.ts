@@ -37,7 +37,7 @@ await runBinary({
     "lose-directory: removes a DataNode's records/ or chunks/",
     "clock: boots a machine with a clock that is up to two years off (needs faketime)",
     "power-loss: shuts a machine's file system down without a flush, kills it, and mounts it again",
-    "freeze: makes every write to a machine's disk wait for 25 s",
+    "freeze: makes every write to a machine's disk wait for 30 s",
     "no-volume: boots a machine once without its volume (these three need a loop device and perl)",
     "clone: boots a copy of a machine at another address, and pauses the original",
     "",

@@ -1,7 +1,7 @@
 /** The host facilities that a run needs. */
 import { join } from "node:path";
 import type { Clock, Random } from "@quorumfs/core";
-import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { removeDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { machineClock, seededDraw } from "@quorumfs/workload-generator";
 import type { ClientTask, FromClient } from "../load/messages.js";
 import { type ClientChild, startClientChild } from "./client-child.js";
@@ -43,12 +43,13 @@ export function thisMachine(): Machine {
     workspace: async () => {
       const directory = await temporaryDirectory("quorumfs-nemesis-");
       watchdog.add("directory", directory.path);
+      // This process must not remove it as it exits: it would wait for ever on a frozen volume.
+      directory.keep();
       return {
         path: directory.path,
         close: async (keep) => {
           watchdog.remove("directory", directory.path);
-          if (keep) directory.keep();
-          else await directory.remove();
+          if (!keep) await removeDirectory(directory.path);
         },
       };
     },

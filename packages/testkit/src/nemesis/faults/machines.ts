@@ -8,7 +8,7 @@ import type { FaultKind, FaultTools } from "./fault.js";
 import { namesOf, pickHealthy } from "./processes.js";
 
 /** Long enough for a false claim to count, after the first requests have timed out. Short runs do not shorten it. */
-const outageMs = toleratedMs + 10_000;
+const outageMs = toleratedMs + 15_000;
 /** Twice the time after which a silent node counts as down. */
 const originalPausedMs = 5_000;
 

@@ -2,7 +2,7 @@
  * Collects the evidence for `false-claims.ts` while the faults run. Every second, it writes through each gateway and
  * asks the health checks. It also writes a file with the SDK, and then reads each replica's record of it.
  */
-import type { NodeInfo, QuorumFs } from "@quorumfs/client";
+import type { FileState, NodeInfo, QuorumFs } from "@quorumfs/client";
 import { type Clock, noop, pause } from "@quorumfs/core";
 import { isGreen } from "../adapters/health-check.js";
 import { S3Api } from "../adapters/s3-api.js";
@@ -12,10 +12,13 @@ import type { TestBed } from "../bed/test-bed.js";
 
 const everyMs = 1000;
 const timeoutMs = 5000;
+/** A write through a gateway has failed after `timeoutMs`, but goes on: its success shows that the machine is only slow. */
+const slowWriteTimeoutMs = 30_000;
 /** Each gateway writes these in turn, so that they are in several partitions, and no write waits for the one before. */
 const filesPerGateway = 8;
-/** Each costs a call in every round. */
-const unconfirmedMax = 8;
+/** More than a run has DataNodes, each of which may keep one from being written. */
+const replicaFiles = 20;
+const replicaPrefix = "claims/replicas/";
 
 export interface ClaimProbesOptions {
   readonly bed: TestBed;
@@ -24,16 +27,6 @@ export interface ClaimProbesOptions {
   readonly clock: Clock;
   readonly onFalseClaim: (what: string) => void;
 }
-
-/** A write that not every replica is known to have. */
-interface Unconfirmed {
-  readonly file: string;
-  readonly version: number;
-  readonly acknowledgedAtMs: number;
-}
-
-/** The replicas of a write, by what they answer. */
-type Holders = Readonly<Record<"have" | "lack" | "silent", readonly number[]>>;
 
 export class ClaimProbes {
   readonly #options: ClaimProbesOptions;
@@ -44,8 +37,10 @@ export class ClaimProbes {
   readonly #ups = new Map<number, GreenWatch>();
   /** For each gateway, when the last write that it took began. */
   readonly #servedAtMs = new Map<string, number>();
-  /** Oldest first. */
-  #unconfirmed: readonly Unconfirmed[] = [];
+  /** For each of the replicas' files whose last write has succeeded. */
+  readonly #acknowledgedAtMs = new Map<string, number>();
+  /** For each node that is said to be in sync and does not answer, the first write that it has not shown. */
+  #unshown: readonly Lack[] = [];
 
   constructor(options: ClaimProbesOptions) {
     this.#options = options;
@@ -73,93 +68,106 @@ export class ClaimProbes {
     const { loadKey: key, tls } = bed.access;
     const api = new S3Api({ api: "s3", gateways: [address], key, authority: tls?.admin.authority }, () => 0);
     const watches = checks.map((url) => ({ url, watch: new GreenWatch() }));
-    const probe = async (round: number): Promise<void> => {
-      const file = `${bucket}/claims/${address.replace(":", "-")}/${round % filesPerGateway}`;
-      const write = { file, content: Buffer.from(`${round}`), condition: undefined, inParts: false, timeoutMs };
-      const beganAtMs = clock.nowMs();
-      const [{ failure }] = await Promise.all([
-        api.put({ ...write, onAttempt: async () => undefined }),
-        ...watches.map(async ({ url, watch }) =>
-          watch.noteCheck((await isGreen(url, timeoutMs)) && !bed.isAnotherCluster, clock.nowMs()),
-        ),
-      ]);
-      if (!failure) this.#servedAtMs.set(address, beganAtMs);
+    const noteWrite = (failure: string | undefined): void => {
       for (const { url, watch } of watches) {
-        if (!watch.noteRequest(!failure, clock.nowMs())) continue;
-        onFalseClaim(`${url} answered 200 for ${toleratedMs / 1000} s while every write failed: ${failure?.code}`);
+        if (signal.aborted || !watch.noteRequest(failure === undefined, clock.nowMs())) continue;
+        onFalseClaim(`${url} answered 200 for ${toleratedMs / 1000} s while every write failed: ${failure}`);
       }
     };
-    const running = new Set<Promise<void>>();
+    const write = async (round: number): Promise<void> => {
+      const file = `${bucket}/claims/${address.replace(":", "-")}/${round % filesPerGateway}`;
+      const beganAtMs = clock.nowMs();
+      const cancelTimer = clock.after(timeoutMs, () => noteWrite("no answer"));
+      const { failure } = await api.put({
+        ...{ file, content: Buffer.from(`${round}`), condition: undefined, inParts: false },
+        ...{ timeoutMs: slowWriteTimeoutMs, onAttempt: async () => undefined },
+      });
+      cancelTimer();
+      if (!failure) this.#servedAtMs.set(address, beganAtMs);
+      noteWrite(failure?.code);
+    };
+    const check = async ({ url, watch }: (typeof watches)[number]): Promise<void> =>
+      watch.noteCheck((await isGreen(url, timeoutMs)) && !bed.isAnotherCluster, clock.nowMs());
     for (let round = 0; !signal.aborted; round += 1) {
-      const probing: Promise<void> = probe(round).finally(() => running.delete(probing));
-      running.add(probing);
+      // Neither rejects, and the end of a run does not wait for them.
+      void Promise.all([write(round), ...watches.map(check)]);
       await pause(clock, everyMs, signal);
     }
-    await Promise.all(running);
     await api.close();
   }
 
   async #watchReplicas(): Promise<void> {
     const { admin, bucket, clock } = this.#options;
     const { signal } = this.#stop;
+    const files = Array.from({ length: replicaFiles }, (_, index) => `${bucket}/${replicaPrefix}${index}`);
+    const write = async (file: string): Promise<boolean> => {
+      const result = await admin.put(file, `${clock.nowMs()}`, { timeoutMs, signal }).catch(noop);
+      if (result) this.#acknowledgedAtMs.set(file, clock.nowMs());
+      else this.#acknowledgedAtMs.delete(file);
+      return result !== undefined;
+    };
+    await Promise.all(files.map(write));
+    let lacks: readonly Lack[] = [];
     for (let round = 0; !signal.aborted; round += 1) {
-      // A file is written again only once it is confirmed, since a later write would repair it.
-      const names = Array.from({ length: 2 * unconfirmedMax }, (_, at) => (round + at) % (2 * unconfirmedMax));
-      const files = names.map((name) => `${bucket}/claims/replicas/${name}`);
-      const file = files.find((name) => !this.#unconfirmed.some((write) => write.file === name)) ?? "";
-      const result = await admin.put(file, `${round}`, { timeoutMs, signal }).catch(noop);
-      const newest = result ? { file, version: result.file.version, acknowledgedAtMs: clock.nowMs() } : undefined;
+      // The first file that a node lacks is not written again, since that would repair it.
+      const kept = lacks.filter((lack) => lacks.find(({ node }) => node === lack.node) === lack);
+      const free = files.filter((name) => !kept.some(({ file }) => file === name));
+      const file = free[round % free.length] ?? "";
+      const isWritten = await write(file);
       await pause(clock, everyMs, signal);
-      await this.#compare(newest);
+      lacks = (await this.#compare(isWritten ? file : undefined).catch(noop)) ?? lacks;
     }
   }
 
-  async #compare(newest: Unconfirmed | undefined): Promise<void> {
-    const { admin, clock, onFalseClaim } = this.#options;
+  /** @returns what the replicas lack, oldest first. @throws QuorumError if no SuperNode answers */
+  async #compare(newestFile: string | undefined): Promise<readonly Lack[]> {
+    const { admin, bucket, clock, onFalseClaim } = this.#options;
+    const call = { timeoutMs, signal: this.#stop.signal };
     const claimedAtMs = clock.nowMs();
-    const nodes = (await admin.nodes({ timeoutMs, signal: this.#stop.signal }).catch(noop)) ?? [];
-    const writes = newest ? [...this.#unconfirmed, newest] : this.#unconfirmed;
-    const found = await Promise.all(writes.map(async (write) => ({ write, holders: await this.#holdersOf(write) })));
-    this.#judgeUp(nodes, found.find(({ write }) => write === newest)?.holders);
-    const lacks = found.flatMap(({ write, holders }) => holders?.lack.map((node): Lack => ({ ...write, node })) ?? []);
+    const nodes = await admin.nodes(call);
+    // This scans the records of every replica, and repairs nothing.
+    const query = admin.state({ ...call, bucket, prefix: replicaPrefix });
+    const lacks: Lack[] = [];
+    let newest: FileState | undefined;
+    for await (const state of query) {
+      const { name: file, behind } = state;
+      const acknowledgedAtMs = this.#acknowledgedAtMs.get(file);
+      if (acknowledgedAtMs !== undefined) lacks.push(...behind.map((node) => ({ node, file, acknowledgedAtMs })));
+      if (file === newestFile) newest = state;
+    }
+    const silent = query.summary?.unreachable ?? [];
+    if (newestFile)
+      this.#judgeUp(nodes, { holders: newest?.holders ?? [], behind: [...(newest?.behind ?? []), ...silent] });
     const inSync = nodes.filter(isSaidToBeInSync).map(({ id }) => id);
+    // A node whose disk hangs cannot even show its records. It counts as lacking what was written when that began.
+    const unshown = silent
+      .filter((node) => inSync.includes(node))
+      .flatMap((node) => {
+        const first = newestFile === undefined ? undefined : { node, file: newestFile, acknowledgedAtMs: claimedAtMs };
+        return this.#unshown.find((lack) => lack.node === node) ?? first ?? [];
+      });
+    this.#unshown = unshown;
+    lacks.push(...unshown);
+    lacks.sort((a, b) => a.acknowledgedAtMs - b.acknowledgedAtMs);
     for (const { node, file, acknowledgedAtMs } of this.#sync.noteRound({ inSync, claimedAtMs, lacks })) {
       const seconds = Math.round((claimedAtMs - acknowledgedAtMs) / 1000);
-      onFalseClaim(`DataNode ${node} is said to be in sync, but lacks ${file}, which was written ${seconds} s ago`);
+      onFalseClaim(`DataNode ${node} is said to be in sync, but cannot show ${file}, written ${seconds} s ago`);
     }
-    const open = found.filter(({ holders }) => !holders || holders.lack.length + holders.silent.length > 0);
-    // The oldest writes prove the most, and one that a replica is known to lack more than one that it may lack.
-    const dropped = open.findLast(({ holders }) => !holders?.lack.length) ?? open.at(-1);
-    this.#unconfirmed = open
-      .filter((one) => open.length <= unconfirmedMax || one !== dropped)
-      .map(({ write }) => write);
+    return lacks;
   }
 
-  /** @param holders of the last write, a second after it was acknowledged */
-  #judgeUp(nodes: readonly NodeInfo[], holders: Holders | undefined): void {
+  /** @param replicas of the last write, a second after it was acknowledged */
+  #judgeUp(nodes: readonly NodeInfo[], replicas: Pick<FileState, "holders" | "behind">): void {
     const { clock, onFalseClaim } = this.#options;
-    for (const { id } of nodes) this.#ups.set(id, this.#ups.get(id) ?? new GreenWatch());
-    for (const [node, watch] of this.#ups) {
-      const isUp = nodes.some(({ id, state }) => id === node && state === "up");
-      watch.noteCheck(isUp, clock.nowMs());
-      if (!holders || !Object.values(holders).flat().includes(node)) continue;
-      if (!watch.noteRequest(holders.have.includes(node), clock.nowMs())) continue;
-      onFalseClaim(`DataNode ${node} was said to be up for ${toleratedMs / 1000} s while it stored no write`);
+    for (const { id, state } of nodes) {
+      const watch = this.#ups.get(id) ?? new GreenWatch();
+      this.#ups.set(id, watch);
+      watch.noteCheck(state === "up", clock.nowMs());
+      const isStored = replicas.holders.includes(id);
+      if ((isStored || replicas.behind.includes(id)) && watch.noteRequest(isStored, clock.nowMs())) {
+        onFalseClaim(`DataNode ${id} was said to be up for ${toleratedMs / 1000} s while it stored no write`);
+      }
     }
-  }
-
-  /** @returns undefined if no DataNode can tell. `explain` reports each record as it is, and repairs nothing */
-  async #holdersOf({ file, version }: Unconfirmed): Promise<Holders | undefined> {
-    const explanation = await this.#options.admin.explain(file, { timeoutMs, signal: this.#stop.signal }).catch(noop);
-    if (!explanation) return undefined;
-    const holders: Record<keyof Holders, number[]> = { have: [], lack: [], silent: [] };
-    for (const { node, copy, group } of explanation.votes) {
-      if (group === "joining") continue;
-      // A record that is damaged proves nothing: its node could not know before it was asked.
-      if (copy?.state !== "good") holders.silent.push(node);
-      else holders[(copy.version ?? 0) >= version ? "have" : "lack"].push(node);
-    }
-    return holders;
   }
 }
 
