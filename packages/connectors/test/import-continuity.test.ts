@@ -13,7 +13,7 @@ test.each<[string, Tally[], Evidence, object?]>([
   ["a deletion and a change in a store that has a witness", [lost(1, 5), replaced], { ...unknown, hasWitness: true }],
   ["a store that the operator has accepted", [lost(1, 5)], other, { sourceId: "b" }],
   ["losses that the operator has accepted", [lost(5, 5)], unknown, { lossesMax: 5 }],
-])("an import follows %s", (_, tallies, evidence, consent) => {
+])("an import follows %s", (_, tallies, evidence, consent = {}) => {
   expect(() => requireContinuity(tallies, evidence, { sourceId: undefined, lossesMax: 0, ...consent })).not.toThrow();
 });
 
@@ -28,7 +28,7 @@ test.each<[string, Tally[], Evidence, string, object?]>([
   ["a large loss in a huge bucket", [lost(1001, 1e9)], same, "--accept-losses 1001"],
   ["the loss of each bucket's only object", [lost(1, 1), lost(1, 1)], same, "lacks 2 of the 2"],
   ["a small loss that is odd", [{ ...lost(1, 100), oddity: "went back" }], same, "the source went back"],
-])("an import stops at %s", (_, tallies, evidence, message, consent) => {
+])("an import stops at %s", (_, tallies, evidence, message, consent = {}) => {
   expect(() => requireContinuity(tallies, evidence, { sourceId: undefined, lossesMax: 0, ...consent })).toThrow(
     message,
   );
