@@ -108,7 +108,7 @@ describe("encryption at rest", () => {
     const plain = await started();
     for (const [path, content] of files) await plain.client.put(path, content);
     await plain.close();
-    expect(await plaintextParts(plain.cluster)).toEqual(["chunks", "records"]);
+    expect(await plaintextParts(plain.cluster)).toEqual(["chunks", "records", "spare-records"]);
 
     const encrypted = await started("--encrypt-with", keyFile(0));
     const [node] = encrypted.cluster.dataNodes;
