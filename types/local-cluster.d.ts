@@ -328,6 +328,16 @@ interface SetAsideStores {
   /** Deletes all of them. */
   remove(): Promise<void>;
 }
+/** Shows that a volume still completes writes. */
+interface VolumeProbe {
+  readonly directory: string;
+  /** Equal for the probes of one file system. */
+  readonly device: bigint;
+  /** Overwrites one page durably. Hangs if the disk does, and rejects if it fails, but not if it is only full. */
+  write(): Promise<void>;
+  /** Does not wait for a write, which may hang. Idempotent. */
+  close(): void;
+}
 interface AdmissionLimits {
   /** Hard limit on operations that are running or queued, however fast they are. */
   readonly operationsMax: number;
@@ -621,6 +631,7 @@ declare const priorities: {
   readonly "deleted-chunks": "upkeep";
   readonly "change-logs": "upkeep";
   readonly quarantine: "upkeep";
+  readonly "spare-records": "upkeep";
   readonly scrub: "upkeep";
   readonly encryption: "upkeep";
 };
@@ -659,6 +670,7 @@ declare class StoreMeter {
 interface ReencryptionOptions {
   readonly records: Rewritable;
   readonly chunks: Rewritable;
+  readonly spare?: Rewritable | undefined;
   readonly keyRing: Pick<KeyRing, "isComplete" | "complete" | "plainStores">;
   readonly meter: StoreMeter;
   /** Knows which chunk files are missing. They need their old key if their volume returns. */
@@ -670,30 +682,6 @@ interface ReencryptionOptions {
   readonly clock: Clock;
   readonly log: Log;
 }
-/** The port through which the audit log reads and writes its files. */
-interface AuditFiles {
-  /** Lists the files, sorted by name. */
-  list(): Promise<
-    readonly {
-      readonly name: string;
-      readonly bytes: number;
-    }[]
-  >;
-  /** Returns fewer bytes at the end of the file, and none if the file does not exist. */
-  read(name: string, offset: number, length: number): Promise<Uint8Array>;
-  /** Resolves when the bytes are durable. Offset 0 creates the file. A failed write can be retried. */
-  write(name: string, offset: number, bytes: Uint8Array): Promise<void>;
-  truncate(name: string, bytes: number): Promise<void>;
-  remove(name: string): Promise<void>;
-  /** Undefined if entries are stored unencrypted. */
-  readonly cipher: AuditCipher | undefined;
-}
-/** Encrypts entries, which contain user and file names. */
-interface AuditCipher {
-  encrypt(text: Uint8Array): string;
-  /** @returns undefined if it was encrypted with another key */
-  decrypt(text: string): string | undefined;
-}
 type EventFields = Readonly<Record<string, string | number>>;
 /** The kinds of events that DataNodes emit. */
 declare const nodeEventKinds: readonly [
@@ -703,10 +691,12 @@ declare const nodeEventKinds: readonly [
   "node.forked",
   "file.conflict",
   "node.set-aside",
+  "node.restored",
   "node.chunks-lost",
   "store.rebuilt",
   "records.lost",
   "loss.accepted",
+  "records.restored",
   "quarantine.filled",
   "quarantine.emptied",
   "clock.wrong",
@@ -729,6 +719,41 @@ interface EarlierEvent {
   readonly message: string;
   readonly fields?: EventFields;
 }
+/** The place of the spare. Its methods throw QuorumError. */
+interface SpareDirectory {
+  exists(): boolean;
+  /** Opens or creates the spare. The caller closes it. */
+  open(onDamage: () => void): Disk & Rewritable;
+  remove(): void;
+  /** Moves the closed spare into the quarantine. */
+  setAside(): void;
+}
+/** The port through which the audit log reads and writes its files. */
+interface AuditFiles {
+  /** False while the last room on the volume must be left to the store. Cheap. Absent: there is always room. */
+  readonly hasRoom?: () => boolean;
+  /** Lists the files, sorted by name. */
+  list(): Promise<
+    readonly {
+      readonly name: string;
+      readonly bytes: number;
+    }[]
+  >;
+  /** Returns fewer bytes at the end of the file, and none if the file does not exist. */
+  read(name: string, offset: number, length: number): Promise<Uint8Array>;
+  /** Resolves when the bytes are durable. Offset 0 creates the file. A failed write can be retried. */
+  write(name: string, offset: number, bytes: Uint8Array): Promise<void>;
+  truncate(name: string, bytes: number): Promise<void>;
+  remove(name: string): Promise<void>;
+  /** Undefined if entries are stored unencrypted. */
+  readonly cipher: AuditCipher | undefined;
+}
+/** Encrypts entries, which contain user and file names. */
+interface AuditCipher {
+  encrypt(text: Uint8Array): string;
+  /** @returns undefined if it was encrypted with another key */
+  decrypt(text: string): string | undefined;
+}
 /** Diagnostics of the machine that a DataNode runs on. */
 interface Checkup {
   readonly processFacts: () => ProcessFacts;
@@ -741,6 +766,11 @@ interface Probe {
     readonly cpuFraction: number;
     readonly residentBytes: number;
   };
+}
+/** The volumes of the record store and of the chunks, which may be the same. */
+interface VolumeProbes {
+  readonly records: Pick<VolumeProbe, "directory" | "device" | "write">;
+  readonly chunks: Pick<VolumeProbe, "directory" | "device" | "write">;
 }
 /** The settings and dependencies of a DataNode. */
 interface DataNodeOptions {
@@ -760,8 +790,12 @@ interface DataNodeOptions {
   readonly content: ContentFiles;
   /** If set, capacity and free space are those of `content`, and `disk` is reported apart. Default: false. */
   readonly hasMetadataDirectory?: boolean;
+  /** The caller closes them. Without them, the node does not notice a disk that hangs. */
+  readonly volumes?: VolumeProbes;
   /** The stores that earlier runs have set aside. Without it, they do not count as part of the quarantine. */
   readonly setAsideStores?: SetAsideStores;
+  /** Where the node keeps spare records while it holds the only copy of files. Without it, it keeps none. */
+  readonly spareDirectory?: SpareDirectory;
   /** Audit log files. Without them the node refuses operations that a bucket requires to be audited. */
   readonly auditFiles?: AuditFiles;
   readonly clock: Clock;

@@ -260,6 +260,10 @@ declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "An operator has given up the files whose records were lost.";
   };
+  readonly "records.restored": {
+    readonly severity: "warning";
+    readonly meaning: "A DataNode has taken lost records of large files from its spare; the message says which may be old.";
+  };
   readonly "quarantine.filled": {
     readonly severity: "warning";
     readonly meaning: "A DataNode keeps chunk files that its records do not account for.";
