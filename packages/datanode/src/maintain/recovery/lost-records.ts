@@ -126,7 +126,7 @@ export class LostRecords {
     }
   }
 
-  *#lossOf(file: DamagedFile): Generator<FileLoss> {
+  *#lossOf(file: DamagedFile): Generator<FileLoss, void, void> {
     if (!this.#options.store.view.buckets.has(file.bucket)) return;
     const name = {
       bucket: this.#nameOf(file.bucket),
