@@ -1,0 +1,258 @@
+/**
+ * Bad sectors and missing files anywhere in the data directory of a single machine. The server must serve, never a wrong
+ * byte, and report every object that it has lost. The soak suite prints the losses that RELIABILITY.md gives.
+ *
+ * A start takes seconds, so each one gets a bad sector in each of four places. They hold different things, and so each
+ * loss can be traced to one sector.
+ */
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { cpSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { connect, type FileLoss, logIn, type QuorumFs } from "@quorumfs/client";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import aws4 from "aws4";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+
+const timeoutMs = 300_000;
+const sectorBytes = 512;
+const seed = process.env["SEED"] ?? "1";
+const root = { accessKey: "minioadmin", secretKey: "minioadmin" };
+const app = { accessKey: "app", secretKey: "secret of the app" };
+const revoked = { accessKey: "revoked", secretKey: "secret that has leaked" };
+const policy = JSON.stringify({
+  Statement: [
+    { Effect: "Allow", Action: "s3:*", Resource: "arn:aws:s3:::*" },
+    { Effect: "Deny", Action: "s3:*", Resource: "arn:aws:s3:::plain/private" },
+  ],
+});
+
+/** A file belongs to the first place that fits. */
+const places = {
+  records: /^datanode\/records\//,
+  chunks: /^datanode\/chunks\//,
+  supernode: /^supernode\/control/,
+  others: /^/,
+};
+
+/** What a GET must return. Without `content`, the file was deleted. */
+interface Stored {
+  readonly name: string;
+  readonly versionId?: string;
+  readonly content?: Buffer;
+}
+
+const bytesOf = (text: string, length: number) =>
+  createHash("shake256", { outputLength: length }).update(`${seed} ${text}`).digest();
+const draw = (text: string, below: number) => bytesOf(text, 4).readUInt32LE() % below;
+const range = (length: number) => Array.from({ length }, (_, index) => index);
+
+let home: string;
+let port: number;
+const volume = () => join(home, "volume");
+const inVolume = (name = "") => join(volume(), "_quorumfs", name);
+
+beforeAll(async () => {
+  buildOnce();
+  home = mkdtempSync(join(tmpdir(), "quorumfs-sectors-"));
+  writeFileSync(join(home, "key"), bytesOf("key", 32).toString("hex"), { mode: 0o600 });
+  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+}, buildTimeoutMs);
+
+afterAll(() => rmSync(home, { recursive: true, force: true }));
+
+async function start(flags: readonly string[]) {
+  const args = ["server", volume(), `--address=127.0.0.1:${port + 181}`, `--port=${port}`, ...flags];
+  const server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, args);
+  try {
+    const condition = () => /^ready /m.test(server.stdout);
+    await waitUntil({ what: "the server is ready", condition, timeoutMs: 90_000, clock: systemClock() });
+    const login = await logIn(`127.0.0.1:${port}`, root);
+    const admin = await connect({ endpoints: login.endpoints, login });
+    return { server, admin, [Symbol.asyncDispose]: () => admin.close().then(() => server[Symbol.asyncDispose]()) };
+  } catch (cause) {
+    await server[Symbol.asyncDispose]();
+    throw new Error(`the server does not serve:\n${server.stderr}`, { cause });
+  }
+}
+
+function killWithChildren(pid: number): void {
+  const children = execFileSync("pgrep", ["-P", String(pid)], { encoding: "utf8" }).trim().split("\n");
+  for (const each of [pid, ...children.map(Number)]) process.kill(each, "SIGKILL");
+}
+
+async function s3(method: string, path: string, { accessKey, secretKey } = app) {
+  const host = `127.0.0.1:${port + 181}`;
+  const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey };
+  const { headers } = aws4.sign({ service: "s3", region: "us-east-1", host, method, path: `/${path}` }, credentials);
+  const response = await fetch(`http://${host}/${path}`, { method, headers });
+  // The gateway breaks the connection if it finds damage after the headers have left.
+  const body = await response.arrayBuffer().then(Buffer.from, () => undefined);
+  return { status: body ? response.status : 500, body };
+}
+
+/** 400 objects and versions, of which 10 are stored in chunks, and 20 deleted files. */
+async function fill(admin: QuorumFs): Promise<Stored[]> {
+  await admin.buckets.create("plain");
+  await admin.buckets.create("history", { versioning: "enabled" });
+  await admin.buckets.setAudit("history", "writes");
+  await admin.access.setPolicy("most", policy);
+  await admin.keys.create("app", { policies: ["most"], pair: app });
+  await admin.keys.create("revoked", { allow: ["all:*"], pair: revoked });
+  await admin.keys.revoke("revoked");
+  const put = async (name: string, bytes: number) => {
+    const content = bytesOf(`${name} ${bytes}`, bytes);
+    return { name, content, versionId: (await admin.put(name, content)).file.versionId };
+  };
+  const plain = range(340).map(async (index): Promise<Stored> => {
+    const name = `plain/object-${index}`;
+    // An older version that must not come back.
+    if (index % 4 === 1) await put(name, 77);
+    const { content } = await put(name, index % 40 === 0 ? 200_000 : 2 ** (6 + (index % 9)) + index);
+    return index % 17 === 5 ? admin.delete(name).then(() => ({ name })) : { name, content };
+  });
+  const history = range(40).map(async (index): Promise<Stored[]> => {
+    const name = `history/object-${index}`;
+    return [await put(name, index === 0 ? 200_000 : 500), { name, content: (await put(name, 3000)).content }];
+  });
+  return (await Promise.all([...plain, ...history])).flat();
+}
+
+function covers({ name: from, range: names }: FileLoss, name: string): boolean {
+  if (!names) return name === from;
+  return name >= from && (names.to === undefined ? name.startsWith(from.split("/")[0]) : name <= names.to);
+}
+
+/** Starts the server, and checks every promise. @returns the objects that cannot be read */
+async function lossesOf(stored: readonly Stored[], flags: readonly string[]): Promise<Stored[]> {
+  await using machine = await start(flags);
+  const failed: Stored[] = [];
+  const wrong: string[] = [];
+  const left = stored.values();
+  const reader = async () => {
+    for (const one of left) {
+      const { status, body } = await s3("GET", one.versionId ? `${one.name}?versionId=${one.versionId}` : one.name);
+      if (status >= 500) failed.push(one);
+      else if (one.content ? status !== 200 || !one.content.equals(body) : status !== 404)
+        wrong.push(`${one.name} ${one.versionId ?? ""}: ${status}, ${body.length} bytes`);
+    }
+  };
+  await Promise.all(range(32).map(reader));
+  expect(wrong).toEqual([]);
+
+  const report: FileLoss[] = [];
+  for await (const loss of machine.admin.recovery.report()) report.push(loss);
+  expect(failed.map(({ name }) => name).filter((name) => !report.some((loss) => covers(loss, name)))).toEqual([]);
+
+  // A listing is whole, or fails because of a loss that is reported.
+  const listing = await s3("GET", "plain?list-type=2");
+  const listed = [...listing.body.toString().matchAll(/<Key>([^<]*)/g)].map(([, key]) => `plain/${key}`);
+  const live = stored.filter(({ name, content }) => content && name.startsWith("plain/")).map(({ name }) => name);
+  if (listing.status === 200) expect(listed).toEqual(live.sort());
+  else expect(report).not.toEqual([]);
+
+  const others = [s3("PUT", "plain/new"), s3("PUT", "plain/private"), s3("PUT", "plain/new", revoked)];
+  expect((await Promise.all(others)).map(({ status }) => status)).toEqual([200, 403, 403]);
+  return failed.filter(({ content }) => content);
+}
+
+function filesOfVolume(): string[] {
+  const names = readdirSync(inVolume(), { recursive: true, encoding: "utf8" });
+  return names.filter((name) => statSync(inVolume(name), { throwIfNoEntry: false })?.isFile()).sort();
+}
+
+/** Every sector of a store or of the chunks is equally likely. Among the small files, every file is. */
+function spoilSector(place: string, round: string): string {
+  const placeOf = (name: string) => Object.keys(places).find((key) => places[key].test(name));
+  const files = filesOfVolume().filter((name) => placeOf(name) === place);
+  const sectorsOf = (name: string) =>
+    range(Math.ceil(statSync(inVolume(name)).size / sectorBytes)).map((sector) => ({ name, sector }));
+  const groups = (place === "others" ? files.map(sectorsOf) : [files.flatMap(sectorsOf)]).filter((one) => one.length);
+  const sectors = groups[draw(`${round} ${place} file`, groups.length)];
+  const { name, sector } = sectors[draw(`${round} ${place} sector`, sectors.length)];
+  const isZeroed = draw(`${round} ${place} kind`, 2) === 0;
+  const bytes = readFileSync(inVolume(name));
+  const end = Math.min((sector + 1) * sectorBytes, bytes.length);
+  writeFileSync(inVolume(name), bytes.fill(isZeroed ? 0 : bytesOf(round, sectorBytes), sector * sectorBytes, end));
+  return `${isZeroed ? "zeroed" : "garbled"} sector ${sector} of ${name}`;
+}
+
+const machines = [
+  { title: "stopped", isEncrypted: false, isKilled: false, rounds: isSoak ? 35 : 2 },
+  { title: "encrypted and killed", isEncrypted: true, isKilled: true, rounds: isSoak ? 30 : 2 },
+  { title: "killed", isEncrypted: false, isKilled: true, rounds: isSoak ? 30 : 0 },
+  { title: "encrypted and stopped", isEncrypted: true, isKilled: false, rounds: isSoak ? 30 : 0 },
+].filter(({ rounds }) => rounds > 0);
+
+describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKilled, rounds }) => {
+  const flags = () => (isEncrypted ? [`--encrypt-with=${join(home, "key")}`] : []);
+  const original = () => join(home, title);
+  let stored: Stored[];
+  /** How many objects each bad sector has cost. The other two places hold none. */
+  const costs = { records: [] as number[], chunks: [] as number[] };
+
+  function restore(): void {
+    rmSync(volume(), { recursive: true });
+    cpSync(original(), volume(), { recursive: true, verbatimSymlinks: true });
+  }
+
+  /** A failure names the damage. */
+  const lossesAfter = (damage: string) =>
+    lossesOf(stored, flags()).catch((error: Error) => {
+      throw Object.assign(error, { message: `SEED=${seed}, ${damage}\n${error.message}` });
+    });
+
+  beforeAll(async () => {
+    rmSync(volume(), { recursive: true, force: true });
+    const machine = await start(flags());
+    stored = await fill(machine.admin).finally(async () => {
+      if (isKilled) killWithChildren(machine.server.pid);
+      await machine[Symbol.asyncDispose]();
+    });
+    const filter = (path: string) => !lstatSync(path).isSocket();
+    cpSync(volume(), original(), { recursive: true, verbatimSymlinks: true, filter });
+  }, timeoutMs);
+
+  afterAll(() => void (isSoak && process.stdout.write(`${title}: lost per sector ${JSON.stringify(costs)}\n`)));
+
+  test.each(range(rounds))(
+    "loses only what four bad sectors have hit, and reports it: round %i",
+    async (round) => {
+      restore();
+      const damage = Object.keys(places).map((place) => spoilSector(place, `${title} ${round}`));
+      const lost = await lossesAfter(damage.join("; "));
+      const inChunks = Math.min(1, lost.filter(({ content }) => content.length === 200_000).length);
+      costs.chunks.push(inChunks);
+      costs.records.push(lost.length - inChunks);
+      // An encrypted store loses a whole node of its tree.
+      expect({ damage, isFew: lost.length <= (isEncrypted ? 100 : 10) }).toEqual({ damage, isFew: true });
+    },
+    timeoutMs,
+  );
+
+  // CI removes the small files and the records in `only-copy.test.ts` and `lost-records.test.ts`.
+  if (!isSoak || isEncrypted !== isKilled) return;
+  test(
+    "serves without any one of its files, and reports what it has lost",
+    async () => {
+      restore();
+      const failures: string[] = [];
+      for (const name of filesOfVolume()) {
+        restore();
+        rmSync(inVolume(name));
+        await lossesAfter(`without ${name}`).then(
+          (lost) => lost.length > 0 && process.stdout.write(`${title}, without ${name}: ${lost.length} lost\n`),
+          (error: Error) => failures.push(error.message),
+        );
+      }
+      expect(failures).toEqual([]);
+    },
+    12 * timeoutMs,
+  );
+});
