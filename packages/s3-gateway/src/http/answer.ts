@@ -49,8 +49,8 @@ export interface WriteOptions {
 }
 
 /**
- * Resolves once this process has sent the response. Rejects if a stream's source fails; the connection is then cut,
- * because the client already has the headers.
+ * Resolves once this process has sent the response. Rejects if a stream's source fails. The headers of a stream wait
+ * for its first byte, so that an error can still take their place.
  */
 export async function writeAnswer(
   response: ServerResponse,
@@ -67,8 +67,8 @@ export async function writeAnswer(
   if (!hasLength && (isWhole || isHead || body === undefined)) {
     lines.push("Content-Length", String(isWhole ? Buffer.byteLength(body) : 0));
   }
-  response.writeHead(status, lines);
   if (isHead || isWhole || body === undefined) {
+    response.writeHead(status, lines);
     const content = isHead || !isWhole ? undefined : body;
     if (endAfter) {
       if (content === undefined) response.flushHeaders();
@@ -78,7 +78,10 @@ export async function writeAnswer(
     onFirstByte();
     return;
   }
-  await streamBody(body, response, onFirstByte);
+  await streamBody(body, response, () => {
+    response.writeHead(status, lines);
+    onFirstByte();
+  });
 }
 
 function addLines(lines: string[], headers: AnswerHeaders): void {
@@ -91,9 +94,8 @@ function addLines(lines: string[], headers: AnswerHeaders): void {
 async function streamBody(
   body: AsyncIterable<Uint8Array> | Download,
   response: ServerResponse,
-  onFirstByte: () => void,
+  begin: () => void,
 ): Promise<void> {
-  let hasBegun = false;
   let rejectPendingWrite: (error: Error) => void = noop;
   response.once("close", () => rejectPendingWrite(clientGone));
   // Resolves only when the system has taken the bytes, since a download reuses their memory.
@@ -101,9 +103,8 @@ async function streamBody(
     new Promise((resolve, reject) => {
       if (response.destroyed) return reject(clientGone);
       rejectPendingWrite = reject;
+      if (!response.headersSent) begin();
       response.write(bytes, (error) => (error ? reject(clientGone) : resolve()));
-      if (!hasBegun) onFirstByte();
-      hasBegun = true;
     });
   try {
     if ("writeTo" in body) await body.writeTo(write);
@@ -114,6 +115,6 @@ async function streamBody(
     response.destroy();
     return;
   }
+  if (!response.headersSent) begin();
   response.end();
-  if (!hasBegun) onFirstByte();
 }

@@ -98,7 +98,7 @@ export class RequestHandler {
         const { operation } = state;
         this.#failures.warn("s3.request-failed", { requestId, operation, code: failure.code, error: failure });
       }
-      const resource = request.url?.split("?")[0] ?? "";
+      const resource = pathOf(request);
       const answerOf = state.operation === "Admin" ? adminErrorAnswer : errorAnswer;
       answer = state.isSts ? stsErrorAnswer(failure, requestId) : answerOf(failure, { resource, requestId });
     }
@@ -112,21 +112,24 @@ export class RequestHandler {
     const isHead = request.method === "HEAD";
     const sendsBody = !isHead && typeof answer.body === "object" && !(answer.body instanceof Uint8Array);
     if (sendsBody) inProgress.bodiesSent += 1;
+    const writeOptions = {
+      isHead,
+      extraHeaders: state.headers,
+      onFirstByte: () => (firstByteMs = clock.nowMs()),
+      endAfter: request.complete ? undefined : discardBody(request, clock),
+    };
     try {
-      await writeAnswer(response, answer, {
-        isHead,
-        extraHeaders: state.headers,
-        onFirstByte: () => (firstByteMs = clock.nowMs()),
-        endAfter: request.complete ? undefined : discardBody(request, clock),
-      });
+      await writeAnswer(response, answer, writeOptions);
       isClientGone ||= response.destroyed && !response.writableFinished;
     } catch (thrown) {
       failure = S3Error.from(thrown);
       status = failure.status;
       isClientGone ||= response.destroyed;
-      if (!isClientGone)
-        this.#failures.warn("s3.answer-cut", { requestId, operation: state.operation, error: failure });
-      response.destroy();
+      const isCut = isClientGone || response.headersSent;
+      const fields = { requestId, operation: state.operation, code: failure.code, error: failure };
+      if (!isClientGone) this.#failures.warn(isCut ? "s3.answer-cut" : "s3.request-failed", fields);
+      if (isCut) response.destroy();
+      else await writeAnswer(response, errorAnswer(failure, { resource: pathOf(request), requestId }), writeOptions);
     }
     if (sendsBody) inProgress.bodiesSent -= 1;
     if (state.isReadingBody) inProgress.bodiesReceived -= 1;
@@ -357,4 +360,8 @@ function signalOf(response: ServerResponse): AbortSignal {
     if (!response.writableFinished) controller.abort();
   });
   return controller.signal;
+}
+
+function pathOf({ url = "" }: Exchange["request"]): string {
+  return url.split("?")[0] ?? "";
 }
