@@ -35,7 +35,7 @@ const policy = JSON.stringify({
 
 /** A file belongs to the first place that fits. */
 const places = {
-  records: /^datanode\/records\//,
+  records: /^datanode\/(spare-)?records\//,
   chunks: /^datanode\/chunks\//,
   supernode: /^supernode\/control/,
   others: /^/,
@@ -83,7 +83,9 @@ async function start(flags: readonly string[]) {
 }
 
 function killWithChildren(pid: number): void {
-  const children = execFileSync("pgrep", ["-P", String(pid)], { encoding: "utf8" }).trim().split("\n");
+  const children = execFileSync("pgrep", ["-P", String(pid)], { encoding: "utf8" })
+    .trim()
+    .split("\n");
   for (const each of [pid, ...children.map(Number)]) process.kill(each, "SIGKILL");
 }
 
@@ -168,9 +170,10 @@ function filesOfVolume(): string[] {
 }
 
 /** Every sector of a store or of the chunks is equally likely. Among the small files, every file is. */
-function spoilSector(place: string, round: string): string {
+function spoilSector(place: string, { round, aimsAtTables }: { round: string; aimsAtTables: boolean }): string {
   const placeOf = (name: string) => Object.keys(places).find((key) => places[key].test(name));
-  const files = filesOfVolume().filter((name) => placeOf(name) === place);
+  const isAimedAt = (name: string) => !aimsAtTables || place !== "records" || /\/records\/.*data\.mdb$/.test(name);
+  const files = filesOfVolume().filter((name) => placeOf(name) === place && isAimedAt(name));
   const sectorsOf = (name: string) =>
     range(Math.ceil(statSync(inVolume(name)).size / sectorBytes)).map((sector) => ({ name, sector }));
   const groups = (place === "others" ? files.map(sectorsOf) : [files.flatMap(sectorsOf)]).filter((one) => one.length);
@@ -195,7 +198,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
   const original = () => join(home, title);
   let stored: Stored[];
   /** How many objects each bad sector has cost. The other two places hold none. */
-  const costs = { records: [] as number[], chunks: [] as number[] };
+  const costs = { tables: [] as number[], records: [] as number[], chunks: [] as number[] };
 
   function restore(): void {
     rmSync(volume(), { recursive: true });
@@ -225,11 +228,13 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
     "loses only what four bad sectors have hit, and reports it: round %i",
     async (round) => {
       restore();
-      const damage = Object.keys(places).map((place) => spoilSector(place, `${title} ${round}`));
+      // Most sectors of a small store are in its journal, where few of them matter.
+      const aim = { round: `${title} ${round}`, aimsAtTables: round % 4 < 3 };
+      const damage = Object.keys(places).map((place) => spoilSector(place, aim));
       const lost = await lossesAfter(damage.join("; "));
       const inChunks = Math.min(1, lost.filter(({ content }) => content.length === 200_000).length);
       costs.chunks.push(inChunks);
-      costs.records.push(lost.length - inChunks);
+      costs[aim.aimsAtTables ? "tables" : "records"].push(lost.length - inChunks);
       // An encrypted store loses a whole node of its tree.
       expect({ damage, isFew: lost.length <= (isEncrypted ? 100 : 10) }).toEqual({ damage, isFew: true });
     },
