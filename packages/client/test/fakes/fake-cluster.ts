@@ -243,13 +243,15 @@ function addressOf(id: number): string {
 function clusterOf(nodeCount: number, formed: boolean): Cluster {
   const nodes = Array.from({ length: nodeCount }, (_, index) => nodeOf(index + 1));
   const placed = nodes.map(({ id }) => ({ id: nodeId(id), zone: "", weight: 1 }));
+  const replicas = Math.min(3, nodeCount);
+  const quorums = { readQuorum: Math.min(2, replicas), writeQuorum: Math.min(2, replicas) };
   return {
     clusterId: "c",
     revision: 1,
-    layout: formed ? mutable(firstLayout(placed, 3)) : undefined,
+    layout: formed ? mutable(firstLayout(placed, replicas)) : undefined,
     nodes,
-    buckets: [{ id: 1, name: "files", readQuorum: 2, writeQuorum: 2, durability: 1, createdAtMs: 0, deleting: false }],
-    replicas: 3,
+    buckets: [{ id: 1, name: "files", ...quorums, durability: 1, createdAtMs: 0, deleting: false }],
+    replicas,
     formerNodes: [],
     tls: 0,
   };

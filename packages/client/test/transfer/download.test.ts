@@ -276,6 +276,15 @@ describe("download", () => {
     await expect(settle(fs.get("files/x", { timeoutMs: 3000 }))).rejects.toMatchObject({ code: "corrupt" });
   });
 
+  it("does not wait for a repair if the only copy is damaged", async () => {
+    const { fs, settle, cluster, chunks } = await openBench({ nodes: 1 });
+    await settle(fs.put("files/x", content));
+    chunks(1).onRead = () => "damage";
+    await expect(settle(fs.get("files/x"))).rejects.toMatchObject({ code: "corrupt" });
+    expect(cluster.clock.nowMs()).toBeLessThan(3000);
+    await fs.close();
+  });
+
   describe("a file that is overwritten and collected during the read", () => {
     const newer = pattern(chunkBytes + 99);
 

@@ -239,7 +239,10 @@ export class SpanRead {
     const errorCodes = this.#tried
       .filter((node) => !nonHolders.includes(node))
       .map((node) => this.#failures.get(node)?.code);
-    return errorCodes.length > 0 && errorCodes.every((code) => code === "not_found");
+    // A damaged copy is worth waiting for only if another one can repair it.
+    const isOnlyCopy = errorCodes.length === 1 && !this.#options.route;
+    const isGone = (code: string | undefined) => code === "not_found" || (isOnlyCopy && code === "corrupt");
+    return errorCodes.length > 0 && errorCodes.every(isGone);
   }
 
   get #remainingMs(): number {
