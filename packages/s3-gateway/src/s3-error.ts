@@ -122,7 +122,8 @@ export class S3Error extends Error {
     const code = codeOf(error);
     const { deleteMarker } = error.details;
     const headers = deleteMarker ? { "x-amz-delete-marker": "true", "x-amz-version-id": deleteMarker } : {};
-    return new S3Error(code, publicMessages[code] ?? withoutRecordNames(error.message), { cause: error, headers });
+    const message = error.code === "corrupt" ? damageMessage : publicMessages[code];
+    return new S3Error(code, message ?? withoutRecordNames(error.message), { cause: error, headers });
   }
 }
 
@@ -133,6 +134,9 @@ const publicMessages: { readonly [code in S3ErrorCode]?: string } = {
   SlowDown:
     "The cluster or the object is busy, and a write may or may not have taken effect. Please reduce your request rate.",
 };
+
+const damageMessage =
+  "Stored data that this request needs is damaged or lost. An operator can list the losses with: quorumfs recover report";
 
 /** Hides the name of the internal bucket in which gateways record open uploads. */
 function withoutRecordNames(message: string): string {

@@ -140,7 +140,7 @@ async function lossesOf(stored: readonly Stored[], flags: readonly string[]): Pr
   const reader = async () => {
     for (const one of left) {
       const { status, body } = await s3("GET", one.versionId ? `${one.name}?versionId=${one.versionId}` : one.name);
-      if (status >= 500) failed.push(one);
+      if (status === 500 && (!body || body.includes("damaged or lost"))) failed.push(one);
       else if (one.content ? status !== 200 || !one.content.equals(body) : status !== 404)
         wrong.push(`${one.name} ${one.versionId ?? ""}: ${status}, ${body.length} bytes`);
     }

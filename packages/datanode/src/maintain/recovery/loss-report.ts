@@ -196,7 +196,7 @@ export class LossReport {
     }
   }
 
-  /** Reads the first block from the nodes that a client would ask. */
+  /** Reads from the nodes that a client would ask: the first block, or all of a copy in which damage has been found. */
   async #hasCopy(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
     const { store, large } = this.#options;
     const { layout, nodes } = store.view;
@@ -205,7 +205,10 @@ export class LossReport {
     for (const node of [...large.places.nearestFirst(chunk), ...otherNodes]) {
       if (wasGivenUp(layout, node)) continue;
       try {
-        for await (const _ of large.peers.read(node, { owner, ...chunk }, { offset: 0, length: 1 }, signal));
+        const range = { upload: chunk.upload, first: chunk.index, count: 1 };
+        const [intact] = await large.peers.stat(node, owner, [range], { renew: false, signal });
+        const length = intact ? 1 : chunk.bytes;
+        for await (const _ of large.peers.read(node, { owner, ...chunk }, { offset: 0, length }, signal));
         return true;
       } catch (thrown) {
         if (!isGone(thrown)) lastError = QuorumError.from(thrown);
