@@ -120,7 +120,9 @@ function bestReading(
   const damage = hasNewest ? [] : [file ? "a meta page is damaged" : "data.mdb is missing"];
   const readingOf = ({ tables }: Pick<SalvagedTables, "tables">, isNewest: boolean) => {
     const empty = tableOfLeaves([], tables ? [] : [allKeys]);
-    const journal = salvageJournal(tables?.get(journalTable) ?? empty, { segments, keys, isNewest });
+    // Without any tables, nothing shows that the journal belongs to this store.
+    const ownSegments = tables ? segments : [];
+    const journal = salvageJournal(tables?.get(journalTable) ?? empty, { segments: ownSegments, keys, isNewest });
     const names = new Set([...(tables?.keys() ?? []), ...journal.changes.keys()]);
     const withJournal = (name: string) =>
       withChanges(tables?.get(name) ?? empty, journal.changes.get(name) ?? new Map());

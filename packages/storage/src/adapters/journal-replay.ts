@@ -8,10 +8,11 @@ import { randomBytes } from "node:crypto";
 import type { Log } from "@quorumfs/core";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { FrameCipher } from "../encryption/frame-cipher.js";
-import { highestFrameNumber, saltBytes } from "../journal/frame.js";
+import { type Frame, frameAlign, frameNumberAt, highestFrameNumber, saltBytes } from "../journal/frame.js";
 import { Layer } from "../journal/layer.js";
 import { journalTable, lostCommitsKey, lostCommitsWrite } from "../journal/lost-commits.js";
 import { framesIn, framesToReplay } from "../journal/recovery.js";
+import { unlessDamaged } from "../salvage/lmdb-salvage.js";
 import type { SalvagedTable } from "../salvage/salvaged-table.js";
 import { SealedTable, unsealed } from "../sealed-table.js";
 import { isLabelled, readSegments, resetSegments } from "./journal-file.js";
@@ -98,12 +99,19 @@ export function salvageJournal(
 } {
   const { keys, isNewest } = options;
   const meta: Meta = { get: (key) => unsealed(key, table.get(key) ?? new Uint8Array()) };
-  const { applied: inTables, salt, cipher } = lastRunOf(meta, keys);
   const segments = options.segments.filter((segment) => segment !== undefined);
-  const frames = segments
-    .flatMap((segment) => (salt ? framesIn(segment, salt, cipher) : []))
-    .filter(({ number }) => number > inTables)
-    .sort((a, b) => a.number - b.number);
+  const { applied: inTables, salt } = lastRunOf(meta, keys);
+  // A lost row or a lost commit may have had the salt of the last run.
+  const newest = isNewest && (salt || table.lost.length === 0) ? undefined : newestSalt(segments);
+  const hasUnknownRun = newest !== undefined && !(salt && Buffer.compare(salt, newest) === 0);
+  const later = hasUnknownRun ? framesOfRun(segments, newest, keys) : [];
+  const earlier = salt ? framesOfRun(segments, salt, keys) : [];
+  const found = [...earlier.filter(({ number }) => number < (later[0]?.number ?? Infinity)), ...later].filter(
+    ({ number }) => number > inTables,
+  );
+  // Frames before a gap may be left over from an earlier use of their segment, and older than the tables.
+  const afterLastGap = found.findLastIndex(({ number }, index) => found[index - 1]?.number !== number - 1);
+  const frames = meta.get(rows.applied) ? found : found.slice(afterLastGap);
   const changes = new Map<string, Map<string, Buffer | undefined>>();
   for (const { table: name, key, value } of frames.flatMap(({ writes }) => writes)) {
     const values = changes.get(name) ?? new Map<string, Buffer | undefined>();
@@ -116,11 +124,31 @@ export function salvageJournal(
   const mayLackRun = !isNewest && (!hasLabels || segments.some((segment) => highestFrameNumber(segment) > applied));
   const areCommitsLost =
     table.lost.length > 0 ||
+    (later.at(-1)?.number ?? 0) > inTables ||
     meta.get(lostCommitsKey) !== undefined ||
     applied !== inTables + frames.length ||
     lacksSegment(meta, hasLabels, options.segments) ||
     mayLackRun;
   return { changes, applied, areCommitsLost };
+}
+
+/** In order. The row that names their key may be lost, but a frame can be decrypted only with its own. */
+function framesOfRun(segments: readonly Buffer[], salt: Uint8Array, keys: DataKeys | undefined): readonly Frame[] {
+  const ciphers = keys?.all.map(({ number }) => new FrameCipher({ keys, number, salt })) ?? [];
+  for (const cipher of [...ciphers, undefined]) {
+    const frames = unlessDamaged(() => segments.flatMap((segment) => framesIn(segment, salt, cipher))) ?? [];
+    if (frames.length > 0) return frames.sort((a, b) => a.number - b.number);
+  }
+  return [];
+}
+
+/** The salt of the segment that was begun last. No value can pose as the first frame of a segment. */
+function newestSalt(segments: readonly Buffer[]): Uint8Array | undefined {
+  const heads = segments.map((segment) => ({
+    salt: segment.subarray(frameAlign, frameAlign + saltBytes),
+    number: frameNumberAt(segment, frameAlign),
+  }));
+  return heads.filter(({ number }) => number > 0).sort((a, b) => b.number - a.number)[0]?.salt;
 }
 
 function areLabelled(segments: readonly (Buffer | undefined)[], id: Uint8Array): boolean {

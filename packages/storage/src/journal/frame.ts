@@ -160,14 +160,18 @@ export function decodeFrame(
 /** The highest number of a frame in a segment, of any run; 0 if there is none. Needs neither salt nor key. */
 export function highestFrameNumber(segment: Buffer): number {
   let highest = 0;
-  for (let offset = 0; offset + headerBytes <= segment.length; offset += frameAlign) {
-    const length = segment.readUInt32LE(offset + lengthOffset);
-    if (length < headerBytes || offset + length > segment.length) continue;
-    if (crc32(segment.subarray(offset + lengthOffset, offset + length)) !== segment.readUInt32LE(offset + crcOffset))
-      continue;
-    highest = Math.max(highest, segment.readUIntLE(offset + numberOffset, 6));
-  }
+  for (let offset = 0; offset < segment.length; offset += frameAlign)
+    highest = Math.max(highest, frameNumberAt(segment, offset));
   return highest;
+}
+
+/** 0 if no intact frame begins there. */
+export function frameNumberAt(segment: Buffer, offset: number): number {
+  if (offset + headerBytes > segment.length) return 0;
+  const length = segment.readUInt32LE(offset + lengthOffset);
+  if (length < headerBytes || offset + length > segment.length) return 0;
+  const checksum = crc32(segment.subarray(offset + lengthOffset, offset + length));
+  return checksum === segment.readUInt32LE(offset + crcOffset) ? segment.readUIntLE(offset + numberOffset, 6) : 0;
 }
 
 function checkedWrites(frame: Buffer, number: number): readonly FramedWrite[] {

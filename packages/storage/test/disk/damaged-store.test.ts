@@ -4,9 +4,11 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "@jest/globals";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type DamagedStore, readDamagedStore } from "../../src/adapters/damaged-store.js";
+import { salvageJournal } from "../../src/adapters/journal-replay.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import type { DataKeys } from "../../src/encryption/data-keys.js";
-import { isInRange, soleKeyOf } from "../../src/salvage/salvaged-table.js";
+import { encodeFrame } from "../../src/journal/frame.js";
+import { allKeys, isInRange, soleKeyOf, tableOfLeaves } from "../../src/salvage/salvaged-table.js";
 import { isSealedRow, SealedTable } from "../../src/sealed-table.js";
 import { testKeys } from "../encryption/test-keys.js";
 import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
@@ -130,6 +132,33 @@ describe.each([
     expect(store.table("node").get(Buffer.from("incarnation"))?.[0]).toBe(2);
   });
 
+  test("gets the commits in its journal after a crash, whichever sector of its tables is bad", async () => {
+    const directory = await newDirectory();
+    const model = await writeStore(await newDirectory(), keys, directory);
+    const path = join(directory, file);
+    const original = readFileSync(path);
+    // Rows fill a page from its end.
+    for (let end = 4096; end <= original.length; end += 4096) {
+      overwrite(path, end - 512, noise(`end ${end}`, 512));
+      using store = readDamagedStore({ directory, keys, rowChecks });
+      missingRecords({ ...store, areCommitsLost: false }, model, `the page that ends at ${end}`);
+      overwrite(path, end - 512, original.subarray(end - 512, end));
+    }
+  }, 300_000);
+
+  test("keeps the later commits of its first run if the journal has a gap", async () => {
+    const [directory, crashed] = [await newDirectory(), await newDirectory()];
+    const disk = openLmdbDisk({ directory, keys, settleMs: 3_600_000 });
+    for (const index of [1, 2])
+      await disk.commit([new SealedTable(disk.table("records")).write(keyOf(index), noise("", 9))]);
+    cpSync(directory, crashed, { recursive: true });
+    await disk.close();
+    overwrite(join(crashed, "journal-0"), 4096, Buffer.alloc(512));
+    using store = readDamagedStore({ directory: crashed, keys, rowChecks });
+    expect(store.areCommitsLost).toBe(true);
+    expect([...store.table("records").rows()].map(({ key }) => key)).toEqual([keyOf(2)]);
+  });
+
   test("has lost all keys if its file is gone", async () => {
     const directory = await newDirectory();
     await writeStore(directory, keys);
@@ -137,6 +166,24 @@ describe.each([
     using store = readDamagedStore({ directory, keys, rowChecks });
     expect(store.table("records").lost).toEqual([{ start: Buffer.alloc(0), end: undefined }]);
   });
+});
+
+test("replays no outdated frame if it has forgotten which ones its tables have", () => {
+  const [salt, key] = [noise("salt", 8), Buffer.from("key")];
+  const frame = (number: number, table: string) =>
+    encodeFrame({ salt, number, writes: [{ table: { name: table }, key, value: Buffer.of(number) }] });
+  // Frame 2 is left over from the first use of its segment, and frames 3 to 6 are gone.
+  const label = Buffer.alloc(4096);
+  const segments = [
+    [label, frame(8, "new"), frame(2, "outdated")],
+    [label, frame(7, "new")],
+  ].map((blocks) => Buffer.concat(blocks));
+  const { changes, applied } = salvageJournal(tableOfLeaves([], [allKeys]), {
+    segments,
+    keys: undefined,
+    isNewest: true,
+  });
+  expect({ tables: [...changes.keys()], applied }).toEqual({ tables: ["new"], applied: 8 });
 });
 
 test("names a row of which only the value is damaged", async () => {
