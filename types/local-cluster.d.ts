@@ -333,6 +333,8 @@ interface VolumeProbe {
   readonly directory: string;
   /** Equal for the probes of one file system. */
   readonly device: bigint;
+  /** Whether a write is under way, or hangs. */
+  readonly isWriting: boolean;
   /** Overwrites one page durably. Hangs if the disk does, and rejects if it fails, but not if it is only full. */
   write(): Promise<void>;
   /** Does not wait for a write, which may hang. Idempotent. */

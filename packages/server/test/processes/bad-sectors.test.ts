@@ -71,7 +71,10 @@ async function start(flags: readonly string[]) {
   const args = ["server", volume(), `--address=127.0.0.1:${port + 181}`, `--port=${port}`, ...flags];
   const server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, args);
   try {
-    const condition = () => /^ready /m.test(server.stdout);
+    const condition = () => {
+      if (server.stderr.split("server.process-exited").length > 4) throw new Error("a process keeps failing");
+      return /^ready /m.test(server.stdout);
+    };
     await waitUntil({ what: "the server is ready", condition, timeoutMs: 90_000, clock: systemClock() });
     const login = await logIn(`127.0.0.1:${port}`, root);
     const admin = await connect({ endpoints: login.endpoints, login });
@@ -95,8 +98,8 @@ async function s3(method: string, path: string, { accessKey, secretKey } = app) 
   const { headers } = aws4.sign({ service: "s3", region: "us-east-1", host, method, path: `/${path}` }, credentials);
   const response = await fetch(`http://${host}/${path}`, { method, headers });
   // The gateway breaks the connection if it finds damage after the headers have left.
-  const body = await response.arrayBuffer().then(Buffer.from, () => undefined);
-  return { status: body ? response.status : 500, body };
+  const body = await response.arrayBuffer().catch(() => undefined);
+  return { status: body ? response.status : 500, body: body && Buffer.from(body) };
 }
 
 /** 400 objects and versions, of which 10 are stored in chunks, and 20 deleted files. */
@@ -213,11 +216,11 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
 
   beforeAll(async () => {
     rmSync(volume(), { recursive: true, force: true });
-    const machine = await start(flags());
-    stored = await fill(machine.admin).finally(async () => {
+    {
+      await using machine = await start(flags());
+      stored = await fill(machine.admin);
       if (isKilled) killWithChildren(machine.server.pid);
-      await machine[Symbol.asyncDispose]();
-    });
+    }
     const filter = (path: string) => !lstatSync(path).isSocket();
     cpSync(volume(), original(), { recursive: true, verbatimSymlinks: true, filter });
   }, timeoutMs);

@@ -66,7 +66,7 @@ export const noVolume: FaultKind = {
   weight: 1,
   isExclusive: true,
   plan: (tools, targets) => {
-    const { bed, health, random, timeScale } = tools;
+    const { bed, random, timeScale } = tools;
     const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
     const { address, member } = bed.node(node);
