@@ -4288,9 +4288,9 @@ interface ConnectOptions {
    */
   readonly writeShards?: boolean;
   /**
-   * For gateways: repeats a write that would end as `unknown_outcome` if, by the clocks, its file has not changed since
-   * the write began. If the clocks differ, and others write the file eight times within that difference, the write can
-   * take effect twice. Default: false.
+   * For gateways: repeats a put or delete without a condition that would end as `unknown_outcome` if, by the clocks,
+   * its file has not changed since the call began. If others have changed the file eight times, and its time is older
+   * all the same, the call takes effect twice. Default: false.
    */
   readonly trustsClocks?: boolean;
 }

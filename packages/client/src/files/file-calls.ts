@@ -207,7 +207,7 @@ export class FileCalls {
   ): Promise<ChangedVersion> {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
-    return this.#mutate(mutation, {
+    return this.#run({
       verb: request.change?.$case ?? "change",
       name,
       request: { $case: "changeVersion", value: { bucket, path, mutation, ...request } },

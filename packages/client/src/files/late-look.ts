@@ -6,9 +6,11 @@
  * happens without any other writer: to a gateway that has just started, beside DataNodes that are being restarted.
  *
  * Reading each file before its first write would prevent it, but would double the cost of every new file. So the read
- * is made afterwards, and counts if the version that it finds is older than the mutation. That compares two clocks. If
- * they are wrong, and eight other writes came within their error, the mutation is applied twice. An S3 client that
- * repeats a failed request risks the same, so gateways do this, and other programs only if they ask.
+ * is made afterwards, and counts if the version that it finds is older than the mutation. That is no proof: the clocks
+ * may differ, and a purge brings an older time back. After eight other changes, the mutation is then applied twice. An
+ * S3 client that repeats a failed put or delete risks the same, so gateways do this, and other programs only if they ask.
+ *
+ * It is only for mutations that give the file a new time. After any other, the file would always look unchanged.
  */
 import { type Clock, noop, QuorumError } from "@quorumfs/core";
 import type { Mutation } from "@quorumfs/proto";
@@ -31,6 +33,8 @@ export function runWithLateLook<Result>(options: LateLookOptions<Result>): Promi
   const { mutation, timeoutMs, run, stat, clock } = options;
   // An earlier call may have begun at any time, and a version from elsewhere has the time that it had there.
   if (mutation.mayHaveRun || mutation.origin) return run(timeoutMs);
+  // A repetition could fail its condition because of the first attempt, and would report that as certain.
+  if (mutation.condition?.test) return run(timeoutMs);
   const beganAtMs = clock.wallMs();
   const deadlineMs = clock.nowMs() + timeoutMs;
   const remainingMs = () => Math.floor(deadlineMs - clock.nowMs());

@@ -6,10 +6,10 @@ import { runWithLateLook } from "../../src/files/late-look.js";
 import type { FileInfo } from "../../src/model/file.js";
 
 /** Runs a mutation that ends in doubt unless it has seen version 40. @returns its outcome, and what each run had seen */
-async function run(given: { changedAfterMs: number; mayHaveRun?: boolean; code?: QuorumError["code"] }) {
-  const { changedAfterMs, mayHaveRun = false, code = "unknown_outcome" } = given;
+async function run(given: Partial<Mutation> & { changedAfterMs: number; code?: QuorumError["code"] }) {
+  const { changedAfterMs, code = "unknown_outcome", ...fields } = given;
   const clock = new VirtualClock();
-  const mutation = Mutation.fromPartial({ mayHaveRun, seenVersion: 3 });
+  const mutation = Mutation.fromPartial({ ...fields, seenVersion: 3 });
   const file = { version: 40, modifiedAt: new Date(clock.wallMs() + changedAfterMs) } as FileInfo;
   const seen: number[] = [];
   const outcome = await runWithLateLook({
@@ -37,6 +37,11 @@ test("the outcome stays unknown if the file has changed since the mutation began
 
 test("the outcome stays unknown if an earlier call may have made the mutation", async () => {
   expect(await run({ changedAfterMs: -1, mayHaveRun: true })).toEqual(["unknown_outcome", [3]]);
+});
+
+test("the outcome of a mutation with a condition stays unknown", async () => {
+  const condition = { test: { $case: "ifVersion", value: 3 } } as const;
+  expect(await run({ changedAfterMs: -1, condition })).toEqual(["unknown_outcome", [3]]);
 });
 
 test("a definite failure is not repeated", async () => {
