@@ -8,8 +8,8 @@
  *
  * A full cluster is healthy: a load balancer must let the deletes through that make room.
  */
-import type { NodeHealth, QuorumFs } from "@quorumfs/client";
-import { type Clock, type ErrorCode, type Log, QuorumError } from "@quorumfs/core";
+import type { BucketInfo, NodeHealth, QuorumFs } from "@quorumfs/client";
+import { type Clock, type ErrorCode, isInternalBucket, type Log, QuorumError } from "@quorumfs/core";
 import { SharedCheck } from "@quorumfs/service/http";
 import type { S3Error } from "./s3-error.js";
 
@@ -98,14 +98,13 @@ export class Health {
     if (this.#failedWrites && writes.has(operation)) this.#failedWrites = undefined;
   }
 
-  /** @param object its bucket, which must exist, and its key */
-  noteFailure(operation: string, object: string, { code, cause }: S3Error): void {
+  noteFailure(operation: string, object: { bucket: BucketInfo; path: string }, { code, cause }: S3Error): void {
     if (code === "SlowDown" || !(cause instanceof QuorumError) || !outageCodes.includes(cause.code)) return;
     const nowMs = this.#options.clock.nowMs();
     if (reads.has(operation)) this.#readFailedAtMs = nowMs;
-    if (!writes.has(operation)) return;
+    if (!writes.has(operation) || this.#isStricterThanAnother(object.bucket)) return;
     const failed = (this.#failedWrites ??= { objects: new Set(), sinceMs: nowMs, lastMs: nowMs, detail: "" });
-    if (failed.objects.size < failedObjectsMin) failed.objects.add(object);
+    if (failed.objects.size < failedObjectsMin) failed.objects.add(`${object.bucket.name}/${object.path}`);
     failed.lastMs = nowMs;
     failed.detail = cause.code;
   }
@@ -113,6 +112,13 @@ export class Health {
   /** Ends the probes that are running. Idempotent. */
   close(): void {
     this.#closing.abort();
+  }
+
+  /** Such a bucket fails at all gateways at once, and a load balancer would take the other buckets down with it. */
+  #isStricterThanAnother(bucket: BucketInfo): boolean {
+    const nodesNeeded = ({ readQuorum, writeQuorum }: BucketInfo): number => Math.max(readQuorum, writeQuorum);
+    const others = this.#options.fs.buckets.known();
+    return others.some((other) => !isInternalBucket(other.name) && nodesNeeded(other) < nodesNeeded(bucket));
   }
 
   #writeFault(): Fault | undefined {

@@ -1,10 +1,14 @@
 import { expect, test } from "@jest/globals";
+import type { BucketInfo } from "@quorumfs/client";
 import { type ErrorCode, pause, QuorumError, silentLog } from "@quorumfs/core";
 import { VirtualClock } from "../../platform/test/virtual-clock.js";
 import { Health } from "../src/health.js";
 import { S3Error } from "../src/s3-error.js";
 
 const errorOf = (code: ErrorCode) => new QuorumError({ code, message: code });
+const [usual, strict] = [2, 3].map(
+  (writeQuorum) => ({ name: `w${writeQuorum}`, audit: "off", readQuorum: 2, writeQuorum }) as BucketInfo,
+);
 
 /** A gateway whose DataNodes all answer, after `tookMs`. */
 function gateway({ hasSingleNode = false } = {}) {
@@ -12,7 +16,7 @@ function gateway({ hasSingleNode = false } = {}) {
   const cluster = { probes: 0, listings: 0, tookMs: 0, listingFails: undefined as ErrorCode | undefined };
   const fs = {
     layout: { hasSingleNode: () => hasSingleNode },
-    buckets: { known: () => [{ name: "b", audit: "off", readQuorum: 2 }] },
+    buckets: { known: () => [usual, strict] },
     checkup: {
       quorums: async () => {
         cluster.probes += 1;
@@ -27,9 +31,9 @@ function gateway({ hasSingleNode = false } = {}) {
     },
   };
   const health = new Health({ fs, clock, log: silentLog });
-  const failWrites = async (code: ErrorCode, objectOf: (second: number) => string): Promise<void> => {
+  const failWrites = async (code: ErrorCode, pathOf: (second: number) => string, bucket = usual): Promise<void> => {
     for (let second = 0; second < 7; second += 1) {
-      health.noteFailure("PutObject", objectOf(second), S3Error.from(errorOf(code)));
+      health.noteFailure("PutObject", { bucket, path: pathOf(second) }, S3Error.from(errorOf(code)));
       await clock.advance(1000);
     }
   };
@@ -68,7 +72,7 @@ test("a single DataNode is asked for a listing only after a read has failed", as
   const { cluster, health, codes } = gateway({ hasSingleNode: true });
   cluster.listingFails = "unavailable";
   expect(await codes()).toEqual(healthy);
-  health.noteFailure("GetObject", "b/a", S3Error.from(errorOf("unavailable")));
+  health.noteFailure("GetObject", { bucket: usual, path: "a" }, S3Error.from(errorOf("unavailable")));
   expect(await codes()).toEqual(["reads_fail", "reads_fail"]);
 });
 
@@ -84,11 +88,12 @@ test("writes that keep failing count although the probes succeed, until one work
 });
 
 test.each([
-  ["the disks are full", "resource_exhausted", String],
-  ["some objects are damaged", "corrupt", String],
-  ["one object cannot be written", "quorum_unavailable", () => "b/a"],
-] as const)("a gateway is healthy although %s", async (_title, code, objectOf) => {
+  ["the disks are full", "resource_exhausted", String, usual],
+  ["some objects are damaged", "corrupt", String, usual],
+  ["one object cannot be written", "quorum_unavailable", () => "a", usual],
+  ["a bucket that needs more DataNodes than another cannot be written", "quorum_unavailable", String, strict],
+] as const)("a gateway is healthy although %s", async (_title, code, pathOf, bucket) => {
   const { failWrites, codes } = gateway();
-  await failWrites(code, objectOf);
+  await failWrites(code, pathOf, bucket);
   expect(await codes()).toEqual(healthy);
 });

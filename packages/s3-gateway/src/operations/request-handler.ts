@@ -83,9 +83,8 @@ export class RequestHandler {
     } catch (thrown) {
       failure = S3Error.from(thrown);
       // Looking for an unknown bucket fails while no SuperNode is up, which is no outage.
-      if (state.attempt && context.buckets.find(state.attempt.bucket)) {
-        health.noteFailure(state.operation, `${state.attempt.bucket}/${state.attempt.path}`, failure);
-      }
+      const bucket = state.attempt && context.buckets.find(state.attempt.bucket);
+      if (state.attempt && bucket) health.noteFailure(state.operation, { bucket, path: state.attempt.path }, failure);
       if (failure.status === 403 && state.attempt) {
         this.#audit(exchange, { ...state.attempt, reason: failure.code, requestId });
       }
