@@ -1,6 +1,5 @@
 /** Decides whether this machine has caught up, so that the next one may be restarted, and whether it still works. */
 import type { ClusterStatus, NodeInfo, QuorumFs } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
 import { emptyDownNodes, lacksOnlyCopies, obstacleOf } from "@quorumfs/diagnostics";
 import { addressAt, type Peer, portOffsets } from "./config.js";
 
@@ -55,16 +54,14 @@ export async function readinessObstacle(
  * @returns a phrase that completes "waiting for ..."; undefined if one of them works
  */
 export async function dataNodeObstacle(cluster: QuorumFs, nodes: readonly number[]): Promise<string | undefined> {
-  try {
-    const answers = await cluster.checkup.health({ ...shortTimeout, nodes });
-    // A node that refuses the key of the secret, as while that is being changed, does answer.
-    const reasons = answers.flatMap(
-      ({ fault, error }) => fault ?? (error?.code === "unavailable" ? error.message : []),
-    );
-    return reasons.length > 0 && reasons.length === nodes.length ? `its DataNodes: ${reasons.join("; ")}` : undefined;
-  } catch (thrown) {
-    return `its DataNodes: ${QuorumError.from(thrown).message}`;
-  }
+  // One call each, since a call fails as a whole if one of its nodes has left the cluster.
+  const ask = (node: number) => cluster.checkup.health({ ...shortTimeout, nodes: [node] }).catch(() => []);
+  const answers = (await Promise.all(nodes.map(ask))).flat();
+  // If all have left, others may have taken their places, and those have to catch up.
+  if (answers.length === 0) return nodes.length > 0 ? "its DataNodes to join" : undefined;
+  // A node that refuses the key of the secret, as while that is being changed, does answer.
+  const reasons = answers.flatMap(({ fault, error }) => fault ?? (error?.code === "unavailable" ? error.message : []));
+  return reasons.length === answers.length ? `its DataNodes: ${reasons.join("; ")}` : undefined;
 }
 
 /** What erasure coding still has to do. `coding` is absent while no bucket uses it. */

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { readinessObstacle } from "../src/readiness.js";
+import { dataNodeObstacle, readinessObstacle } from "../src/readiness.js";
 
 const inSync = { sync: { state: "in_sync", joiningPartitions: 0 }, coding: {} };
 const lacksChunks = { sync: { state: "catching_up", behindChunks: 2, behindRecords: 0, joiningPartitions: 0 } };
@@ -41,4 +41,17 @@ test.each([
 
 test("a machine waits until its SuperNode follows the leader", async () => {
   expect(await obstacleIn({ nodes: [up(1)] }, "down")).toContain("follow the leader");
+});
+
+test("a machine stays ready when one of its DataNodes leaves the cluster, while another one works", async () => {
+  const members = new Map([[1, {}], [2, { fault: "its disk hangs" }]]);
+  const health = async ({ nodes }) =>
+    nodes.map((node) => {
+      if (!members.has(node)) throw new Error(`there is no DataNode ${node}`);
+      return { node, ...members.get(node) };
+    });
+  const obstacleOf = (...nodes) => dataNodeObstacle({ checkup: { health } }, nodes);
+  expect(await obstacleOf(1, 2, 3)).toBeUndefined();
+  expect(await obstacleOf(2, 3)).toContain("its disk hangs");
+  expect(await obstacleOf(3)).toContain("to join");
 });
