@@ -197,6 +197,19 @@ describe("doctor: checks", () => {
     ]);
   });
 
+  it("does so too if the machine has lost power, so that its DataNodes seem to hang", () => {
+    const silent = { state: "down", fault: "it has stopped answering" } as const;
+    const nodes = [nodeOf(1, silent), ...others, nodeOf(4, { address: "n1:7002", ...silent })];
+    const superNodes = [1, 2, 3].map((id) => ({ address: `n${id}:7000`, state: id === 1 ? "down" : "up" }));
+    const findings = examine(factsOf({ nodes, facts: { superNodes } }));
+    expect(findings.filter(({ message }) => /\bdown\b/.test(message))).toMatchObject([
+      {
+        message: expect.stringMatching(/^machine n1 has been down .*: it has stopped answering$/),
+        advice: expect.stringContaining("quorumfs node remove 1 4 --lost"),
+      },
+    ]);
+  });
+
   const cases: readonly [
     title: string,
     changes: Changes,

@@ -54,18 +54,21 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
           ),
         ];
       case "down": {
-        if (node.fault !== undefined) {
+        // A machine that loses power closes no connection, so its nodes seem to hang.
+        const machine = machines.find(({ nodes }) => nodes.includes(node));
+        const why = node.fault === undefined ? "" : `: ${node.fault}`;
+        if (!machine && why) {
           const advice =
             "check its machine and its disks, and the kernel's log there; it returns by itself once they work";
-          return [error(`${nodeName(node)} has been down ${since}: ${node.fault}`, advice, node.id)];
+          const lostAdvice = status.replicas > 1 ? `; if they never will: quorumfs node remove ${node.id} --lost` : "";
+          return [error(`${nodeName(node)} has been down ${since}${why}`, advice + lostAdvice, node.id)];
         }
-        const machine = machines.find(({ nodes }) => nodes.includes(node));
         if (!machine)
           return [error(`${nodeName(node)} has been down ${since}`, downAdvice(node, status.nodes), node.id)];
         if (machine.nodes[0] !== node) return [];
         const ids = machine.nodes.map(({ id }) => id).join(" ");
         const advice = `start it again; if it will never come back: quorumfs node remove ${ids} --lost, and quorumfs supernode replace`;
-        return [error(`machine ${machine.host} has been down ${since}, with ${machine.partsText}`, advice, node.id)];
+        return [error(`machine ${machine.host} has been down ${since}, with ${machine.partsText}${why}`, advice, node.id)];
       }
     }
   });
