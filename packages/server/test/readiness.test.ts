@@ -44,7 +44,10 @@ test("a machine waits until its SuperNode follows the leader", async () => {
 });
 
 test("a machine stays ready when one of its DataNodes leaves the cluster, while another one works", async () => {
-  const members = new Map([[1, {}], [2, { fault: "its disk hangs" }]]);
+  const members = new Map([
+    [1, {}],
+    [2, { fault: "its disk hangs" }],
+  ]);
   const health = async ({ nodes }) =>
     nodes.map((node) => {
       if (!members.has(node)) throw new Error(`there is no DataNode ${node}`);

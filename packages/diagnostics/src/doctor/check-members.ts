@@ -68,7 +68,9 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
         if (machine.nodes[0] !== node) return [];
         const ids = machine.nodes.map(({ id }) => id).join(" ");
         const advice = `start it again; if it will never come back: quorumfs node remove ${ids} --lost, and quorumfs supernode replace`;
-        return [error(`machine ${machine.host} has been down ${since}, with ${machine.partsText}${why}`, advice, node.id)];
+        return [
+          error(`machine ${machine.host} has been down ${since}, with ${machine.partsText}${why}`, advice, node.id),
+        ];
       }
     }
   });
