@@ -1,4 +1,10 @@
+import { existsSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect, test } from "@jest/globals";
+import { privateFile, systemClock } from "@quorumfs/platform";
+import { DiskSet } from "../src/disks/adapters/disk-set.js";
 import { type DiskState, type EmptyDiskContext, mayFill } from "../src/disks/empty-disks.js";
 import { formatServerCopy, newestCopy, parseServerCopy, type ServerCopy } from "../src/disks/server-copy.js";
 
@@ -37,4 +43,21 @@ test.each<[string, Partial<DiskState>, Partial<EmptyDiskContext>, boolean]>([
   expect(mayFill({ ...empty, ...disk }, { disks: [mounted], usedAs: undefined, areDrives: true, ...context })).toBe(
     expected,
   );
+});
+
+test("a working directory gets back the files that it lacks, but not an authority that was moved away", async () => {
+  const root = await mkdtemp(join(tmpdir(), "quorumfs-"));
+  const [dataDirectory = "", ...disks] = ["work", "a", "b"].map((name) => join(root, name));
+  const key = "supernode/authority/private-key.pem";
+  const text = formatServerCopy({ ...copy("a", 1), files: { "cluster-id": "a\n", secret: "s\n", [key]: "stolen\n" } });
+  const restore = () => new DiskSet({ dataDirectory, disks, hasWorkingDirectory: true }, systemClock()).restore();
+  try {
+    for (const directory of [dataDirectory, ...disks]) await privateFile(join(directory, "_server/files")).write(text);
+    for (const name of ["cluster-id", "supernode/control/data.mdb"])
+      await privateFile(join(dataDirectory, name)).write("a\n");
+    await restore();
+    expect(["secret", key].filter((name) => existsSync(join(dataDirectory, name)))).toEqual(["secret"]);
+  } finally {
+    await rm(root, { recursive: true, force: true });
+  }
 });

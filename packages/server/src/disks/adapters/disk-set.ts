@@ -23,11 +23,13 @@ const patienceMs = 15_000;
 /** A join token lasts an hour. */
 const tokenRenewMs = 10 * 60_000;
 
+const authorityDirectory = join("supernode", "authority");
+
 /** By directory, the files that are copied, each with the second copy that lies beside it. */
 const copiedFiles = {
   "": /^(secret|cluster-id)(\.copy)?$/,
   datanode: /^(machine|disk-roster)(\.copy)?$/,
-  "supernode/authority": /(?<!\.new|\.damaged)$/,
+  [authorityDirectory]: /(?<!\.new|\.damaged)$/,
   webhooks: /(?<!\.new|\.damaged)$/,
 };
 
@@ -73,10 +75,14 @@ export class DiskSet {
     if (hasWorkingDirectory && isOtherCluster) await this.#clearWorkingDirectory();
     const isBehind = isOtherCluster || newest.generation > (own?.generation ?? 0);
     const copy = isBehind || !own ? newest : own;
+    // An operator replaces a stolen authority by moving it away from the store.
+    const has = (name: string) => existsSync(join(dataDirectory, name));
+    const isAuthorityReplaced = has("supernode/control/data.mdb") && !has(authorityDirectory);
+    const isMissing = (name: string) => !has(name) && !(isAuthorityReplaced && dirname(name) === authorityDirectory);
     // The cluster's id comes last, so that an interrupted start does all this again.
     for (const [name, text] of Object.entries(copy.files).sort(([a], [b]) => +isId(a) - +isId(b))) {
-      const path = join(dataDirectory, name);
-      if (isBehind || (hasWorkingDirectory && !existsSync(path))) await privateFile(path).write(text);
+      if (isBehind || (hasWorkingDirectory && isMissing(name)))
+        await privateFile(join(dataDirectory, name)).write(text);
     }
     // The SuperNode finds the newest copy of its store by itself. This tells the server that it has one.
     if (copy.isAlone) await mkdir(join(dataDirectory, "supernode", "control"), { recursive: true });
