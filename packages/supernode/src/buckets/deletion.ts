@@ -136,6 +136,14 @@ export class Deletion {
         message: `bucket ${bucket.name} is not empty (it has ${example}, for example); ${advice}`,
       });
     }
+    // The scan does not show lost records, nor the older versions and chunks that have outlived them.
+    const damaged = this.#membersNotLost().find(({ id }) => state.loadOf(id)?.damage?.lost);
+    if (damaged) {
+      throw new QuorumError({
+        code: "precondition_failed",
+        message: `bucket ${bucket.name} may have files whose records DataNode ${damaged.id} has lost; see quorumfs recover report`,
+      });
+    }
     if (unreachable.length > 0) {
       const nodes = unreachable.map((node) => ({ node, reason: "did not answer" }));
       throw nodesUnavailable(`cannot tell whether bucket ${bucket.name} is empty`, nodes);

@@ -86,6 +86,15 @@ export const stories = {
       assert.equal(volume.files.size, 1, "its chunk is gone");
     }),
 
+  "a bucket that may have lost files is not deleted until the loss is accepted": () =>
+    afterLoss(async ({ disaster, fs }) => {
+      for (const name of ["a", "z"]) await fs.delete(`box/${name}`);
+      assert.equal(await codeOf(fs.buckets.delete("box")), "precondition_failed", "the bucket is gone");
+      await fs.recovery.finish();
+      await disaster.world.sleep(1000);
+      await fs.buckets.delete("box");
+    }),
+
   "no other node takes the records over until the loss is accepted": () =>
     afterLoss(async ({ disaster, fs }) => {
       await disaster.add(1);

@@ -22,6 +22,11 @@ const mutants: Record<keyof typeof stories, readonly [file: string, find: string
     "files.lost.has(file.key.bytes)",
     "false",
   ],
+  "a bucket that may have lost files is not deleted until the loss is accepted": [
+    "supernode/src/buckets/deletion.ts",
+    "state.loadOf(id)?.damage?.lost",
+    "false",
+  ],
   "no other node takes the records over until the loss is accepted": [
     "datanode/src/maintain/resync/record-source.ts",
     "replica.scans.requireNothingLost();",
