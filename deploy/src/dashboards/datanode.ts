@@ -173,6 +173,7 @@ export const datanode: Dashboard = {
         gauge("Records", "records", "short"),
         gauge("Chunks", "chunks", "short"),
         gauge("Bytes in chunks", "chunk_bytes", "bytes", ["what"]),
+        gauge("Disk hangs or fails", "disk_fault", "short"),
         {
           title: "Disk space",
           kind: "lines",

@@ -34,6 +34,13 @@ export const s3: Dashboard = {
           queries: [{ expr: total("errors_total", "code"), legend: "{{code}}" }],
         },
         {
+          title: "Gateways that can serve",
+          description: "As their health checks find.",
+          kind: "lines",
+          unit: "short",
+          queries: [{ expr: `sum by (requests) (${metric("can_serve")})`, legend: "{{requests}}" }],
+        },
+        {
           title: "Time to the first byte",
           description: "For an upload, this includes receiving its body.",
           kind: "lines",

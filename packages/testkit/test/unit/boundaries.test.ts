@@ -70,6 +70,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
 const parts: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   datanode: {
     machine: [],
+    rebuild: ["observe", "store", "cluster", "maintain"],
     salvage: ["machine", "store", "cluster", "maintain"],
     observe: [],
     jobs: [],
