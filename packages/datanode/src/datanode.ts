@@ -145,6 +145,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       spare?.onDamage(file);
       maintain.integrity.onRecordDamage(file);
     },
+    beforeReplacingLost: spare && ((file) => spare.putBack(file)),
     onVotesDurable: () => cluster.announceVotes(),
     changes: spare ?? changedBuckets,
     talliesOf: (request) => digests.talliesOf(request),

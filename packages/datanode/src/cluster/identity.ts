@@ -112,7 +112,7 @@ export async function openIdentity(options: {
 
 /**
  * Lets a store that was restored from its spare continue the history of the lost one. Nobody knows how many commits
- * that had made, so its last run ends with the highest number. The node reports the loss itself, and since no other
+ * that had made, so its last run ends with the highest number. The node reports the loss itself, and where no other
  * node has voted with it, none has to be protected from it. A spare that has missed a whole run is still refused.
  */
 export async function closeLostRun(disk: Disk, random: Random): Promise<void> {

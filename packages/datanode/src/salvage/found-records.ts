@@ -12,10 +12,10 @@ import {
   isTwinBucketId,
   type PartitionAssignment,
 } from "@quorumfs/core";
-import { Cluster } from "@quorumfs/proto";
+import { Cluster, StoreHistory } from "@quorumfs/proto";
 import { type DamagedStore, isInRange, joinedRanges, type LostRange, soleKeyOf, unsealed } from "@quorumfs/storage";
 import { ClusterView } from "../cluster/cluster-view.js";
-import { doubtText, openWhole, parseState, stateKey } from "../maintain/spare/spare-rows.js";
+import { doubtText, isAhead, openWhole, parseState, stateKey } from "../maintain/spare/spare-rows.js";
 import type { StoreMoment } from "../store/chunks/chunk-name.js";
 import { lostRangeOfRow, lostTable } from "../store/records/lost-ranges.js";
 import { bucketBytes, bucketOfKey, keySeed, pathOfKey } from "../store/records/record-key.js";
@@ -48,6 +48,8 @@ export interface FoundRecord {
 export class FoundRecords {
   readonly #sources: readonly Source[];
   readonly #current: readonly Source[];
+  /** The spares whose stores are old copies. */
+  readonly #laterSpares: readonly Source[];
   readonly #view: ClusterView;
   readonly #bucketNames: ReadonlyMap<number, string>;
 
@@ -83,6 +85,10 @@ export class FoundRecords {
         const spare = this.#sources.find(({ kind, home }) => kind === "spare" && home === source.home);
         return { ...source, storeId: source.storeId ?? spare?.storeId, nodeId: source.nodeId ?? spare?.nodeId };
       });
+    this.#laterSpares = this.#sources.filter((spare) => {
+      const own = this.#current.filter(({ storeId }) => storeId === spare.storeId);
+      return spare.kind === "spare" && own.length > 0 && own.every((store) => isAheadOf(spare, store));
+    });
   }
 
   /** How far each current store has got. */
@@ -113,16 +119,16 @@ export class FoundRecords {
     }
   }
 
-  /** The newest record of a file. Other stores count only if no current one has a record. */
+  /** The newest record of a file. Other stores count only if no current one, and no later spare, has a record. */
   newest(key: Buffer): FoundRecord | undefined {
     const holders = this.#holdersOf(key);
-    const current = newestIn(holders, key);
+    const current = newestIn([...holders, ...this.#laterSpares], key);
     if (current) {
       const unsure = holders.find((source) => !isSure(source, key));
       const sureCount = holders.filter((source) => isSure(source, key)).length;
       const isDoubtful = unsure && sureCount < readQuorumOf(this.#assignmentOf(key)?.nodes.length ?? holders.length);
       const doubt = isDoubtful ? `${unsure.directory} may have lost a newer record` : undefined;
-      return { record: current.record, doubt, isFromCurrentStore: true };
+      return { record: current.record, doubt, isFromCurrentStore: current.source.kind === "current" };
     }
     // What the same store has deleted since does not come back from its copies.
     const isSuperseded = ({ storeId }: Source) =>
@@ -169,6 +175,10 @@ export class FoundRecords {
         if (!key) yield { kind: "lost", reason };
         else if (!this.newest(key)) yield { kind: "lost", name: this.#keyText(key), reason: "its record is damaged" };
       }
+    }
+    for (const { directory } of this.#laterSpares) {
+      const reason = `the records are older than ${directory}, so small files may be old, and deleted ones back`;
+      yield { kind: "possibly old", reason };
     }
     for (const spare of this.#sources.filter(({ kind }) => kind === "spare")) {
       const own = this.#current.find(({ storeId }) => storeId === spare.storeId);
@@ -248,6 +258,12 @@ function lostRangesOf({ tables }: FoundStore): readonly LostRange[] {
   const ranges = [...lost.filter((range) => !soleKeyOf(range)), ...earlier, ...noted.lost.map(() => everything)];
   // A key that is known stays apart, so that its file is named.
   return [...joinedRanges(ranges), ...lost.filter((range) => soleKeyOf(range))];
+}
+
+function isAheadOf(spare: FoundStore, store: FoundStore): boolean {
+  const state = parseState(sealedRow(spare, "spare", stateKey.toString()));
+  const { starts } = StoreHistory.decode(sealedRow(store, "node", "history") ?? new Uint8Array());
+  return state !== undefined && isAhead(state, { starts, commits: store.tables.commits });
 }
 
 function newestIn(sources: readonly Source[], key: Buffer) {

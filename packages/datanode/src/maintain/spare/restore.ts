@@ -1,6 +1,9 @@
 /** Makes a new store for a node that has lost its own, from its spare (PROTOCOL.md, "Spare records"). */
 import {
+  assignmentAt,
+  assignmentsOf,
   type Disk,
+  filePartition,
   highestUnder,
   isTwinBucketId,
   partitionCount,
@@ -9,15 +12,16 @@ import {
   type TableWrite,
   withContent,
 } from "@quorumfs/core";
-import { SealedTable } from "@quorumfs/storage";
+import { lostCommitsWrite, SealedTable } from "@quorumfs/storage";
+import { ClusterView } from "../../cluster/cluster-view.js";
 import { closeLostRun } from "../../cluster/identity.js";
 import { pagesOf } from "../../store/chunks/row-range.js";
 import { Ceiling } from "../../store/records/ceiling.js";
 import { Floors } from "../../store/records/floors.js";
 import { LostRanges } from "../../store/records/lost-ranges.js";
-import { bucketOfKey, keySeed, wholeRange } from "../../store/records/record-key.js";
+import { bucketOfKey, keySeed, pathOfKey, wholeRange } from "../../store/records/record-key.js";
 import { encodeRecord } from "../../store/records/record.js";
-import { isLarge, nodeKeys, openWhole, parseState, stateKey } from "./spare-rows.js";
+import { clusterIn, isLarge, nodeKeys, openWhole, parseState, stateKey } from "./spare-rows.js";
 
 /**
  * The spare does not see small files, so counters have grown since its last write. They go on above this gap, so that no
@@ -45,7 +49,13 @@ export async function restoreFromSpare(options: {
   const counter = state.ceiling + counterGap;
   const [node, spareNode] = [new SealedTable(disk.table("node")), new SealedTable(spare.table("node"))];
   const holdings = new SealedTable(disk.table("holdings"));
+  const cluster = clusterIn(spare);
+  const { layout } = cluster ? ClusterView.of(cluster) : ClusterView.empty;
+  const hasReplicas = (key: Buffer) =>
+    (assignmentAt(layout, filePartition(layout, bucketOfKey(key), pathOfKey(key)))?.nodes.length ?? 0) > 1;
+  const hasForgottenVotes = assignmentsOf(layout).some(({ nodes }) => nodes.length > 1);
   await disk.commit([
+    ...(hasForgottenVotes ? [lostCommitsWrite(disk, true)] : []),
     ...nodeKeys.map((key) => node.write(key, spareNode.get(key))),
     ...new SealedTable(spare.table("holdings")).entries().map(({ key, value }) => holdings.write(key, value)),
     // Also in buckets that the spare has not heard of.
@@ -60,7 +70,7 @@ export async function restoreFromSpare(options: {
     const writes: TableWrite[] = [];
     for (const { key, value: row } of page) {
       const whole = openWhole(key, row, () => spare.table("contents").get(key));
-      if (!whole) continue;
+      if (!whole || hasReplicas(key)) continue;
       const { accepted, value } = whole.record.decode();
       const register = { promised: highestUnder(counter), accepted, value: withContent(value, whole.content) };
       const { record, tableContent } = encodeRecord({ bytes: key, seed: keySeed(key) }, register);

@@ -4,6 +4,8 @@ import {
   entryPrefix,
   isTwinBucketId,
   sameBallot,
+  noop,
+  QuorumError,
   type TableWrite,
   twinBucketId,
   withContent,
@@ -11,21 +13,22 @@ import {
 import { SealedTable } from "@quorumfs/storage";
 import type { LocalState } from "../../cluster/local-state.js";
 import { ownerOfRecord } from "../../store/chunks/chunk-key.js";
-import { pageOf, wholeTable } from "../../store/chunks/row-range.js";
+import { pageOf, pagesOf, wholeTable } from "../../store/chunks/row-range.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { bucketOfKey, keySeed, pathOfKey, prefixRange, recordKey } from "../../store/records/record-key.js";
 import { openRecord } from "../../store/records/record.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import { isLarge, nodeKeys, openWhole } from "./spare-rows.js";
+import { clusterIn, isLarge, lastSharedRun, nodeKeys, openWhole } from "./spare-rows.js";
 
 const bytesPerCommit = 4 * 1024 * 1024;
+const rowsPerCommit = 1024;
 
 export interface RowCopierOptions {
   /** The node's own store. */
   readonly disk: Disk;
   readonly local: LocalState;
-  readonly replica: () => Pick<LocalReplica, "settled" | "repair">;
+  readonly replica: () => Pick<LocalReplica, "settled" | "repair" | "registerHint">;
   readonly onPutBack: (file: DamagedFile) => void;
 }
 
@@ -57,6 +60,44 @@ export class RowCopier {
       }
     }
     return writes;
+  }
+
+  /** Puts one record back if the store has lost it. Changes nothing in the spare. */
+  putBack(spare: Disk, key: Buffer): void {
+    this.#writesFor(spare, key);
+  }
+
+  /**
+   * Gives a store that is an old copy the later records of its spare. Idempotent.
+   *
+   * @returns their number, once they are durable
+   * @throws QuorumError `unavailable`: to be called again
+   */
+  async putBackLater(spare: Disk): Promise<number> {
+    const { local, replica } = this.#options;
+    const cluster = clusterIn(spare);
+    // The ids of later buckets must not be given out again. A later layout is left to the SuperNode.
+    if (cluster && cluster.layout?.number === local.store.view.layoutNumber)
+      await local.store.install(cluster).catch(noop);
+    const sharedRun = lastSharedRun(spare, local.identity.starts) ?? Infinity;
+    let count = 0;
+    for (const page of pagesOf(spare.table("records"), rowsPerCommit)) {
+      for (const { key, value: row } of page) {
+        const spared = openWhole(key, row, () => spare.table("contents").get(key));
+        const file = { bucket: bucketOfKey(key), path: pathOfKey(key) };
+        if (!spared || local.store.view.isDeleted(ownerOfRecord(file.bucket, file.path).bucket)) continue;
+        // If the old copy has run without its spare, what it has written is newer, but may have a lower ballot.
+        const own = replica().registerHint(file.bucket, file.path)?.value?.version;
+        if (own && own.node === local.self.member?.nodeId && own.incarnation > sharedRun) continue;
+        const { accepted, value } = spared.record.decode();
+        const outcome = replica().repair.putBackLater(file, { accepted, value: withContent(value, spared.content) });
+        if (outcome === "not now")
+          throw new QuorumError({ code: "unavailable", message: "a later record cannot be put back yet" });
+        if (outcome === "put back") count += 1;
+      }
+      await replica().settled();
+    }
+    return count;
   }
 
   /** The writes that bring the node's identity and its view of the cluster up to date. */

@@ -29,7 +29,17 @@ import type { RecordChanges } from "../../store/records/record-changes.js";
 import { keySeed, recordKey } from "../../store/records/record-key.js";
 import { openRecord, type StoredRecord } from "../../store/records/record.js";
 import { RowCopier, type RowCopierOptions } from "./row-copier.js";
-import { doubtText, isLarge, parseState, type SpareState, stateKey, stateWrite } from "./spare-rows.js";
+import {
+  doubtText,
+  isAhead,
+  isLarge,
+  parseState,
+  positionOf,
+  type SpareState,
+  stateKey,
+  stateWrite,
+  type StoreProgress,
+} from "./spare-rows.js";
 
 /** A crash, together with the loss of `records/`, costs the changes of about this long. */
 const copyAfterMs = 1000;
@@ -70,7 +80,10 @@ export class SpareRecords implements RecordChanges {
   readonly #copier: RowCopier;
   #isWanted = false;
   #spare: (Disk & Rewritable) | undefined;
+  #opening: Promise<Disk> | undefined;
   #isDamaged = false;
+  /** Whether the spare has later records than the store. Nothing may change it then. */
+  #isAhead = false;
   /** The keys of the records that may differ, by their bytes. */
   #changed = new Map<string, Buffer>();
   #hasViewChanged = true;
@@ -133,6 +146,15 @@ export class SpareRecords implements RecordChanges {
     this.#worker.wakeWithin(0);
   }
 
+  /** Puts a lost record back at once, if the spare is open and has it. Never throws. */
+  putBack({ key }: FileState): void {
+    try {
+      if (this.#spare) this.#copier.putBack(this.#spare, key.bytes);
+    } catch (thrown) {
+      this.#options.log.warn("spare-records.failed", { reason: QuorumError.from(thrown).message });
+    }
+  }
+
   /** Compares every row of the two stores, in the background. That also verifies the spare. */
   compare(): void {
     if (!this.#isWanted) return;
@@ -167,7 +189,7 @@ export class SpareRecords implements RecordChanges {
   async close(): Promise<void> {
     const spare = this.#spare;
     try {
-      if (spare) await this.#copyChanges(spare, { isLast: true });
+      if (spare && !this.#isAhead) await this.#copyChanges(spare, { isLast: true });
     } catch (thrown) {
       this.#options.log.warn("spare-records.failed", { reason: QuorumError.from(thrown).message });
     }
@@ -215,7 +237,11 @@ export class SpareRecords implements RecordChanges {
     return true;
   }
 
-  async #opened(): Promise<Disk> {
+  #opened(): Promise<Disk> {
+    return (this.#opening ??= this.#open().finally(() => (this.#opening = undefined)));
+  }
+
+  async #open(): Promise<Disk> {
     const { directory, local, log } = this.#options;
     if (this.#spare && !this.#isDamaged) return this.#spare;
     const isFirst = !this.#spare && this.#compareFrom === undefined;
@@ -233,7 +259,8 @@ export class SpareRecords implements RecordChanges {
     if (this.#isDamaged) {
       log.warn("spare-records.damaged", { reason: "they are written anew from the records" });
       await this.#closeSpare();
-      directory.remove();
+      if (this.#isAhead) directory.setAside();
+      else directory.remove();
     } else if (state && state.store !== this.#storeId) {
       await this.#closeSpare();
       directory.setAside();
@@ -241,10 +268,30 @@ export class SpareRecords implements RecordChanges {
     this.#isDamaged = false;
     if (!this.#spare) state = this.#openSpare();
     this.#asOfMs = state?.asOfMs;
-    this.#isComplete = isFirst && state?.completeRun === local.identity.incarnation - 1;
+    this.#isAhead = state !== undefined && isAhead(state, this.#progress);
+    this.#isComplete = isFirst && !this.#isAhead && state?.completeRun === local.identity.incarnation - 1;
     this.#hasViewChanged = true;
     if (!this.#isComplete) this.#compareFrom = wholeTable.start;
-    return this.#opened();
+    if (this.#spare && this.#isAhead) await this.#putBackLater(this.#spare);
+    return this.#open();
+  }
+
+  async #putBackLater(spare: Disk): Promise<void> {
+    try {
+      const files = await this.#copier.putBackLater(spare);
+      const message =
+        `the records are an old copy; later ones restored from the spare: ${files}. ` +
+        `Files and versions of up to 128 KiB may be old or missing, and deleted files may be back`;
+      if (files > 0) this.#options.events.notice("records.restored", message, { files });
+      this.#isAhead = false;
+    } catch (error) {
+      await this.#onFailure();
+      throw error;
+    }
+  }
+
+  get #progress(): StoreProgress {
+    return { starts: this.#options.local.identity.starts, commits: this.#options.disk.commits };
   }
 
   #openSpare(): SpareState | undefined {
@@ -262,12 +309,13 @@ export class SpareRecords implements RecordChanges {
     await spare?.close().catch(noop);
   }
 
-  /** The other replicas have taken the spare's place. That of another store may still be all that is left of it. */
+  /** The other replicas have taken the spare's place. Another store's, or one that is ahead, may be needed. */
   async #discard(): Promise<void> {
     const { directory } = this.#options;
-    let isOwn = this.#spare !== undefined;
+    let isOwn = this.#spare !== undefined && !this.#isAhead;
     try {
-      isOwn ||= this.#openSpare()?.store === this.#storeId;
+      const state = this.#spare ? undefined : this.#openSpare();
+      isOwn ||= state?.store === this.#storeId && !isAhead(state, this.#progress);
     } catch {
       // What cannot be read is kept for the operator.
     }
@@ -301,6 +349,7 @@ export class SpareRecords implements RecordChanges {
         asOfMs: this.#asOfMs,
         ceiling: replica().repair.ceiling ?? 0,
         completeRun: isLast && wasComplete && !this.#compareFrom ? local.identity.incarnation : undefined,
+        position: positionOf(this.#progress),
       };
       await spare.commit([...writes, stateWrite(spare, state)]);
     } catch (error) {

@@ -7,6 +7,7 @@
  */
 import { Buffer } from "node:buffer";
 import { type Content, type Disk, inlineBytesMax, type TableWrite } from "@quorumfs/core";
+import { Cluster, StoreHistory, type StorePosition } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { timeText } from "./adapters/time-text.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
@@ -22,6 +23,39 @@ export interface SpareState {
   readonly ceiling: number;
   /** Set by a clean stop: it has every change of this run. */
   readonly completeRun?: number | undefined;
+  /** How far the store had got at the last write. `runId` is in hexadecimal. */
+  readonly position?: { readonly incarnation: number; readonly runId: string; readonly commits: number } | undefined;
+}
+
+/** Where the last runs of a store began, oldest first, and its number of commits now. */
+export interface StoreProgress {
+  readonly starts: readonly StorePosition[];
+  readonly commits: number;
+}
+
+export function positionOf({ starts, commits }: StoreProgress): SpareState["position"] {
+  const run = starts.at(-1);
+  return run && { incarnation: run.incarnation, runId: asBuffer(run.runId).toString("hex"), commits };
+}
+
+/** Whether the spare has seen commits that its store lacks, so that the store is an old copy. */
+export function isAhead({ position }: SpareState, { starts, commits }: StoreProgress): boolean {
+  // The history of a store does not reach back for ever.
+  if (!position || (starts[0]?.incarnation ?? Infinity) > position.incarnation) return false;
+  const at = starts.findIndex(({ runId }) => asBuffer(runId).toString("hex") === position.runId);
+  return at < 0 || (starts[at + 1]?.commits ?? commits) < position.commits;
+}
+
+/** The incarnation of the last of these runs that the spare knows too. */
+export function lastSharedRun(spare: Disk, starts: readonly StorePosition[]): number | undefined {
+  const row = new SealedTable(spare.table("node")).get(Buffer.from("history"));
+  const known = StoreHistory.decode(row ?? new Uint8Array()).starts;
+  return starts.findLast(({ runId }) => known.some((run) => asBuffer(run.runId).equals(runId)))?.incarnation;
+}
+
+export function clusterIn(spare: Disk): Cluster | undefined {
+  const row = new SealedTable(spare.table("node")).get(Buffer.from("cluster"));
+  return row && Cluster.decode(row);
 }
 
 export const stateKey = Buffer.from("state");

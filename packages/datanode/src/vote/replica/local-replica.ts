@@ -54,6 +54,8 @@ export interface LocalReplicaOptions
   readonly changeLog?: Pick<ChangeLog, "append">;
   /** Records the votes that have to be followed by a KEEP. */
   readonly owedFiles?: Pick<OwedFiles, "noteVote">;
+  /** Called before a vote replaces a lost file. May put its record back. */
+  readonly beforeReplacingLost?: ((file: FileState) => void) | undefined;
 }
 
 const corrupt: ReplicaReply = Object.freeze({ kind: "corrupt" });
@@ -127,7 +129,7 @@ export class LocalReplica {
     if (refusal) return reply(refusal);
     if (request.kind === "commit") return reply(this.#applyCommitHint(name, request));
 
-    const file = cachedFile ?? this.#state.files.load({ name, bucket, path, partition });
+    const file = this.#fileFor(request, cachedFile ?? this.#state.files.load({ name, bucket, path, partition }));
     const step = this.#decide(file, request);
     const previousRecord = file.record;
     if (step.store && request.kind === "accept") this.#keepIfOverruled(file, request.value);
@@ -286,6 +288,15 @@ export class LocalReplica {
     if (this.#closing) return unavailable("the node is stopping");
     if (this.#state.batches.failure) return unavailable(this.#state.batches.failure.message);
     return this.#admission.refusalOf(target, partition, request);
+  }
+
+  /** A lost head that can be put back is a version, which the vote must find and keep. */
+  #fileFor(request: ReplicaRequest, file: FileState): FileState {
+    const { beforeReplacingLost } = this.#options;
+    if (request.kind !== "prepare" || !request.replacesLost || !beforeReplacingLost) return file;
+    if (!file.forgotten && !this.#state.files.lacksContent(file)) return file;
+    beforeReplacingLost(file);
+    return this.#state.files.find(file.name) ?? file;
   }
 
   #applyCommitHint(name: string, request: ReplicaRequest): ReplicaReply {

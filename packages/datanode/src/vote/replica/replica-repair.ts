@@ -1,4 +1,4 @@
-import { highestUnder, type Log, sameBallot, withContent } from "@quorumfs/core";
+import { compareBallots, highestUnder, type Log, sameBallot, withContent } from "@quorumfs/core";
 import type { LostRange } from "@quorumfs/storage";
 import { nameOf } from "../../store/records/file-name.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
@@ -135,6 +135,23 @@ export class ReplicaRepair {
       ? { accepted: file.record?.accepted ?? accepted, value: withContent(known, value.content) }
       : { accepted, value };
     state.write(file, state.files.store(file, { ...register, promised }));
+    return "put back";
+  }
+
+  /** Like {@link putBack}, for a store that is an old copy: its record, or the lack of one, may be out of date. */
+  putBackLater(
+    { bucket, path }: DamagedFile,
+    { accepted, value }: Omit<ValuedRegister, "promised">,
+  ): "put back" | "outdated" | "not now" {
+    const state = this.#state;
+    const { ceiling } = this;
+    if (!state.holds(bucket, path)) return "outdated";
+    const file = state.fileOf(bucket, path);
+    const known = state.files.registerOf(file, { withPromise: true });
+    if (known && compareBallots(known.accepted, accepted) >= 0) return "outdated";
+    if (file.unsynced > 0 || ceiling === undefined) return "not now";
+    const promised = highestUnder(Math.max(ceiling, accepted.counter));
+    state.write(file, state.files.store(file, { accepted, value, promised }));
     return "put back";
   }
 

@@ -1,13 +1,18 @@
 /** What must hold of the spare records. The mutation tests run the same stories with one rule removed. */
 import assert from "node:assert/strict";
-import { firstPageIndex, QuorumError } from "@quorumfs/core";
+import { filePartition, firstPageIndex, QuorumError } from "@quorumfs/core";
+import { type Bucket, Cluster, Versioning } from "@quorumfs/proto";
 import { encodeManifest } from "@quorumfs/rpc";
+import { hasLostCommits, SealedTable } from "@quorumfs/storage";
 import { settle } from "../../../../platform/test/virtual-clock.js";
 import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { ClusterView } from "../../../src/cluster/cluster-view.js";
 import { restoreFromSpare } from "../../../src/maintain/spare/restore.js";
 import type { SpareDirectory } from "../../../src/maintain/spare/spare-records.js";
 import { stateWrite } from "../../../src/maintain/spare/spare-rows.js";
-import { pathOfKey, recordKey } from "../../../src/store/records/record-key.js";
+import { type FoundStore, FoundRecords } from "../../../src/salvage/found-records.js";
+import { LostRanges } from "../../../src/store/records/lost-ranges.js";
+import { pathOfKey, recordKey, wholeRange } from "../../../src/store/records/record-key.js";
 import { extentOf, noise, owner } from "../../serve/large-files/fixture.js";
 import { LargeClient } from "../../serve/large-files/large-client.js";
 import { filesBucket } from "../../support/fake-super-node.js";
@@ -43,8 +48,12 @@ class MemorySpare implements SpareDirectory {
   }
 }
 
-async function onCluster(nodes: number, story: (world: Awaited<ReturnType<typeof startWorld>>) => Promise<void>) {
-  const world = await startWorld(nodes);
+async function onCluster(
+  nodes: number,
+  story: (world: Awaited<ReturnType<typeof startWorld>>) => Promise<void>,
+  bucket = filesBucket,
+) {
+  const world = await startWorld(nodes, bucket);
   try {
     await story(world);
   } finally {
@@ -52,11 +61,11 @@ async function onCluster(nodes: number, story: (world: Awaited<ReturnType<typeof
   }
 }
 
-async function startWorld(nodes: number) {
+async function startWorld(nodes: number, bucket: Bucket) {
   const quorum = Math.floor(nodes / 2) + 1;
   const cluster = await SmallCluster.start({
     nodes,
-    buckets: [{ ...filesBucket, readQuorum: quorum, writeQuorum: quorum }],
+    buckets: [{ ...bucket, readQuorum: quorum, writeQuorum: quorum }],
   });
   const spare = new MemorySpare();
   const wait = async (seconds = 3) => {
@@ -86,6 +95,19 @@ async function startWorld(nodes: number) {
 function garble(disk: MemoryDisk, path: string): MemoryDisk {
   void disk.commit([{ table: disk.table("records"), key: recordKey(owner.bucket, path).bytes, value: noise(200, 2) }]);
   return disk;
+}
+
+function found(kind: FoundStore["kind"], disk = new MemoryDisk()): FoundStore {
+  const table = (name: string) => {
+    const { rows } = disk.table(name);
+    return { rows: () => rows, get: (key: Uint8Array) => rows.find((row) => row.key.equals(key))?.value, lost: [] };
+  };
+  return {
+    directory: kind,
+    home: "",
+    kind,
+    tables: { table, commits: disk.commits, areCommitsLost: false, damage: [] },
+  };
 }
 
 export const stories: Readonly<Record<string, () => Promise<void>>> = {
@@ -186,5 +208,91 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       await start(garble(disk, "a"), spare);
       assert.deepEqual(await client.read("a"), Buffer.from(bytes));
       assert.match(reports()[0]?.message ?? "", /replaced or deleted after 2023-/, "it came back unannounced");
+    }),
+
+  "an older store gets the later records of its spare, and salvage takes them too": async () => {
+    for (const isEarlierRun of [false, true]) {
+      await onCluster(1, async ({ cluster, spare, client, wait, stop, start, reports }) => {
+        await client.write("replaced", 1, bytes);
+        await cluster.files(0).put("small", "x");
+        const old = new MemoryDisk(cluster.disks[0]);
+        if (isEarlierRun) await start(await stop(), spare);
+        const later = noise(150_000, 2);
+        await client.write("replaced", 2, later);
+        await client.write("new", 3, later);
+        await stop();
+
+        const salvage = new FoundRecords([found("current", old), found("spare", spare.disk)], new Map());
+        const sizeOf = (path: string) => salvage.newest(recordKey(owner.bucket, path).bytes)?.record.size;
+        assert.deepEqual(["new", "replaced", "small"].map(sizeOf), [150_000, 150_000, 1], "salvage ignores the spare");
+        assert.equal([...salvage.findings({ withVersions: false })][0]?.kind, "possibly old");
+
+        await start(old, spare);
+        await wait(10);
+        for (const path of ["new", "replaced"])
+          assert.deepEqual(await client.read(path).catch(String), Buffer.from(later), "a later file is lost");
+        assert.equal((await cluster.files(0).get("small")).file?.size, 1);
+        assert.deepEqual(spare.paths, ["new", "replaced"]);
+        assert.match(reports()[0]?.message ?? "", /old copy.*: 2\./);
+        await cluster.files(0).delete("new");
+        await start(await stop(), spare);
+        assert.deepEqual(spare.paths, ["replaced"], "the spare does not follow the store again");
+      });
+    }
+  },
+
+  "what an older store has written without its spare stays": () =>
+    onCluster(1, async ({ cluster, spare, client, stop, start }) => {
+      const old = new MemoryDisk(cluster.disks[0]);
+      for (const number of [1, 2, 3, 4]) await client.write("a", number, bytes);
+      await client.write("b", 5, bytes);
+      await stop();
+      await start(old);
+      await cluster.files(0).put("a", "x");
+      await start(await stop(), spare);
+      assert.equal((await client.get("a")).file?.size, 1, "an acknowledged write was undone");
+      assert.equal((await client.get("b")).file?.size, bytes.length);
+    }),
+
+  "a put that replaces a lost head keeps the version that the spare has": () =>
+    onCluster(
+      1,
+      async ({ cluster, spare, client, wait, stop, start }) => {
+        await client.write("a", 1, bytes);
+        const disk = await stop();
+        await disk.commit([
+          { table: disk.table("records"), key: recordKey(owner.bucket, "a").bytes, value: undefined },
+          ...new LostRanges(disk).add([{ start: wholeRange.start, end: undefined }], undefined),
+        ]);
+        // The spare is complete, so no comparison comes first.
+        await start(disk, spare);
+        await Promise.all([cluster.files(0).put("a", "x"), wait()]);
+        assert.equal((await client.get("a")).file?.size, 1);
+        assert.equal(spare.paths.length, 2, "the version is lost");
+      },
+      { ...filesBucket, versioning: Versioning.VERSIONING_ENABLED },
+    ),
+
+  "no record is restored where other nodes vote too": () =>
+    onCluster(1, async ({ cluster, spare, client, stop, restored }) => {
+      const paths = ["a", "b", "c", "d", "e", "f"];
+      for (const [at, path] of paths.entries()) await client.write(path, at + 1, bytes);
+      await stop();
+      assert.equal(hasLostCommits(await restored()), false);
+      const view = Cluster.decode(Cluster.encode(cluster.superNode.cluster).finish());
+      const { layout } = ClusterView.of(view);
+      const grown = filePartition(layout, owner.bucket, "a");
+      view.layout?.partitions[grown]?.nodes.push(2, 3);
+      const growing = new MemoryDisk(spare.disk);
+      const node = new SealedTable(growing.table("node"));
+      await growing.commit([node.write(Buffer.from("cluster"), Cluster.encode(view).finish())]);
+      const disk = await restored(growing);
+      const alone = paths.filter((path) => filePartition(layout, owner.bucket, path) !== grown);
+      assert.deepEqual(
+        disk.table("records").rows.map(({ key }) => pathOfKey(key)),
+        alone,
+        "a forgotten vote is back",
+      );
+      assert.ok(alone.length > 0 && hasLostCommits(disk), "the store does not count as one that went back");
     }),
 };

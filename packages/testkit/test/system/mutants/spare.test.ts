@@ -65,6 +65,38 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     replace: "state.ceiling",
     failure: /given out twice/,
   },
+  {
+    rule: "a spare that is ahead of its store is put back",
+    story: "older store gets",
+    file: spare,
+    find: "state !== undefined && isAhead(state, this.#progress)",
+    replace: "false",
+    failure: /a later file is lost/,
+  },
+  {
+    rule: "what an old copy has written since is not replaced",
+    story: "written without its spare",
+    file: copier,
+    find: "own.incarnation > sharedRun",
+    replace: "false",
+    failure: /was undone/,
+  },
+  {
+    rule: "a lost record is put back before a vote replaces it",
+    story: "replaces a lost head",
+    file: spare,
+    find: "this.#copier.putBack(this.#spare, key.bytes)",
+    replace: "undefined",
+    failure: /the version is lost/,
+  },
+  {
+    rule: "partitions with replicas are not restored",
+    story: "other nodes vote too",
+    file: restore,
+    find: "!whole || hasReplicas(key)",
+    replace: "!whole",
+    failure: /forgotten vote/,
+  },
 ];
 
 let mutant: { stories: typeof stories };
