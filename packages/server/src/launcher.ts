@@ -41,7 +41,8 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
   // The SuperNode joins nobody if it founds the cluster, rebuilds its store, or has a store to reopen.
   if (!directory.isSuperNodeJoining && (directory.isFounding || config.reseeds || hasStore)) {
     // A crash may have interrupted the founding. The founding is complete once the authority is stored.
-    const isFounding = !config.reseeds && !directory.has(role, "authority", "cluster-id");
+    // A machine that knows its cluster has no authority because that is being replaced.
+    const isFounding = !config.reseeds && directory.clusterId === "" && !directory.has(role, "authority", "cluster-id");
     return { args: commandLine(role, config, { isFounding, secretFile }), ...atOnce("") };
   }
   if (config.peers.length === 1 && !directory.isSuperNodeJoining) {

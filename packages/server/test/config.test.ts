@@ -3,6 +3,7 @@ import { parseSettings } from "@quorumfs/service/settings";
 import { commandLine } from "../src/command-lines.js";
 import { serverConfigOf } from "../src/config.js";
 import { flags } from "../src/flags.js";
+import { prepareLaunch } from "../src/launcher.js";
 
 const machine = { name: "n2", addresses: ["127.0.0.1", "10.0.0.12"] };
 
@@ -63,4 +64,20 @@ test("passes --replicas to the SuperNode only when founding, since the number ma
   expect(commandLine("supernode", config, { isFounding: false, secretFile: "s" }).join(" ")).not.toContain(
     "--replicas",
   );
+});
+
+test("a machine whose authority is being replaced does not pass the replicas of a new cluster", async () => {
+  const config = await configOf("--disks a,b,c");
+  const argsWith = async (clusterId: string) => {
+    const directory = {
+      clusterId,
+      secretFile: "s",
+      hasSuperNodeStore: true,
+      isEnrolled: () => false,
+      has: () => false,
+    };
+    return (await prepareLaunch("supernode", { config, directory }, new AbortController().signal)).args;
+  };
+  expect(await argsWith("")).toContain("--replicas=3");
+  expect(await argsWith("known")).not.toContain("--replicas=3");
 });
