@@ -56,10 +56,13 @@ export const status = command({
     const quarantineLines = nodes.map(({ id, load }) =>
       load?.quarantine ? `\nnode ${id} has ${quarantineText(load.quarantine)} in quarantine` : "",
     );
+    // With two copies, the report needs the very votes that are missing.
+    const lossAdvice =
+      replicas === 2
+        ? "requests for them time out. If the other copy is intact, quorumfs recover finish gets them back"
+        : "run quorumfs recover report";
     const lossLines = nodes.map(({ id, load }) =>
-      load?.damage.lost
-        ? `\nnode ${id} has lost files or ranges of names: ${load.damage.lost}; run quorumfs recover report`
-        : "",
+      load?.damage.lost ? `\nnode ${id} has lost files or ranges of names: ${load.damage.lost}; ${lossAdvice}` : "",
     );
     const protection = protectionTable(state);
     await context.printer.one(

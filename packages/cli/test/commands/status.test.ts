@@ -32,3 +32,14 @@ describe("node list", () => {
     ]);
   });
 });
+
+describe("status", () => {
+  it("names the command that gets lost records back from the second of two copies", async () => {
+    const status = await cluster.status();
+    const nodes = status.nodes.map((node) => ({ ...node, load: node.load && { ...node.load, damage: { lost: 1 } } }));
+    cluster.status = async () => ({ ...status, nodes, replicas: 2 });
+    const { out } = await bench.run(["status"]);
+    expect(out).toContain("quorumfs recover finish gets them back");
+    expect(out).not.toContain("recover report");
+  });
+});

@@ -303,6 +303,10 @@ export function checkCopies({ status }: Facts): readonly CheckResult[] {
 export function checkDamage({ status }: Facts): readonly CheckResult[] {
   const faults = status.nodes.flatMap(({ id, load }): readonly CheckResult[] => {
     if (!load) return [];
+    if (load.damage.lost && status.replicas === 2) {
+      const message = `node ${id} has lost ranges of names: ${load.damage.lost}, and requests for them time out`;
+      return [error(message, "if the other copy is intact, quorumfs recover finish gets them back", id)];
+    }
     if (load.damage.lost) {
       const message = `node ${id} has lost the only records of files or ranges of names: ${load.damage.lost}`;
       return [error(message, "quorumfs recover report names them, and quorumfs recover finish gives them up", id)];
