@@ -1,9 +1,12 @@
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "@jest/globals";
-import { privateFile, systemClock } from "@quorumfs/platform";
+import { noop, silentLog } from "@quorumfs/core";
+import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
+import { openStore } from "@quorumfs/supernode/process";
+import { ControlStore } from "../../supernode/src/cluster/control-store.js";
 import { DiskSet } from "../src/disks/adapters/disk-set.js";
 import { type DiskState, type EmptyDiskContext, mayFill } from "../src/disks/empty-disks.js";
 import { formatServerCopy, newestCopy, parseServerCopy, type ServerCopy } from "../src/disks/server-copy.js";
@@ -57,6 +60,39 @@ test("a working directory gets back the files that it lacks, but not an authorit
       await privateFile(join(dataDirectory, name)).write("a\n");
     await restore();
     expect(["secret", key].filter((name) => existsSync(join(dataDirectory, name)))).toEqual(["secret"]);
+  } finally {
+    await rm(root, { recursive: true, force: true });
+  }
+});
+
+test.each([
+  ["is dropped if all drives were restored", ["a", "b"], false],
+  ["stays if only one drive is old", ["a"], true],
+  ["stays if no drive is old", [], true],
+])("a working directory %s", async (_, restored, stays) => {
+  const root = await mkdtemp(join(tmpdir(), "quorumfs-"));
+  const [dataDirectory = "", ...disks] = ["work", "a", "b"].map((name) => join(root, name));
+  const files = { "cluster-id": "a\n", "supernode/authority/private-key.pem": "key\n" };
+  const directories = disks.map((disk) => join(disk, "_server"));
+  const runSuperNode = async () => {
+    const options = { clock: systemClock(), log: silentLog, onDamage: noop, disks: { directories, clusterId: "" } };
+    const { disk } = await openStore({ ...options, dataDirectory: join(dataDirectory, "supernode") });
+    await ControlStore.open({ disk, random: systemRandom(), replicas: 2 });
+    await disk.close();
+  };
+  try {
+    for (const [name, text] of Object.entries(files)) await privateFile(join(dataDirectory, name)).write(text);
+    for (const directory of [dataDirectory, ...disks])
+      await privateFile(join(directory, "_server/files")).write(formatServerCopy({ ...copy("a", 1), files }));
+    await runSuperNode();
+    await mkdir(join(root, "backup"));
+    for (const name of restored) await cp(join(root, name), join(root, "backup", name), { recursive: true });
+    await runSuperNode();
+    await cp(join(root, "backup"), root, { recursive: true });
+    await new DiskSet({ dataDirectory, disks, hasWorkingDirectory: true }, systemClock()).restore();
+    const has = (name: string) => existsSync(join(dataDirectory, name));
+    expect(["supernode/control/data.mdb", "supernode/control-copy/rows"].map(has)).toEqual([stays, stays]);
+    expect(Object.keys(files).every(has)).toBe(true);
   } finally {
     await rm(root, { recursive: true, force: true });
   }

@@ -2,4 +2,5 @@
 export { type DemandedTls, demandedTls, keepAdminLogin, nextSteps, openTls } from "./authority/adapters/open-tls.js";
 export { ControlStore } from "./cluster/control-store.js";
 export { lostError, openStore } from "./copy/adapters/open-store.js";
+export { compareCopies } from "./copy/copy-text.js";
 export { readVoter } from "./group/voter-record.js";

@@ -7,7 +7,7 @@
  */
 import { crc32 } from "node:zlib";
 import type { ControlRow } from "@quorumfs/proto";
-import { merged } from "./contents.js";
+import { asTables, compareAges, contentsOf, merged } from "./contents.js";
 
 /** A row without a value deletes its key. */
 export function copyLine(rows: readonly ControlRow[]): string {
@@ -22,6 +22,13 @@ export function parseCopy(text: string): readonly ControlRow[] | undefined {
   const intact = lines.slice(0, lines.findLastIndex((rows) => rows !== undefined) + 1);
   if (intact.length === 0 || intact.includes(undefined)) return undefined;
   return merged(intact.flatMap((rows) => rows ?? [])).filter(({ value }) => value);
+}
+
+/** @returns above 0 if `a` has later commits than `b`; undefined unless both are intact copies of one cluster's store */
+export function compareCopies(a: string, b: string): number | undefined {
+  const [first, second] = [a, b].map(parseCopy).map((rows) => rows && contentsOf(asTables(rows)));
+  if (!first?.identity || first.identity.clusterId !== second?.identity?.clusterId) return undefined;
+  return compareAges(first, second);
 }
 
 function parseLine(line: string): ControlRow[] | undefined {

@@ -16,6 +16,7 @@ import { ownWhenFree } from "../../adapters/own-when-free.js";
 import type { ServerConfig } from "../../config.js";
 import { systemFiles } from "../../minio/adapters/system-files.js";
 import { type DiskState, mayFill } from "../empty-disks.js";
+import type { MirrorOptions } from "../mirror.js";
 import { copyDirectoryName, formatServerCopy, newestCopy, parseServerCopy, type ServerCopy } from "../server-copy.js";
 
 /** A disk that takes longer is left out for now. One that has to spin up takes about 10 s. */
@@ -27,7 +28,7 @@ const authorityDirectory = join("supernode", "authority");
 
 /** By directory, the files that are copied, each with the second copy that lies beside it. */
 const copiedFiles = {
-  "": /^(secret|cluster-id)(\.copy)?$/,
+  "": /^(secret|cluster-id|mirror)(\.copy)?$/,
   datanode: /^(machine|disk-roster)(\.copy)?$/,
   [authorityDirectory]: /(?<!\.new|\.damaged)$/,
   webhooks: /(?<!\.new|\.damaged)$/,
@@ -51,6 +52,10 @@ export class DiskSet {
     return this.#config.disks.length;
   }
 
+  get mirrorNote(): MirrorOptions["note"] {
+    return privateFile(join(this.#config.dataDirectory, "mirror"));
+  }
+
   /**
    * Brings the locked data directory up to date from the disks, or prepares those for a new cluster.
    *
@@ -72,12 +77,14 @@ export class DiskSet {
       return false;
     }
     const isOtherCluster = newest.clusterId !== ownClusterId;
-    if (hasWorkingDirectory && isOtherCluster) await this.#clearWorkingDirectory();
-    const isBehind = isOtherCluster || newest.generation > (own?.generation ?? 0);
-    const copy = isBehind || !own ? newest : own;
     // An operator replaces a stolen authority by moving it away from the store.
     const has = (name: string) => existsSync(join(dataDirectory, name));
-    const isAuthorityReplaced = has("supernode/control/data.mdb") && !has(authorityDirectory);
+    const isAuthorityReplaced = !isOtherCluster && has("supernode/control/data.mdb") && !has(authorityDirectory);
+    const startsAnew =
+      hasWorkingDirectory && (isOtherCluster || (!isAuthorityReplaced && (await this.#wentBack(disks))));
+    if (startsAnew) await this.#clearWorkingDirectory();
+    const isBehind = isOtherCluster || startsAnew || newest.generation > (own?.generation ?? 0);
+    const copy = isBehind || !own ? newest : own;
     const isMissing = (name: string) => !has(name) && !(isAuthorityReplaced && dirname(name) === authorityDirectory);
     // The cluster's id comes last, so that an interrupted start does all this again.
     for (const [name, text] of Object.entries(copy.files).sort(([a], [b]) => +isId(a) - +isId(b))) {
@@ -121,6 +128,23 @@ export class DiskSet {
         this.#warn(disk.path, thrown, log);
       }
     });
+  }
+
+  /**
+   * Whether the disks were restored from a copy. The newer store of the working directory would then delete their
+   * buckets again. A commit goes to at least two disks, so all but one must lack it, and one alone proves nothing.
+   */
+  async #wentBack(disks: readonly DiskState[]): Promise<boolean> {
+    const own = await privateFile(join(this.#config.dataDirectory, "supernode", "control-copy", "rows"))
+      .read()
+      .catch(noop);
+    if (!own) return false;
+    const texts = await this.#onEach(disks, ({ path }) => privateFile(rowsOn(path)).read());
+    if (texts.includes(own)) return false;
+    // Loaded late, since the usual start has no need of the SuperNode's code.
+    const { compareCopies } = await import("@quorumfs/supernode/process");
+    const ages = texts.flatMap((text) => compareCopies(text ?? "", own) ?? []);
+    return ages.length >= Math.max(2, this.count - 1) && ages.every((age) => age < 0);
   }
 
   /** No disk has a copy: the machine is new, is from 0.3.0, or lacks all its disks. */
