@@ -68,8 +68,9 @@ const { values } = parseArgs({
   options: { suite: { type: "string", default: "short" }, only: { type: "string" }, help: { type: "boolean" } },
 });
 const steps = suites[values.suite];
-// A step that hangs must not hang the whole run. One in the background may have to wait for all others, which take an hour in soak.
-const stepTimeoutMs = (values.suite === "soak" ? 4 : 1) * 60 * 60_000;
+// A step that hangs must not hang the whole run. One in the background may have to wait for all others, which take an hour in
+// soak, or on slow processors.
+const stepTimeoutMs = (values.suite === "soak" ? 4 : 1.4) * 60 * 60_000;
 const chosen = values.only?.split(",") ?? Object.keys(steps);
 const unknown = chosen.filter((name) => !Object.hasOwn(steps, name));
 if (values.help || unknown.length > 0) {

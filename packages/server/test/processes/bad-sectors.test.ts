@@ -190,8 +190,8 @@ function spoilSector(place: string, { round, aimsAtTables }: { round: string; ai
 }
 
 const machines = [
-  { title: "stopped", isEncrypted: false, isKilled: false, rounds: isSoak ? 35 : 2 },
-  { title: "encrypted and killed", isEncrypted: true, isKilled: true, rounds: isSoak ? 30 : 2 },
+  { title: "stopped", isEncrypted: false, isKilled: false, rounds: isSoak ? 35 : 1 },
+  { title: "encrypted and killed", isEncrypted: true, isKilled: true, rounds: isSoak ? 30 : 1 },
   { title: "killed", isEncrypted: false, isKilled: true, rounds: isSoak ? 30 : 0 },
   { title: "encrypted and stopped", isEncrypted: true, isKilled: false, rounds: isSoak ? 30 : 0 },
 ].filter(({ rounds }) => rounds > 0);

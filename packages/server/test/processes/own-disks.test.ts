@@ -151,7 +151,7 @@ describe("four drives", () => {
   });
 
   // The last test of this group goes without disk2.
-  test.each(isSoak ? ["disk1", "disk2", "disk3", "disk4"] : ["disk1", "disk4"])(
+  test.each(isSoak ? ["disk1", "disk2", "disk3", "disk4"] : ["disk1"])(
     "without %s, a new container serves all objects and keys",
     (disk) =>
       without(disk, drives, async () => {
