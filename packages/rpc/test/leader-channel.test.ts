@@ -20,3 +20,13 @@ test.each(["SuperNode", "SuperNode of 0.1.0"])("a %s is found although a DataNod
   expect(channel.address).toBe(leader);
   channel.close();
 });
+
+test("a SuperNode that does not know its own address yet is still reached afterwards", async () => {
+  const clock = new VirtualClock();
+  const unary = async () => ({ leads: true, superNodes: { generation: 2, addresses: [""] } });
+  const network = { connect: () => ({ unary, close: () => undefined }) };
+  const channel = new LeaderChannel({ addresses: ["first", "second"], connection: {}, network, clock });
+  await clock.settle(channel.unary(AdminServiceService.getStatus, {}, { timeoutMs: 1000 }));
+  expect(channel.addresses).toEqual(["first", "second"]);
+  channel.close();
+});

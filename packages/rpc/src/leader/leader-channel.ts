@@ -67,7 +67,8 @@ export class LeaderChannel implements Channel {
 
   /** The addresses of all known SuperNodes. */
   get addresses(): readonly string[] {
-    return [...new Set([...this.#options.addresses, ...this.#learnedAddresses])];
+    // A SuperNode that has just been reseeded lists itself without an address until its first term.
+    return [...new Set([...this.#options.addresses, ...this.#learnedAddresses.filter((address) => address !== "")])];
   }
 
   /** Whether the cluster has, or has had, several SuperNodes. */
