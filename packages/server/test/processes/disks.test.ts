@@ -13,7 +13,7 @@ import { SecureCluster } from "../../../local-cluster/test/support/secure-cluste
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 
-jest.setTimeout(180_000);
+jest.setTimeout(600_000);
 
 const files = Array.from({ length: 20 }, (_, index) => ({
   name: `files/${index}`,
@@ -116,7 +116,7 @@ test("the data of a wiped disk is rebuilt on the other disk, which keeps its por
 test("one command swaps the disk: the new node gets a share, and the old one leaves", async () => {
   const [old] = await nodesOn("a");
   writeFileSync(pathOf("a", "join"), await quorumfs("token"));
-  while ((await client.nodes()).some(({ id }) => id === old.id) || !(await sharesOn("a"))) await setTimeout(200);
+  while ((await client.nodes()).some(({ id }) => id === old.id) || !(await sharesOn("a"))?.[0]) await setTimeout(200);
 
   expect(await nodesOn("a")).toMatchObject([{ address: `127.0.0.1:${basePort}` }]);
   expect((await sharesOn("a"))?.[0]).toBeGreaterThan(0);

@@ -169,7 +169,9 @@ test(
     // Without the store and its copy, it stops instead of founding a new cluster, and its advice works.
     for (const name of ["control", "control-copy"]) rmSync(machine("data", "supernode", name), { recursive: true });
     await launch(args).said("start once with --reseed-from");
+    expect(server?.stderr).toContain("needs its tls/ deleted");
     await stop();
+    rmSync(machine("data", "s3", "tls"), { recursive: true });
     await using admin = await start([...args, `--reseed-from=127.0.0.1:${port + 1}`]);
     await until("the files are back", async () => contentOf("old-0").equals((await admin.get("data/old-0")).content));
   },

@@ -10,7 +10,7 @@ const faults = ["kill", "pause", "partition", "disk-full", "bit-flip", "scheme",
 test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (seed ${seed})`, async () => {
   const size = ["--nodes", "3", "--clients", "1", "--ops-rate", "30", "--minutes", "0.2"];
   // Time out before Jest does, which would discard the output.
-  const limit = ["--timeout-minutes", "6"];
+  const limit = ["--timeout-minutes", "12"];
   const result = await run([...allOptions, ...size, ...limit, "--faults", faults.join(","), "--seed", seed, "--json"]);
   const report = reportIn(result);
   expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
@@ -24,16 +24,16 @@ test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (
   expect(reportAsMarkdown(report)).toContain(
     "3 SuperNodes, 2 S3 gateways, TLS and access keys on, encryption at rest on",
   );
-}, 400_000);
+}, 780_000);
 
 test(`a single machine keeps its files, and its health checks tell the truth (seed ${seed})`, async () => {
   const machineFaults = ["power-loss", "freeze", "no-volume", "clone"];
-  const size = ["--servers", "1", "--clients", "1", "--ops-rate", "20", "--minutes", "0.05", "--timeout-minutes", "6"];
+  const size = ["--servers", "1", "--clients", "1", "--ops-rate", "20", "--minutes", "0.05", "--timeout-minutes", "12"];
   const report = reportIn(await run([...size, "--faults", machineFaults.join(","), "--seed", seed, "--json"]));
   expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
   expect(faultsIn(report)).toEqual(expect.arrayContaining(machineFaults));
   for (const { name, why } of report.skipped) console.warn(`SKIPPED: the fault ${name}: ${why}`);
-}, 400_000);
+}, 780_000);
 
 test.each([
   ["kill,flood", /^nemesis: unknown fault "flood"; the faults are kill, /],

@@ -104,6 +104,7 @@ export function lostError(dataDirectory: string, what: string): QuorumError {
     `the SuperNode's store in ${dataDirectory} ${what}, and has no intact copy. The DataNodes' files are not affected. ` +
     `Restore that directory from a backup, or move ${storeName} and ${copyName} out of it, keep them, and start once ` +
     "with --reseed-from and the HOST:PORT of each DataNode, which brings back the buckets, but no keys or policies. " +
+    "A gateway then needs its tls/ deleted; first copy its file access-keys, from which RECOVERY.md restores the keys. " +
     "One of several SuperNodes needs only --join instead";
   return new QuorumError({ code: "corrupt", message });
 }
