@@ -243,7 +243,7 @@ function addressOf(id: number): string {
 function clusterOf(nodeCount: number, formed: boolean): Cluster {
   const nodes = Array.from({ length: nodeCount }, (_, index) => nodeOf(index + 1));
   const placed = nodes.map(({ id }) => ({ id: nodeId(id), zone: "", weight: 1 }));
-  const replicas = Math.min(3, nodeCount);
+  const replicas = formed ? Math.min(3, nodeCount) : 3;
   const quorums = { readQuorum: Math.min(2, replicas), writeQuorum: Math.min(2, replicas) };
   return {
     clusterId: "c",
