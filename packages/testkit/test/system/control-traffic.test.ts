@@ -19,8 +19,8 @@ test.each([3, 12])(
       await world.sleep(12_000);
       expect(beats).toEqual({ sent: 24 * nodes, answered: 0 });
       expect(bytes.dataNodes).toEqual(Array(4 * nodes).fill(10));
-      // Timers run a little late, so the last report may fall outside the twelve seconds.
-      expect([11, 12]).toContain(bytes.client.length);
+      // Timers and messages are a little late, so a report at either end may fall inside or outside the twelve seconds.
+      expect([11, 12, 13]).toContain(bytes.client.length);
       expect(Math.max(...bytes.client)).toBeLessThanOrEqual(15 * nodes + 3);
     }),
 );
