@@ -12,7 +12,7 @@ const mountsFile = "/proc/self/mountinfo";
  */
 export function onMountedVolume(config: ServerConfig): ServerConfig {
   const imagePaths = process.env[imageVolumesVariable]?.split(",") ?? [];
-  // Whoever names disks has chosen the paths.
+  // An operator who names disks has chosen the paths.
   if (imagePaths.length !== 2 || config.disks.length > 0) return config;
   const { dataDirectory, notice } = chooseVolume(config.dataDirectory, imagePaths, {
     mounts: existsSync(mountsFile) ? readFileSync(mountsFile, "utf8") : "",
