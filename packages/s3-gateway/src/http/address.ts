@@ -14,7 +14,7 @@ export interface Address {
 
 /**
  * @param domains in lower case; `BUCKET.DOMAIN` names a bucket
- * @throws S3Error `InvalidURI`, `KeyTooLongError`
+ * @throws S3Error `InvalidBucketName`, `InvalidURI`, `KeyTooLongError`
  */
 export function addressOf({ path, headers }: RequestHead, domains: readonly string[]): Address {
   const bucket = bucketOfHost(headers["host"] ?? "", domains);
@@ -24,6 +24,10 @@ export function addressOf({ path, headers }: RequestHead, domains: readonly stri
     return { bucket, key: keyOf(rest), isBucketInHost: true };
   }
   const slash = rest.indexOf("/");
+  // Some clients list the buckets at `//`. With more after it, the request is not meant for the service.
+  if (slash === 0 && rest !== "/") {
+    throw new S3Error("InvalidBucketName", "The path begins with two slashes, so it names no bucket. Remove one.");
+  }
   const name = decodePercent(slash < 0 ? rest : rest.slice(0, slash));
   return {
     bucket: name === "" ? undefined : name,

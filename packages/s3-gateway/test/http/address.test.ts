@@ -11,6 +11,7 @@ const of = (path: string, host = "127.0.0.1:9000") => {
 describe("the address of a request", () => {
   test.each([
     ["/", undefined, undefined],
+    ["//", undefined, undefined],
     ["/photos", "photos", undefined],
     ["/photos/", "photos", undefined],
     ["/photos//a", "photos", "/a"],
@@ -29,6 +30,10 @@ describe("the address of a request", () => {
     [".s3-uploads.localhost", ".s3-uploads"],
   ])("finds the bucket in the host name %s", (host, bucket) => {
     expect(of("/", host)).toEqual([bucket, undefined]);
+  });
+
+  test.each(["//photos/a", "//photos", "///"])("the path %s is refused, since its bucket has no name", (path) => {
+    expect(() => of(path)).toThrow(expect.objectContaining({ code: "InvalidBucketName" }));
   });
 
   test("limits a key to 1024 bytes", () => {
