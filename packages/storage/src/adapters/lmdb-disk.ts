@@ -55,6 +55,11 @@ export interface LmdbDiskOptions extends JournalOptions, DamageOptions {
   readonly onCommit?: (group: CommittedGroup) => void;
   /** Encrypts everything that is written from now on. `rewriteSome` encrypts the rest. */
   readonly keys?: DataKeys | undefined;
+  /**
+   * Tables to open for writing at once. LMDB does that on the main thread, so otherwise the first write to each would
+   * stop the whole process if the disk hangs by then.
+   */
+  readonly opensTables?: readonly string[];
 }
 
 /** Commits that shared one wait for the disk. */
@@ -92,6 +97,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     resumeRebuild(directory);
     tables = openTables({ directory, keys, log, rowChecks, onDamage });
     const start = replay(tables, { directory, keys, log });
+    tables.openForWriting?.(options.opensTables ?? []);
     const journal = new JournalFile(directory, options);
     // The directory entries must survive a crash too.
     syncDirectory(directory);

@@ -59,6 +59,8 @@ export interface Tables {
   apply(writes: readonly LmdbWrite[]): Promise<void>;
   /** Synchronous version of `apply`. */
   applySync(writes: readonly LmdbWrite[]): void;
+  /** Does now what the first write to each would do. An encrypted store has no need, since it keeps all in one table. */
+  openForWriting?(names: readonly string[]): void;
   /** Re-encrypts a batch of rows with the current data key; undefined when none are left. Only in encrypted stores. */
   rewriteSome?(): Promise<RewriteStep | undefined>;
   close(): Promise<void>;
@@ -134,6 +136,15 @@ export class LmdbTables implements Tables {
     this.#reader.refresh();
   }
 
+  openForWriting(names: readonly string[]): void {
+    const unopened = new Set(names.filter((name) => !this.#databases.has(name)));
+    for (const name of unopened) {
+      this.#databases.set(name, this.#root.openDB({ name, encoding: "binary", keyEncoding: "binary" }));
+    }
+    // Creating a table commits a transaction.
+    if (unopened.size > 0) this.#reader.refresh();
+  }
+
   /**
    * Durably replaces the file with that of a closed store that has the same rows, on the same volume. Reads and scans
    * go on meanwhile; writes must wait. If the rename fails, the old file stays in use. After any other error, all
@@ -183,12 +194,7 @@ export class LmdbTables implements Tables {
       const misplaced = this.#reader.checkForWrite(table, key, { isRemoval: !value });
       return misplaced ? [{ table, key: misplaced, value: undefined }] : [];
     });
-    // Creating a table commits a transaction, so the reader must be refreshed afterwards.
-    const unopened = new Set(writes.map(({ table }) => table).filter((name) => !this.#databases.has(name)));
-    for (const name of unopened) {
-      this.#databases.set(name, this.#root.openDB({ name, encoding: "binary", keyEncoding: "binary" }));
-    }
-    if (unopened.size > 0) this.#reader.refresh();
+    this.openForWriting(writes.map(({ table }) => table));
     return [...removals, ...writes];
   }
 

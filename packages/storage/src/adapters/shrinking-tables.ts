@@ -98,6 +98,10 @@ export class ShrinkingTables implements Tables {
     this.#original.applySync(writes);
   }
 
+  openForWriting(names: readonly string[]): void {
+    this.#original.openForWriting(names);
+  }
+
   /** Takes the next step, if shrinking is worthwhile and has room. Never rejects. @returns whether steps remain */
   shrinkSome(): Promise<boolean> {
     return this.#serialize(async () => {

@@ -19,6 +19,9 @@ import { doubtText } from "../spare-rows.js";
 /** The spare is read only after a loss, so its journal may grow for longer than the store's. */
 const settleMs = 10_000;
 
+/** The disk of the chunks may hang while the node goes on serving what its records hold. */
+const opensTables = ["records", "contents", "holdings", "node", "spare"];
+
 export interface SpareOptions {
   readonly dataDirectory: string;
   /** The name of the spare in `dataDirectory`. */
@@ -37,7 +40,8 @@ export function spareDirectoryAt({ dataDirectory, spareStore, keys, log }: Spare
   rmSync(removed, { recursive: true, force: true });
   return {
     exists: () => existsSync(directory),
-    open: (onDamage) => openLmdbDisk({ directory, keys, log, settleMs, rowChecks: voteRowChecks, onDamage }),
+    open: (onDamage) =>
+      openLmdbDisk({ directory, keys, log, settleMs, opensTables, rowChecks: voteRowChecks, onDamage }),
     remove() {
       if (existsSync(directory)) renameSync(directory, removed);
       syncDirectory(dataDirectory);
