@@ -18,7 +18,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
   },
   {
     rule: "1: a KEEP makes a missing chunk owed",
-    story: "full disk",
+    story: "refuses chunks",
     file: "datanode/src/store/chunks/retention/chunk-keeper.ts",
     find: "owed.onMissing(change, indexedKeyBytes(uploadKey, chunkIndex))",
     replace: "undefined",

@@ -123,6 +123,18 @@ export const stories = {
       assert.equal(pieces(disaster), 3 * names.length);
     }),
 
+  // A full disk also refuses votes, and then a comparison finds the chunks too.
+  "a node that votes but refuses chunks owes them without a comparison": () =>
+    play({ ...three, dataNode: { ...dataNode, compareEveryMs: 3_600_000 } }, async (disaster) => {
+      await create(disaster);
+      for (const name of names) await disaster.fs.put(`${name}.small`, Buffer.from(name));
+      await disaster.world.sleep(20_000);
+      disaster.node(3).volume.refusesFiles = true;
+      await fill(disaster);
+      await disaster.world.sleep(3000);
+      assert.equal((await syncOf(disaster, 3)).behindChunks, names.length, "nothing is owed");
+    }),
+
   "state shows all files that lack a copy, also if they are more than a node names at once": () =>
     play(three, async (disaster) => {
       const { fs } = disaster;
