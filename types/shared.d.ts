@@ -4288,11 +4288,10 @@ interface ConnectOptions {
    */
   readonly writeShards?: boolean;
   /**
-   * For gateways: repeats a put or delete without a condition that would end as `unknown_outcome` if, by the clocks,
-   * its file has not changed since the call began. If others have changed the file eight times, and its time is older
-   * all the same, the call takes effect twice. Default: false.
+   * For gateways: after the start and after each change of the cluster, reads the versions of the first 32 files before
+   * it writes them. Fewer writes then end as `unknown_outcome` during a rolling upgrade. Default: false.
    */
-  readonly trustsClocks?: boolean;
+  readonly readsFirst?: boolean;
 }
 /**
  * Connects to a cluster through its SuperNode, which is needed now and for administration, but not for reads and

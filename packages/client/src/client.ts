@@ -86,6 +86,7 @@ import { toCallOptions, checkTimeout } from "./operation/call-options.js";
 import type { Buckets, Checkup, Layout, QuorumFs, Scrub, Uploads } from "./quorumfs.js";
 import { attributesOf, checkPageSize, lockOf, mutationOf } from "./files/mutation-request.js";
 import { hedgesPerRead, RetryBudget } from "./retry/retry-budget.js";
+import { FirstLooks } from "./retry/first-looks.js";
 import { SeenVersions } from "./retry/seen-versions.js";
 import { DataNodes } from "./routing/data-nodes.js";
 import { type Lifecycle, lifecycleOf } from "./lifecycle/lifecycle.js";
@@ -118,7 +119,7 @@ export interface ClientOptions {
   readonly actsFor?: OperationDeps["actsFor"];
   readonly pinWrites: boolean;
   readonly writeShards?: boolean | undefined;
-  readonly trustsClocks?: boolean | undefined;
+  readonly readsFirst?: boolean | undefined;
   /** Called once when the client has closed. */
   readonly onClosed: () => Promise<void> | void;
 }
@@ -190,7 +191,7 @@ export class Client implements QuorumFs {
       deps: this.#deps,
       seen: new SeenVersions(),
       view,
-      trustsClocks: options.trustsClocks,
+      firstLooks: options.readsFirst ? new FirstLooks() : undefined,
     });
     this.#versions = new Versions(this.#calls, random);
     this.#transfers = new Transfers({

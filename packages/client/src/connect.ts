@@ -87,11 +87,10 @@ export interface ConnectOptions {
    */
   readonly writeShards?: boolean;
   /**
-   * For gateways: repeats a put or delete without a condition that would end as `unknown_outcome` if, by the clocks,
-   * its file has not changed since the call began. If others have changed the file eight times, and its time is older
-   * all the same, the call takes effect twice. Default: false.
+   * For gateways: after the start and after each change of the cluster, reads the versions of the first 32 files before
+   * it writes them. Fewer writes then end as `unknown_outcome` during a rolling upgrade. Default: false.
    */
-  readonly trustsClocks?: boolean;
+  readonly readsFirst?: boolean;
 }
 
 // Long enough for a cluster that was started a moment ago, short enough for a person who mistyped the address.
@@ -143,7 +142,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
     writeShards: options.writeShards,
-    trustsClocks: options.trustsClocks,
+    readsFirst: options.readsFirst,
     // Awaited, since a program that exits during a renewal would lose the only valid ticket.
     onClosed: () => closeLogin().finally(releaseProcess),
   });

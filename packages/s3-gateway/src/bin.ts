@@ -103,7 +103,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
     actsFor,
     pinWrites,
     writeShards: true,
-    trustsClocks: true,
+    readsFirst: true,
     chunkCache,
     // The temporary directory may be in memory.
     spillDirectory: dataDirectory,

@@ -1,5 +1,5 @@
 /** The file calls that take a single operation: validates their names and options, and converts their results. */
-import { checkManifest, type Manifest, parseFileName, parseVersionId, QuorumError } from "@quorumfs/core";
+import { noop, checkManifest, type Manifest, parseFileName, parseVersionId, QuorumError } from "@quorumfs/core";
 import {
   type ChangeVersionRequest,
   Consistency,
@@ -26,10 +26,10 @@ import type { Answer, OperationSpec, Request } from "../operation/operation-spec
 import { Operation } from "../operation/operation.js";
 import type { OperationDeps } from "../operation/operation-deps.js";
 import type { ReadOptions } from "../options.js";
+import type { FirstLooks } from "../retry/first-looks.js";
 import type { SeenVersions } from "../retry/seen-versions.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
 import { sha256, verifiedContent } from "./content-hash.js";
-import { runWithLateLook } from "./late-look.js";
 
 /** What a put stores: inline bytes or a manifest. */
 export type PutBody =
@@ -70,8 +70,8 @@ export type ChangedVersion = VoteInfo & { readonly file: FileInfo; readonly dele
 export interface FileCallsOptions {
   readonly deps: OperationDeps;
   readonly seen: SeenVersions;
-  /** See `late-look.ts`. */
-  readonly trustsClocks?: boolean | undefined;
+  /** Without it, no file is read before it is written. */
+  readonly firstLooks?: FirstLooks | undefined;
   /** @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close */
   readonly view: () => ClusterView;
 }
@@ -264,15 +264,21 @@ export class FileCalls {
   }
 
   #mutate<Result>(mutation: Mutation, spec: OperationSpec<Result> & Pick<PutCall, "signal">): Promise<Result> {
-    const { trustsClocks, deps } = this.#options;
-    if (!trustsClocks) return this.#run(spec);
-    return runWithLateLook({
-      mutation,
-      timeoutMs: spec.timeoutMs,
-      run: (timeoutMs) => this.#run(timeoutMs === spec.timeoutMs ? spec : { ...spec, timeoutMs }),
-      stat: (timeoutMs) => this.stat(spec.name, { timeoutMs, ...(spec.signal && { signal: spec.signal }) }),
-      clock: deps.clock,
-    });
+    const { firstLooks, view } = this.#options;
+    const isWorthALook = !mutation.mayHaveRun && firstLooks?.take(spec.name, view());
+    return isWorthALook ? this.#lookAndRun(spec) : this.#run(spec);
+  }
+
+  /** The read only notes the version. It needs no right of the user, and stays out of audit logs. */
+  async #lookAndRun<Result>(spec: OperationSpec<Result> & Pick<PutCall, "signal">): Promise<Result> {
+    const { deps, view } = this.#options;
+    const { name, timeoutMs, signal } = spec;
+    const { bucket } = parseFileName(name);
+    if (view().buckets.some((one) => one.name === bucket && one.audit !== "off")) return this.#run(spec);
+    const sinceMs = deps.clock.nowMs();
+    const own = new FileCalls({ ...this.#options, deps: { ...deps, actsFor: undefined } });
+    await own.stat(name, { timeoutMs: Math.ceil(timeoutMs / 2), ...(signal && { signal }) }).catch(noop);
+    return this.#run({ ...spec, timeoutMs: Math.max(1, Math.floor(timeoutMs - (deps.clock.nowMs() - sinceMs))) });
   }
 
   #run<Result>(spec: OperationSpec<Result>): Promise<Result> {

@@ -23,7 +23,7 @@ test(
 
     node.pause();
     const answer = put(object.Key);
-    await program.said(/operation\.retried .*put history\/often/);
+    await program.said(/operation\.retried .*(put|stat) history\/often/);
     node.resume();
     const { VersionId } = await answer;
 
