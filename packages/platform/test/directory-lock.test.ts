@@ -69,6 +69,14 @@ test("a kernel lock counts, although its holder's id means nothing here", () => 
   expect(readFileSync(path, "utf8")).toBe(line);
 });
 
+testOnLinux("a lock of the kind that Alpine takes is respected until the next boot", () => {
+  const boot = readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
+  writeFileSync(path, `1 - ${boot} flock 7 alpine-pod\n`);
+  expect(() => lockDirectory(directory)).toThrow("may be in use by process 7 on alpine-pod");
+  writeFileSync(path, "1 - an-earlier-boot flock 7 alpine-pod\n");
+  lockDirectory(directory)();
+});
+
 test("a copy of a locked directory is free", () => {
   const unlock = lockDirectory(join(directory, "data"));
   cpSync(join(directory, "data"), join(directory, "copy"), { recursive: true });

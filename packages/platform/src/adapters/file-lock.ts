@@ -16,7 +16,7 @@ import {
 import { resolve } from "node:path";
 import { tryKernelLock, tryRecordLock } from "./kernel-lock.js";
 import { isMissing } from "./local-error.js";
-import { type Holder, holderLine, holderOf, isHeldByProcessId } from "./lock-holder.js";
+import { type Holder, holderLine, holderOf, isHeldByProcessId, isOfOtherKind } from "./lock-holder.js";
 
 /** Another attempt is needed only if a holder has removed the file between our opening and our locking it. */
 const attemptsMax = 10;
@@ -31,7 +31,7 @@ export class LockHeld extends Error {
   readonly pid: number;
   /** Such as `process 7 on minio-5d8f`. */
   readonly holder: string;
-  /** False if a process has the id that an earlier release has written, but cannot be confirmed to be the holder. */
+  /** False if the holder that the file names may have ended: it ran an earlier release, or took another kind of lock. */
   readonly isCertain: boolean;
 
   constructor({
@@ -105,7 +105,7 @@ function openLocked(path: string, options: LockOptions): number {
 
 /** @returns false if the open file is no longer the one at the path */
 function claim(path: string, fd: number, { guardsData = false, witnesses = [] }: LockOptions): boolean {
-  const outcome = tryKernelLock(fd);
+  const { kind, outcome } = tryKernelLock(fd);
   if (outcome === "unsupported" && guardsData) {
     throw new Error(
       "its file system refuses locks, so nothing would keep a second process out; use a local disk, or enable locks",
@@ -114,9 +114,10 @@ function claim(path: string, fd: number, { guardsData = false, witnesses = [] }:
   if (!isAt(path, fd)) return false;
   const line = readLine(fd);
   const isHeld = outcome === "held" || witnesses.some(isLocked) ? "yes" : isHeldByProcessId(line);
-  if (isHeld !== "no") throw new LockHeld({ path, ...holderOf(line), isCertain: isHeld === "yes" });
+  if (isHeld !== "no" || (guardsData && isOfOtherKind(line, kind)))
+    throw new LockHeld({ path, ...holderOf(line), isCertain: isHeld === "yes" });
   try {
-    ftruncateSync(fd, writeSync(fd, holderLine({ hasKernelLock: outcome === "locked", guardsData }), 0));
+    ftruncateSync(fd, writeSync(fd, holderLine({ kind: outcome === "locked" ? kind : undefined, guardsData }), 0));
   } catch (error) {
     // A kernel lock holds without its line, for which a full volume has no room.
     if (outcome !== "locked") throw error;

@@ -11,6 +11,9 @@ import { isNodeError } from "./local-error.js";
 /** `unsupported`: the file system has no locks, or nothing on this machine can ask for one. */
 export type LockOutcome = "locked" | "held" | "unsupported";
 
+/** A lock of one kind does not keep out one of the other. */
+export type LockKind = "kernel-lock" | "flock";
+
 /** Takes the kind of lock that `fcntl` does, which also conflicts with LMDB's. @param fd open for writing */
 export function tryRecordLock(fd: number): LockOutcome {
   try {
@@ -31,7 +34,7 @@ export function tryFlockCommand(fd: number): LockOutcome {
 }
 
 /** Does not wait. @param fd open for writing */
-export function tryKernelLock(fd: number): LockOutcome {
+export function tryKernelLock(fd: number): { readonly kind: LockKind; readonly outcome: LockOutcome } {
   const outcome = tryRecordLock(fd);
-  return outcome === "unsupported" ? tryFlockCommand(fd) : outcome;
+  return outcome === "unsupported" ? { kind: "flock", outcome: tryFlockCommand(fd) } : { kind: "kernel-lock", outcome };
 }

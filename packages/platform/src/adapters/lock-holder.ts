@@ -1,11 +1,12 @@
 /**
- * The line in a lock file: `PID START BOOT kernel-lock PID HOST`. It names the holder for messages.
+ * The line in a lock file: `PID START BOOT KIND PID HOST`. It names the holder for messages.
  *
  * Releases up to 0.3.0 take no kernel lock. They write and read only the first three words: a process id, that
  * process's start time (ids are reused), and the machine's boot id. So we write those for them, and check theirs.
  */
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
+import type { LockKind } from "./kernel-lock.js";
 import { isNodeError } from "./local-error.js";
 
 export interface Holder {
@@ -14,20 +15,29 @@ export interface Holder {
   readonly host: string | undefined;
 }
 
-const marker = "kernel-lock";
 const unknown = "-";
 
-export function holderLine({ hasKernelLock, guardsData }: { hasKernelLock: boolean; guardsData: boolean }): string {
+export function holderLine({ kind, guardsData }: { kind: LockKind | undefined; guardsData: boolean }): string {
   // An earlier release in another container cannot see our process, and would take the lock over. It does see a
   // process 1, and stops if it cannot tell whether that is the holder.
   const forEarlierReleases = guardsData ? [1, unknown] : [process.pid, startTimeOf(process.pid)];
-  const ours = hasKernelLock ? [marker, process.pid, hostname()] : [];
+  const ours = kind ? [kind, process.pid, hostname()] : [];
   return `${[...forEarlierReleases, bootId(), ...ours].join(" ")}\n`;
 }
 
 export function holderOf(line: string): Holder {
   const [firstPid, , , kind, pid, host] = line.trim().split(" ");
-  return kind === marker ? { pid: Number(pid) || 0, host } : { pid: Number(firstPid) || 0, host: undefined };
+  return isLockKind(kind) ? { pid: Number(pid) || 0, host } : { pid: Number(firstPid) || 0, host: undefined };
+}
+
+/** Whether the line names a lock that ours does not meet, as between Alpine and Debian, taken since the last boot. */
+export function isOfOtherKind(line: string, ours: LockKind): boolean {
+  const [, , boot, kind] = line.trim().split(" ");
+  return isLockKind(kind) && kind !== ours && boot === bootId();
+}
+
+function isLockKind(word: string | undefined): word is LockKind {
+  return word === "kernel-lock" || word === "flock";
 }
 
 /**
