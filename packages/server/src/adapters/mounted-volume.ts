@@ -12,8 +12,9 @@ const mountsFile = "/proc/self/mountinfo";
  */
 export function onMountedVolume(config: ServerConfig): ServerConfig {
   const imagePaths = process.env[imageVolumesVariable]?.split(",") ?? [];
-  // An operator who names disks has chosen the paths.
-  if (imagePaths.length !== 2 || config.disks.length > 0) return config;
+  // Only the drives must last, and a disk has no room for a data directory beside its own.
+  const isOnDisks = config.areDisksDrives || config.disks.some((disk) => imagePaths.includes(disk));
+  if (imagePaths.length !== 2 || isOnDisks) return config;
   const { dataDirectory, notice } = chooseVolume(config.dataDirectory, imagePaths, {
     mounts: existsSync(mountsFile) ? readFileSync(mountsFile, "utf8") : "",
     user: process.getuid?.(),
