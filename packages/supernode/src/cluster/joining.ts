@@ -206,7 +206,7 @@ function checkSameNode(view: JoinView, existing: Member, request: JoinRequest): 
   if (evidence === undefined || (request.forgiven && !request.wentBack && isNewRun)) return;
   throw refuse(
     "permission_denied",
-    `node ${id} ${evidence}: it was restored from an older copy and may have lost votes; it has to join as a new node; leave chunks/ in place, which may hold last copies`,
+    `node ${id} ${evidence}: it was restored from an older copy and may have lost votes; it joins anew by itself once other nodes have its files; leave records/ and chunks/ in place, which may hold last copies`,
     "rolled_back",
   );
 }

@@ -237,7 +237,7 @@ export class Heartbeats {
       const fault = reportedFault ?? (to === "down" && this.#running.has(node) ? silenceFault : undefined);
       this.#healthEvents.changed(node, to, fault);
       if (state.healthOf(node) === to) continue;
-      log.info("node.health", { node, from, to, fault });
+      log.info("node.health", { node, from, to, ...(fault !== undefined && { fault }) });
       state.setHealth(node, to, clock.wallMs(), fault);
     }
   }
