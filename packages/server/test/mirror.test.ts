@@ -24,10 +24,11 @@ async function stepsFor(...states): Promise<string[]> {
   const steps: string[] = [];
   let text: string | undefined;
   const note = { read: async () => text, write: async (next: string) => void (text = next) };
-  for (const { events = [], risk, ...status } of states) {
+  for (const { events = [], writeQuorum = 2, risk, ...status } of states) {
     await new Mirror({ note, signal: new AbortController().signal, log: silentLog }).tend({
       status: async () => ({ replicas: 2, ...status }),
       events: async ({ kinds }) => ({ events: events.filter(({ kind }) => kinds.includes(kind)) }),
+      buckets: { list: async () => [{ writeQuorum }] },
       recovery: {
         status: async () => risk,
         plan: async () => harmless,
@@ -56,4 +57,13 @@ test.each(["node.restored", "store.rebuilt", "node.chunks-lost"])(
 
 test("lost records are not given up without an operator", async () => {
   expect(await stepsFor({ ...refilled, nodes: [node(1, "a", { lost: 1 }), node(3, "b")] })).toEqual([]);
+});
+
+test("a disk gets lost records back from the other only if that one is whole", async () => {
+  const damaged = { ready: true, nodes: [node(1, "a", { lost: 1 }), node(2, "b")] };
+  expect(await stepsFor({ ...damaged, events: [setback(1, "store.rebuilt")] })).toEqual(["finish"]);
+  expect(await stepsFor({ ...damaged, events: [setback(2)] })).toEqual([]);
+  expect(await stepsFor({ ...damaged, nodes: [node(1, "a", { lost: 1 }), node(2, "b", { lost: 1 })] })).toEqual([]);
+  expect(await stepsFor({ ...damaged, writeQuorum: 1 })).toEqual([]);
+  expect(await stepsFor({ ...damaged, ready: false })).toEqual([]);
 });

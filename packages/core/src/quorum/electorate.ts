@@ -6,6 +6,8 @@ export interface VoterGroup {
   readonly members: readonly NodeId[];
   readonly read: number;
   readonly write: number;
+  /** Promises needed, if not the usual number; see {@link repairVoters}. */
+  readonly promise?: number;
 }
 
 /**
@@ -38,6 +40,18 @@ export function transferVoters(joint: Electorate): Electorate {
   return { groups: [{ ...from, write: 0 }, to], members: joint.members };
 }
 
+/**
+ * The voters of a round that restores a damaged record. The damaged replica cannot promise, and in a group of two the
+ * other is no majority. But if W = 2, it has voted for every chosen value and is in every promise quorum, so its promise
+ * is enough. Both must still vote.
+ */
+export function repairVoters(voters: Electorate, damaged: NodeId): Electorate {
+  const [pair] = voters.groups;
+  if (isJoint(voters) || pair?.members.length !== 2 || pair.write !== 2) return voters;
+  const intact = { members: pair.members.filter((node) => node !== damaged), read: 1, write: 1 };
+  return { groups: [intact, { members: [damaged], read: 0, write: 1, promise: 0 }], members: voters.members };
+}
+
 /** Whether the partition moves, and every quorum is needed in two groups. */
 export function isJoint(voters: Electorate): boolean {
   return voters.groups.length > 1;
@@ -60,7 +74,7 @@ export function quorumSize(group: VoterGroup, kind: QuorumKind): number {
     case "write":
       return group.write;
     case "promise":
-      return Math.max(group.read, Math.floor(group.members.length / 2) + 1);
+      return group.promise ?? Math.max(group.read, Math.floor(group.members.length / 2) + 1);
   }
 }
 

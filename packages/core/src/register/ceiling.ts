@@ -14,8 +14,8 @@
  * from the records, so damage to a record does not affect it. If it is lost too, the replica keeps abstaining.
  *
  * A repair is thus an identity round that starts above the ceiling. It needs a full quorum of promises from the other
- * replicas, so repair is impossible if R = N, where the lost vote may have been the only one. If the others hold
- * nothing, the round writes a tombstone: returning to "no record" would mean forgetting again, and need its own proof.
+ * replicas, so repair is impossible if W = 1, where the lost vote may have been the only one, and if R = N > 2. If the
+ * others hold nothing, the round writes a tombstone: returning to "no record" would mean forgetting again, and need its own proof.
  * W = N is no obstacle, because the repairing vote counts like any other.
  *
  * Other damage is simpler. Content has its own checksum; a replica that has lost it keeps voting, and an identity round

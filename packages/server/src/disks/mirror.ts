@@ -2,6 +2,8 @@
  * Refills a swapped disk of two. One of two copies is no majority, so the cluster cannot replace the other by itself.
  * But every write has needed both, so a recovery loses nothing, unless the surviving disk has lost something since.
  *
+ * For the same reason, a disk that has lost a range of records may get it back from the other, if that one is whole.
+ *
  * A DataNode tells of such a loss only once, in an event, and events do not outlast a working directory. So the server
  * keeps a note of them, which is copied to the disks.
  */
@@ -32,26 +34,31 @@ export class Mirror {
     const { replicas, ready, change, nodes } = status;
     if (replicas !== 2) return;
     const risk = ready && !change ? await cluster.recovery.status({ signal }) : undefined;
+    const isSettled = ready && !change && !risk;
     // During a recovery, a disk is in sync only with the copy that was made from it.
-    const doubted = await this.#doubtedNode(cluster, status, { mayCatchUp: ready && !change && !risk });
-    if (risk && isHarmless(risk) && !doubted) await cluster.recovery.finish({ signal });
+    const doubted = await this.#doubtedNodes(cluster, status, { mayCatchUp: isSettled });
+    const hasRefilled = risk !== undefined && isHarmless(risk) && doubted.length === 0;
+    const hasLostRange = isSettled && doubted.length === 1 && Boolean(doubted[0]?.load?.damage.lost);
+    const mayRefillRanges =
+      hasLostRange && (await cluster.buckets.list({ signal })).every(({ writeQuorum }) => writeQuorum === 2);
+    if (hasRefilled || mayRefillRanges) await cluster.recovery.finish({ signal });
     const swapped = ready ? undefined : nodes.find((node) => isSwapped(node, nodes));
     if (!swapped) return;
     const plan = await cluster.recovery.plan([swapped.id], { signal });
     if (plan.partitionsWithoutSurvivor > 0 || !isHarmless(plan)) return;
     // Only the plan proves that the survivor has joined, which is when it tells of a setback.
-    const survivor = await this.#doubtedNode(cluster, await cluster.status({ signal }), { mayCatchUp: false });
+    const [survivor] = await this.#doubtedNodes(cluster, await cluster.status({ signal }), { mayCatchUp: false });
     if (survivor) return this.#warn(swapped, survivor);
     await cluster.recovery.start(plan, { signal });
     log.info("server.disk-recovered", { disk: swapped.disk, node: swapped.id });
   }
 
-  /** Brings the note up to date. @returns a running node that may lack acknowledged writes */
-  async #doubtedNode(
+  /** Brings the note up to date. @returns the running nodes that may lack acknowledged writes */
+  async #doubtedNodes(
     cluster: QuorumFs,
     { nodes }: ClusterStatus,
     { mayCatchUp }: { readonly mayCatchUp: boolean },
-  ): Promise<NodeInfo | undefined> {
+  ): Promise<readonly NodeInfo[]> {
     const { note, signal } = this.#options;
     const { events } = await cluster.events({ kinds: setbacks, signal });
     // A line for each node that has had a setback: NODE EVENT behind|whole
@@ -67,7 +74,7 @@ export class Mirror {
     });
     if (lines.join("") !== before) await note.write(lines.join(""));
     const isBehind = (id: number) => lines.some((line) => line.startsWith(`${id} `) && line.endsWith("behind\n"));
-    return nodes.find(({ id, state, load }) => state !== "down" && (isBehind(id) || Boolean(load?.damage.lost)));
+    return nodes.filter(({ id, state, load }) => state !== "down" && (isBehind(id) || Boolean(load?.damage.lost)));
   }
 
   #warn(swapped: NodeInfo, survivor: NodeInfo): void {

@@ -189,6 +189,32 @@ test("of two drives, an emptied one refills by itself", async () => {
   }
 });
 
+test("of two drives, one with bad sectors gets its records back from the other", async () => {
+  const names = Array.from({ length: 200 }, (_, index) => `needle-${100 + index}`);
+  await Promise.all(names.map((name) => cluster.put(`data/${name}`, name)));
+  for (const name of names) files.set(name, Buffer.from(name));
+  await stop();
+  const stores = await readdir(pathOf("mirror1"), { recursive: true });
+  const path = pathOf(
+    "mirror1",
+    stores.find((name) => /(^|\/)records\/data\.mdb$/.test(name)),
+  );
+  const bytes = await readFile(path);
+  // The first sector takes names with it. Behind the second name, only the record is damaged.
+  for (const { index } of bytes.toString("latin1").matchAll(/needle-150/g))
+    bytes.fill(0, index - (index % 512), index - (index % 512) + 512);
+  for (const { index } of bytes.toString("latin1").matchAll(/needle-250/g)) bytes.fill(0, index + 10, index + 14);
+  await writeFile(path, bytes);
+
+  await startAnew("mirror{1...2}");
+  await until("the store is rebuilt", async () => (await cluster.events({ kinds: ["store.rebuilt"] })).events[0]);
+  await until("nothing is lost", async () => (await cluster.nodes()).every(({ load }) => !load?.damage.lost));
+  await expectAllServed();
+  const listed: string[] = [];
+  for await (const { path } of cluster.list("data", { prefix: "needle-" })) listed.push(path);
+  expect(listed).toEqual(names);
+});
+
 describe("--disks with one copy, as 0.3.0 set it up", () => {
   const disks = () => ["a", "b", "c"].map((name) => pathOf(name));
   const args = () => ["--data-dir", pathOf("old"), "--disks", disks().join(","), "--allow-http"];

@@ -102,6 +102,8 @@ export class LostRecords {
     await replica.repair.forgetLostRanges();
     await integrity.repairRecords();
     this.#options.cluster.sendHeartbeatNow();
+    // Nothing was given up: the other replicas have what lay in the ranges.
+    if (!replica.repair.hasOnlyCopies) return;
     const fields = { files: files.length, ranges, by: describePrincipal(by) };
     events.notice(
       "loss.accepted",

@@ -18,6 +18,7 @@ import {
   type ReadingOutcome,
   type ReadingRequest,
   sameBallot,
+  repairVoters,
   transferVoters,
   type Value,
 } from "@quorumfs/core";
@@ -56,7 +57,7 @@ export interface CoordinatorOptions extends OperationContext {
 }
 
 /** A mutation, or an identity round. */
-type ChangeRequest = Omit<MutateRequest, "intent"> & { readonly intent: Intent };
+type ChangeRequest = Omit<MutateRequest, "intent"> & Pick<SettleRequest, "via"> & { readonly intent: Intent };
 
 const identityRoundParams = {
   condition: { kind: "none" },
@@ -249,8 +250,10 @@ export class Coordinator {
     const counterHint = replica.counterHint(bucket.id, path);
     const kept = this.#keptPromises.take(attempt.file, () => replica.registerHint(bucket.id, path));
     const seemsNew = !attempt.mayHaveRun && this.#seemsNew(attempt.file, place);
+    const isRepair = request.via === "repair" && place.voters.members.includes(self.id);
+    const voters = isRepair ? repairVoters(place.voters, self.id) : place.voters;
     return new Mutation({
-      voters: isTransfer ? transferVoters(place.voters) : place.voters,
+      voters: isTransfer ? transferVoters(place.voters) : voters,
       self: self.proposer,
       intent: intent.kind === "identity" ? { ...intent, transfer: isTransfer } : intent,
       // A lost file counts as one that exists, so that it can be deleted.

@@ -106,8 +106,10 @@ export interface SettleRequest extends FileRequest {
   /**
    * `transfer`: the round by which a node takes a file over, for which W votes of the new group suffice. If the
    * partition is not moving, it is an ordinary round; `place` shows which it was.
+   *
+   * `repair`: the round by which this node gets a damaged record back; see core's `repairVoters`.
    */
-  readonly via?: "transfer";
+  readonly via?: "transfer" | "repair";
   /** See {@link MutateRequest.replacesLost}. */
   readonly replacesLost?: boolean;
 }

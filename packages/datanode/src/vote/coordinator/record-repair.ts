@@ -90,7 +90,7 @@ export class RecordRepair {
     const { coordinator, clock } = this.#options;
     const deadlineMs = clock.nowMs() + roundTimeoutMs;
     return new Promise((resolve, reject) => {
-      coordinator.settle({ bucket, path, deadlineMs, orTombstone: true }, (error) => {
+      coordinator.settle({ bucket, path, deadlineMs, orTombstone: true, via: "repair" }, (error) => {
         if (error) reject(error);
         else resolve();
       });

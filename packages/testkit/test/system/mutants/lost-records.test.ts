@@ -6,9 +6,12 @@ import { stories } from "../lost-records/stories.js";
 const records = "datanode/src/store/records";
 const replica = "datanode/src/vote/replica";
 const plan = "datanode/src/rebuild/rebuild-plan.ts";
+const electorate = "core/src/quorum/electorate.ts";
 const inRange = [`${records}/file-table.ts`, "!bytes && this.lost.has(key.bytes)", "false"] as const;
 
 const mutants: Record<keyof typeof stories, readonly [file: string, find: string, replace: string]> = {
+  "one of two replicas gets a damaged record back from the other": [electorate, ", promise: 0", ""],
+  "one of two replicas is not trusted where the other may have voted alone": [electorate, " || pair.write !== 2", ""],
   "a lost file is not reported as absent": inRange,
   "the chunks of a lost file stay": inRange,
   "a listing does not pass over a lost file": [`${records}/range-reader.ts`, "request.skipsLost !== true", "false"],
