@@ -172,7 +172,9 @@ async function startRun(
   const ended = new Promise<RunEnd>((resolve) => (endRun = resolve));
   const spare = { dataDirectory: config.dataDirectory, spareStore, storesDirectory, store, keys: keyRing?.keys, log };
   const restored = await restoreIfLost(spare);
+  let node: DataNode | undefined;
   const disk = openLmdbDisk({
+    isOnlyCopy: () => node?.hasOnlyCopies ?? true,
     mayBlock: config.blockingJournal,
     isSuspect: (): boolean => volumes.records.isWriting,
     directIo: config.directIo,
@@ -200,7 +202,7 @@ async function startRun(
     await Promise.all([disk.close(), content.close()]);
   };
   try {
-    const node = await startDataNode({
+    const started = await startDataNode({
       config: config.node,
       network: grpcNetwork({ log, tls: certificate, socketDirectory: config.socketDirectory }),
       certificateId: certificate?.id,
@@ -234,11 +236,12 @@ async function startRun(
       onFatal: (error) => endRun({ kind: "failed", error }),
       onLeft: () => endRun({ kind: "left" }),
     });
+    node = started;
     await saveIdentityCopy({ disk, directory: join(storesDirectory, store), log });
-    onStarted(node);
-    page.requiresTls = () => node.tlsMode === "required";
+    onStarted(started);
+    page.requiresTls = () => started.tlsMode === "required";
     let closing: Promise<void> | undefined;
-    return { address: node.address, ended, close: () => (closing ??= node.close().then(closeStores)) };
+    return { address: started.address, ended, close: () => (closing ??= started.close().then(closeStores)) };
   } catch (error) {
     await closeStores();
     throw error;

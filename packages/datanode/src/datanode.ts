@@ -28,6 +28,7 @@ import { withMetadataApart } from "./serve/admission/load-meter.js";
 import { FileAudit, noteAuditChanges } from "./serve/audit/file-audit.js";
 import { holdsChunk } from "./serve/chunks/chunk-routes.js";
 import { Feed } from "./serve/feed/feed.js";
+import { noteLostJournal } from "./rebuild/lost-journal.js";
 import { Serving } from "./serve/serve.js";
 import { OwedFiles } from "./store/chunks/debts/owed-files.js";
 import { stopOnDiskFailure } from "./store/disk-failure.js";
@@ -52,6 +53,8 @@ export interface DataNode extends AsyncDisposable {
   readonly lostChunks: number;
   /** Whether it is still looking for {@link lostChunks}, as it does after a start with many chunks. */
   readonly isTakingInventory?: boolean;
+  /** Whether it holds files that no other node has. Known only with a `spareDirectory`. */
+  readonly hasOnlyCopies?: boolean;
   /** Lets running calls finish for a moment, then ends them. Idempotent. */
   close(): Promise<void>;
 }
@@ -100,6 +103,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const diskFault = () => diskWatch.fault;
 
   const commitsAtStart = disk.commits;
+  await noteLostJournal(disk);
   const local = await openLocalState({
     disk,
     version,
@@ -348,6 +352,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     address,
     get superNodes() {
       return cluster.superNodes;
+    },
+    get hasOnlyCopies() {
+      return spare?.isWanted ?? false;
     },
     get lostChunks() {
       return store.chunks.lostChunks;

@@ -39,7 +39,7 @@ export async function readinessObstacle(
   const emptyDown = await emptyDownNodes(cluster, status, shortTimeout);
   const countedNodes = status.nodes.filter((node) => !emptyDown.includes(node));
   const obstacles = countedNodes
-    .filter((node) => runsOnMachine(self, node) && !lacksOnlyCopies(status, node))
+    .filter((node) => runsOnMachine(self, node) && !lacksOnlyCopies(status, node) && !hasLostOnlyCopies(status, node))
     .flatMap((node) => obstacleOf(node)?.what ?? []);
   if (obstacles.length > 0) return `its DataNodes: ${obstacles.join("; ")}`;
   const displacedNode = countedNodes.find(isDisplaced);
@@ -62,6 +62,11 @@ export async function dataNodeObstacle(cluster: QuorumFs, nodes: readonly number
   // A node that refuses the key of the secret, as while that is being changed, does answer.
   const reasons = answers.flatMap(({ fault, error }) => fault ?? (error?.code === "unavailable" ? error.message : []));
   return reasons.length === answers.length ? `its DataNodes: ${reasons.join("; ")}` : undefined;
+}
+
+/** It cannot check the chunks of such files until an operator accepts the loss, and serves all others meanwhile. */
+function hasLostOnlyCopies({ replicas }: ClusterStatus, { state, load }: NodeInfo): boolean {
+  return replicas === 1 && state === "up" && Boolean(load?.damage.lost);
 }
 
 /** What erasure coding still has to do. `coding` is absent while no bucket uses it. */

@@ -14,7 +14,7 @@ export { openVolumeProbe, type VolumeProbe } from "./adapters/volume-probe.js";
 export type { DiskProbe } from "./content/disk-probe.js";
 export type { OpenDirectory } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";
-export { hasLostCommits, lostCommitsWrite } from "./journal/lost-commits.js";
+export { hasLostCommits, hasLostJournal, lostCommitsWrite } from "./journal/lost-commits.js";
 export {
   isInRange,
   joinedRanges,

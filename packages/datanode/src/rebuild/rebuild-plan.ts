@@ -20,8 +20,7 @@ import { formatWrite } from "../cluster/store-format.js";
 import { isIntact, openChunkRow, placeKey } from "../store/chunks/chunk-rows.js";
 import { Ceiling, ceilingWrite } from "../store/records/ceiling.js";
 import { Floors } from "../store/records/floors.js";
-import { LostRanges, lostTable } from "../store/records/lost-ranges.js";
-import { wholeRange } from "../store/records/record-key.js";
+import { everyKey, LostRanges, lostTable } from "../store/records/lost-ranges.js";
 import { voteRowChecks } from "../store/records/row-checks.js";
 import { type IdentityCopy, identityWrites } from "./identity-copy.js";
 
@@ -60,7 +59,7 @@ export function planRebuild(store: DamagedStore, identityCopy: IdentityCopy | un
   const isOnlyCopy = view !== undefined && assignmentsOf(view.layout).every(({ nodes }) => nodes.length <= 1);
   const { lostKeys, ranges } = lostRecordsOf(store);
   // If the list of lost ranges is damaged itself, any record may be lost.
-  const rangeWrites = new LostRanges(disk).add(hasLost(lostTable) ? [everything] : ranges, view?.buckets.keys());
+  const rangeWrites = new LostRanges(disk).add(hasLost(lostTable) ? [everyKey] : ranges, view?.buckets.keys());
   const isCeilingGuessed = !Ceiling.isStoredIn(disk) && ["records", "promises", "floors"].some(hasLost);
   const hasForgottenVotes = ranges.length > 0 || voteTables.some(hasLost) || isCeilingGuessed;
   const repairs = [
@@ -78,8 +77,6 @@ export function planRebuild(store: DamagedStore, identityCopy: IdentityCopy | un
   const areCommitsLost = store.areCommitsLost || (hasForgottenVotes && !isOnlyCopy);
   return { writes: writes(), areCommitsLost, lostKeys, lostRanges: ranges, isOnlyCopy, damage: store.damage };
 }
-
-const everything: LostRange = { start: wholeRange.start, end: undefined };
 
 function* keptRows(store: DamagedStore): Generator<{ table: string; key: Buffer; value: Buffer }> {
   // Without its stamps, readers of the change feed learn that they have missed changes.

@@ -48,6 +48,9 @@ interface Stored {
   readonly content?: Buffer;
 }
 
+/** All that was ever written, by name. */
+const written = new Map<string, Buffer[]>();
+
 const bytesOf = (text: string, length: number) =>
   createHash("shake256", { outputLength: length }).update(`${seed} ${text}`).digest();
 const draw = (text: string, below: number) => bytesOf(text, 4).readUInt32LE() % below;
@@ -113,6 +116,7 @@ async function fill(admin: QuorumFs): Promise<Stored[]> {
   await admin.keys.revoke("revoked");
   const put = async (name: string, bytes: number) => {
     const content = bytesOf(`${name} ${bytes}`, bytes);
+    written.set(name, [...(written.get(name) ?? []), content]);
     return { name, content, versionId: (await admin.put(name, content)).file.versionId };
   };
   const plain = range(340).map(async (index): Promise<Stored> => {
@@ -140,12 +144,16 @@ async function lossesOf(stored: readonly Stored[], flags: readonly string[]): Pr
   const failed: Stored[] = [];
   const wrong: string[] = [];
   const left = stored.values();
+  // Without the journal of a killed server, the last changes are undone, and nothing can tell which.
+  const mayBeOld = machine.server.stderr.includes("store.journal-lost");
+  const isOld = ({ name }: Stored, body: Buffer) => mayBeOld && written.get(name).some((one) => one.equals(body));
   const reader = async () => {
     for (const one of left) {
       const { status, body } = await s3("GET", one.versionId ? `${one.name}?versionId=${one.versionId}` : one.name);
       if (status === 500 && (!body || body.includes("damaged or lost"))) failed.push(one);
-      else if (one.content ? status !== 200 || !one.content.equals(body) : status !== 404)
-        wrong.push(`${one.name} ${one.versionId ?? ""}: ${status}, ${body.length} bytes`);
+      else if (one.content ? status === 200 && one.content.equals(body) : status === 404) continue;
+      else if (isOld(one, body) || (mayBeOld && one.versionId && status === 404)) failed.push(one);
+      else wrong.push(`${one.name} ${one.versionId ?? ""}: ${status}, ${body.length} bytes`);
     }
   };
   await Promise.all(range(32).map(reader));
@@ -240,6 +248,16 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       costs[aim.aimsAtTables ? "tables" : "records"].push(lost.length - inChunks);
       // An encrypted store loses a whole node of its tree.
       expect({ damage, isFew: lost.length <= (isEncrypted ? 100 : 10) }).toEqual({ damage, isFew: true });
+    },
+    timeoutMs,
+  );
+
+  (isKilled ? test : test.skip)(
+    "reports the writes that may have been in its journal, if that is gone",
+    async () => {
+      restore();
+      rmSync(inVolume("datanode/records/journal-0"));
+      await lossesAfter("without the journal");
     },
     timeoutMs,
   );

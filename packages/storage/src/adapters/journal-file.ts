@@ -5,6 +5,7 @@ import { alignedBuffer } from "@quorumfs/platform";
 import { isMissing, systemCodeOf } from "../content/system-error.js";
 import { BlockingCalls } from "../blocking-calls.js";
 import { frameAlign } from "../journal/frame.js";
+import { withParity } from "../journal/parity.js";
 import { writeAll } from "./node-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
 
@@ -34,6 +35,8 @@ export interface JournalOptions {
   readonly isSuspect?: () => boolean;
   /** Whether the journal bypasses the page cache where it can, which saves a third of the CPU time; default false. */
   readonly directIo?: boolean;
+  /** While this is true, each frame is followed by a block of parity, since no other store has its commits. */
+  readonly isOnlyCopy?: () => boolean;
 }
 
 type End = (error: unknown) => void;
@@ -50,10 +53,13 @@ export class JournalFile {
   #direct: { readonly files: Segments; readonly buffer: Uint8Array } | undefined;
   readonly #blocking: BlockingCalls | undefined;
   readonly #isSuspect: () => boolean;
+  readonly #isOnlyCopy: () => boolean;
   #current: 0 | 1 = 0;
   #offset = labelBytes;
 
-  constructor(directory: string, { mayBlock = false, isSuspect = () => false, directIo = false }: JournalOptions = {}) {
+  constructor(directory: string, options: JournalOptions = {}) {
+    const { mayBlock = false, isSuspect = () => false, directIo = false, isOnlyCopy = () => false } = options;
+    this.#isOnlyCopy = isOnlyCopy;
     this.#isSuspect = isSuspect;
     this.#blocking = mayBlock && usesDsync ? new BlockingCalls() : undefined;
     const flags = constants.O_RDWR | constants.O_CREAT | (usesDsync ? constants.O_DSYNC : 0);
@@ -77,8 +83,9 @@ export class JournalFile {
    *
    * @param onDurable runs first; what it throws fails the append
    */
-  append(frame: Buffer, onDurable: () => void = noop): Promise<void> {
+  append(bareFrame: Buffer, onDurable: () => void = noop): Promise<void> {
     const offset = this.#offset;
+    const frame = this.#isOnlyCopy() ? withParity(bareFrame, offset) : bareFrame;
     this.#offset += frame.length;
     return new Promise((resolve, reject) => {
       const fail: End = reject;

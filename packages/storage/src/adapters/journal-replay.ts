@@ -63,7 +63,7 @@ export function replay(
   if (areCommitsLost) {
     const reason = "a journal file is missing, empty or from another store, so the last commits may be lost";
     log?.error("store.journal-lost", { directory, reason });
-    writes.push({ ...lostCommitsWrite(tables, true), table: journalTable });
+    writes.push({ ...lostCommitsWrite(tables, "with their journal"), table: journalTable });
   }
   const opening = [metaWrite(meta, rows.id, id), metaWrite(meta, rows.labelled, salt), drainedWrite(meta, undefined)];
   if (keys) opening.push(metaWrite(meta, rows.dataKey, numberBytes(keys.current.number, 2)));

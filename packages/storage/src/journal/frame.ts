@@ -27,7 +27,7 @@ export const frameAlign = 4096;
 export const saltBytes = 8;
 
 const crcOffset = saltBytes;
-const lengthOffset = crcOffset + 4;
+export const lengthOffset = crcOffset + 4;
 const numberOffset = lengthOffset + 4;
 const tablesOffset = numberOffset + 6;
 const writesOffset = tablesOffset + 1;

@@ -9,12 +9,19 @@ import { SealedTable } from "../sealed-table.js";
 /** The journal's metadata. It is used as a `SealedTable`, which adds a checksum to each row; it does not encrypt. */
 export const journalTable = "quorumfs.journal";
 export const lostCommitsKey = Buffer.from("lost-commits");
+const withJournal = 2;
 
 export function hasLostCommits(disk: Pick<Disk, "table">): boolean {
   return new SealedTable(disk.table(journalTable)).get(lostCommitsKey) !== undefined;
 }
 
+/** Whether the mark was set because a file of the journal was gone. */
+export function hasLostJournal(disk: Pick<Disk, "table">): boolean {
+  return new SealedTable(disk.table(journalTable)).get(lostCommitsKey)?.[0] === withJournal;
+}
+
 /** The write that sets or clears the mark. */
-export function lostCommitsWrite(disk: Pick<Disk, "table">, areLost: boolean): TableWrite {
-  return new SealedTable(disk.table(journalTable)).write(lostCommitsKey, areLost ? Uint8Array.of(1) : undefined);
+export function lostCommitsWrite(disk: Pick<Disk, "table">, areLost: boolean | "with their journal"): TableWrite {
+  const mark = areLost ? Uint8Array.of(areLost === true ? 1 : withJournal) : undefined;
+  return new SealedTable(disk.table(journalTable)).write(lostCommitsKey, mark);
 }

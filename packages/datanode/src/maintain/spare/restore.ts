@@ -18,8 +18,8 @@ import { closeLostRun } from "../../cluster/identity.js";
 import { pagesOf } from "../../store/chunks/row-range.js";
 import { Ceiling } from "../../store/records/ceiling.js";
 import { Floors } from "../../store/records/floors.js";
-import { LostRanges } from "../../store/records/lost-ranges.js";
-import { bucketOfKey, keySeed, pathOfKey, wholeRange } from "../../store/records/record-key.js";
+import { everyKey, LostRanges } from "../../store/records/lost-ranges.js";
+import { bucketOfKey, keySeed, pathOfKey } from "../../store/records/record-key.js";
 import { encodeRecord } from "../../store/records/record.js";
 import { clusterIn, isLarge, nodeKeys, openWhole, parseState, stateKey } from "./spare-rows.js";
 
@@ -59,7 +59,7 @@ export async function restoreFromSpare(options: {
     ...nodeKeys.map((key) => node.write(key, spareNode.get(key))),
     ...new SealedTable(spare.table("holdings")).entries().map(({ key, value }) => holdings.write(key, value)),
     // Also in buckets that the spare has not heard of.
-    ...new LostRanges(disk).add([{ start: wholeRange.start, end: undefined }], undefined),
+    ...new LostRanges(disk).add([everyKey], undefined),
     ...ceiling.cover(counter),
     ...Array.from({ length: partitionCount }, (_, partition) => floors.raise(partition, counter)),
   ]);

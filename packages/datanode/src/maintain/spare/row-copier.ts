@@ -144,10 +144,11 @@ export class RowCopier {
     return outcome === "outdated" ? removal : [];
   }
 
+  /** Nodes that are joining do not count: nothing is chosen without this one until they have taken over. */
   #isOnlyCopy({ bucket: id, path }: DamagedFile): boolean {
     const { view } = this.#options.local.store;
     const bucket = view.buckets.get(id);
-    return bucket !== undefined && view.place(bucket, path)?.voters.members.length === 1;
+    return bucket !== undefined && view.place(bucket, path)?.voters.groups[0]?.members.length === 1;
   }
 }
 

@@ -112,6 +112,11 @@ export class SpareRecords implements RecordChanges {
     });
   }
 
+  /** Whether the node is the only voter of any partition. */
+  get isWanted(): boolean {
+    return this.#isWanted;
+  }
+
   /** Call it before the node joins, so that the spare knows of every run that the cluster has seen. Never rejects. */
   async open(): Promise<void> {
     this.#onView();
@@ -255,6 +260,8 @@ export class SpareRecords implements RecordChanges {
       // `permission_denied`: an earlier release has replaced the key, and has not known of the spare.
       if (code !== "corrupt" && code !== "permission_denied") throw thrown;
       this.#isDamaged = true;
+      // Nothing shows that the store has all that it holds.
+      this.#isAhead ||= code === "corrupt";
     }
     if (this.#isDamaged) {
       log.warn("spare-records.damaged", { reason: "they are written anew from the records" });

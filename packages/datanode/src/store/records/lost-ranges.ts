@@ -7,10 +7,12 @@
 import { Buffer } from "node:buffer";
 import type { BucketId, Disk, TableWrite } from "@quorumfs/core";
 import { joinedRanges, type LostRange, SealedTable } from "@quorumfs/storage";
-import { prefixRange } from "./record-key.js";
+import { prefixRange, wholeRange } from "./record-key.js";
 
 export const lostTable = "lost";
 const keyPrefix = Buffer.from("r");
+
+export const everyKey: LostRange = { start: wholeRange.start, end: undefined };
 
 export class LostRanges {
   readonly #table: SealedTable;
