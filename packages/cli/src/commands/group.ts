@@ -26,9 +26,11 @@ const set = command({
     const allow = listOf(values.allow) ?? before?.allow ?? [];
     const policies = listOf(values.policy) ?? before?.policies ?? [];
     const changed = await access.setGroup(name, { allow, policies, disabled: values.disabled }, options);
+    const disabled = values.disabled ?? before?.disabled ?? false;
     await context.printer.one(
-      { name, allow, policies, changed },
+      { name, allow, policies, ...(disabled && { disabled }), changed },
       factBlock(name, [
+        ["status", disabled ? ["disabled: its members are refused everything"] : []],
         ["allowed", allow],
         ["policy", policies],
       ]),

@@ -59,7 +59,8 @@ test("the manual's example is applied in a working order, and its export changes
 });
 
 test("a disabled group is exported as such, and only a file that says so enables it", async () => {
-  await run("group set staff --disabled");
+  expect(await run("group set staff --disabled")).toMatch(/status +disabled/);
+  expect(await run("group set staff")).toMatch(/status +disabled/);
   const exported = await run("export");
   expect(await apply(exported, " --prune")).toBe("nothing to change");
   expect(await apply("groups: [{name: staff}]")).toBe("nothing to change");
