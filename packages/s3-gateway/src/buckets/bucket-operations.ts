@@ -71,7 +71,7 @@ export async function createBucket(call: Call): Promise<Answer> {
   checkS3BucketName(bucket);
   const tags = tagsOfConfiguration(await call.readDocument({ bytesMax: documentBytesMax }));
   if (tags) checkChange(call, { tags }, "InvalidTag");
-  const settings = initialSettings(call);
+  const settings = await initialSettings(call);
   const isLocked = call.header("x-amz-bucket-object-lock-enabled")?.toLowerCase() === "true";
   await checkMayChange(call, {
     ...settings,
@@ -124,9 +124,19 @@ async function requireObjectLock({ fs, bucket }: Call, refusal: unknown): Promis
   if (!existing.objectLock) throw new S3Error("BucketAlreadyOwnedByYou", "The bucket exists, without Object Lock.");
 }
 
-function initialSettings(call: Call): BucketSettingsChange | undefined {
+async function initialSettings(call: Call): Promise<BucketSettingsChange | undefined> {
   const acl = call.header("x-amz-acl");
-  if (call.header("x-amz-object-ownership") !== "BucketOwnerEnforced") return isPublicAcl(acl) ? { acl } : undefined;
+  if (call.header("x-amz-object-ownership") !== "BucketOwnerEnforced") {
+    if (!isPublicAcl(acl)) return undefined;
+    // As for an object, an ACL that is ignored anyway does not keep its sender out.
+    const { access, bucket, knownBucket, context } = call;
+    const isHonored = knownBucket
+      ? (await context.settings.of(knownBucket)).honorsAcls
+      : context.settings.honorsAclsByDefault;
+    return isHonored || (await access.allows({ action: "s3:PutBucketAcl", bucket, facts: { acl } }))
+      ? { acl }
+      : undefined;
+  }
   if (isPublicAcl(acl))
     throw new S3Error("InvalidRequest", "BucketOwnerEnforced turns ACLs off, so the request cannot set one.");
   // If the gateway honors ACLs by default, the bucket needs a public access block to disable them.

@@ -2,7 +2,7 @@
  * An object's canned ACL, storage class and encryption. Each is stored as an attribute, omitted if it has the default
  * value.
  */
-import type { FileInfo } from "@quorumfs/client";
+import type { BucketInfo, FileInfo } from "@quorumfs/client";
 import { isPublicAcl, type PublicAcl, s3AclAttribute, s3EncryptionAttribute } from "@quorumfs/core";
 import { factsOfHeaders } from "../auth/authorize.js";
 import type { AnswerHeaders } from "../http/answer.js";
@@ -37,25 +37,39 @@ export async function optionAttributes(
   } = headers;
   checkStorageClass(bucket, storageClass);
   if (encryption !== undefined) requireEncryption(call);
-  if (isPublicAcl(acl)) {
-    const cachedSettings = await settings.of(bucket);
-    // As in S3, the bucket's ACL lets writers choose the ACL of what they upload.
-    const isPubliclyWritable = cachedSettings.honorsAcls && cachedSettings.settings.acl === "public-read-write";
-    const request = {
-      action: "s3:PutObjectAcl",
-      bucket: call.bucket,
-      path: key,
-      facts: factsOfHeaders(headers),
-    } as const;
-    if (!isPubliclyWritable || call.access.decideNow(request).outcome !== "not allowed")
-      await call.access.require(request);
-    await checkNotBlocked(call);
-  }
+  const keepsAcl = isPublicAcl(acl) && (await mayStoreAcl(call, bucket, { key, headers }));
   return {
-    ...(isPublicAcl(acl) && { [s3AclAttribute]: acl }),
+    ...(keepsAcl && { [s3AclAttribute]: acl }),
     ...classAttributeOf(storageClass),
     ...(encryption !== undefined && { [encryptionAttribute]: encryption }),
   };
+}
+
+/**
+ * Where ACLs are ignored, a caller who may not set one can still upload, as in MinIO. Its ACL is dropped, or it would
+ * open the object once the bucket honors ACLs.
+ *
+ * @throws S3Error `AccessDenied`
+ */
+async function mayStoreAcl(
+  call: Call,
+  bucket: BucketInfo,
+  { key, headers }: Pick<Call, "key"> & Pick<RequestHead, "headers">,
+): Promise<boolean> {
+  const { access, context } = call;
+  const { honorsAcls, settings } = await context.settings.of(bucket);
+  const request = {
+    action: "s3:PutObjectAcl",
+    bucket: call.bucket,
+    path: key,
+    facts: factsOfHeaders(headers),
+  } as const;
+  await checkNotBlocked(call);
+  if (!honorsAcls) return access.allows(request);
+  // As in S3, the bucket's ACL lets writers choose the ACL of what they upload.
+  if (settings.acl !== "public-read-write" || access.decideNow(request).outcome !== "not allowed")
+    await access.require(request);
+  return true;
 }
 
 /** @throws S3Error `InvalidRequest` */

@@ -131,7 +131,6 @@ describe("a policy", () => {
       await guest(operation, { ...input, CopySource: `${Bucket}/open/a` });
       await expect(guest(operation, { ...input, CopySource: `${Bucket}/secret` })).rejects.toMatchObject(denied);
     }
-    await expect(guest("PutObject", { Body: "b", ACL: "public-read" })).rejects.toMatchObject(denied);
     const deleted = await guest("DeleteObjects", { Delete: { Objects: [{ Key: "open/b" }, { Key: "secret" }] } });
     expect(deleted).toMatchObject({ Deleted: [{ Key: "open/b" }], Errors: [{ Key: "secret", Code: "AccessDenied" }] });
     await expect(gateway.s3("GetObject", { Bucket, Key: "open/a" }, "writer")).rejects.toMatchObject(denied);
@@ -159,8 +158,9 @@ describe("a policy", () => {
       for (const [name, value] of Object.entries({ ...fields, file: new Blob(["x"]) })) body.append(name, value);
       return (await gateway.anonymous(`POST /${Bucket}`, { body })).status;
     };
-    const forms = [{ key: "open/b" }, { key: "secret" }, { key: "open/b", acl: "public-read" }];
-    expect(await Promise.all(forms.map(post))).toEqual([204, 403, 403]);
+    const forms = [{ key: "open/b" }, { key: "secret" }, { key: "open/c", acl: "public-read" }];
+    expect(await Promise.all(forms.map(post))).toEqual([204, 403, 204]);
+    expect((await fs.stat(`${Bucket}/open/c`)).file.attributes).not.toHaveProperty(["s3:acl"]);
   });
 
   test("is refused if it cannot be enforced, or if the caller lacks a right that a policy could grant", async () => {
@@ -169,7 +169,8 @@ describe("a policy", () => {
     const typo = gateway.s3("PutBucketPolicy", { Bucket, Policy: Policy.replace("GetObject", "GetObjekt") });
     await expect(typo).rejects.toMatchObject({ name: "MalformedPolicy", message: expect.stringContaining("Action") });
     await expect(gateway.s3("PutBucketPolicy", { Bucket, Policy }, "creator")).rejects.toMatchObject(denied);
-    await expect(gateway.s3("CreateBucket", { Bucket, ACL: "public-read" }, "creator")).rejects.toMatchObject(denied);
+    await expect(honoring.s3("CreateBucket", { Bucket, ACL: "public-read" }, "creator")).rejects.toMatchObject(denied);
+    await gateway.s3("CreateBucket", { Bucket, ACL: "public-read" }, "creator");
     expect(await fs.buckets.settings(Bucket)).toMatchObject({ revision: 0 });
     await gateway.s3("PutBucketPolicy", { Bucket, Policy });
     await expect(gateway.s3("GetBucketPolicy", { Bucket }, "writer")).rejects.toMatchObject(denied);
@@ -200,6 +201,17 @@ describe("a canned ACL", () => {
     await s3("PutObjectAcl", { Bucket, Key: "open/a", ACL: "authenticated-read" });
     expect(await admitted(`GET /${Bucket}/open/a`, `GET /${Bucket}/secret`)).toEqual([`GET /${Bucket}/secret`]);
     await s3("HeadObject", { Bucket, Key: "open/a" }, "guest");
+  });
+
+  test("from a caller who may not set one is dropped where ACLs are ignored, and refused elsewhere", async () => {
+    const Bucket = await newBucket();
+    const Policy = policyOf(Bucket, "s3:PutObject", { AWS: "guest" });
+    await gateway.s3("PutBucketPolicy", { Bucket, Policy });
+    const upload = { Bucket, Key: "open/b", Body: "b", ACL: "public-read" };
+    await gateway.s3("PutObject", upload, "guest");
+    expect((await fs.stat(`${Bucket}/open/b`)).file.attributes).not.toHaveProperty(["s3:acl"]);
+    await gateway.s3("PutPublicAccessBlock", { Bucket, PublicAccessBlockConfiguration: { IgnorePublicAcls: false } });
+    await expect(gateway.s3("PutObject", upload, "guest")).rejects.toMatchObject(denied);
   });
 
   test("makes the status of a bucket without a policy public, where it is honored", async () => {
