@@ -1,6 +1,6 @@
 /** MinIO's root user is the access key `root`, with every right. */
-import type { QuorumFs } from "@quorumfs/client";
-import { checkKeyPair, invalidArgument, type Log, QuorumError } from "@quorumfs/core";
+import type { AccessKeyInfo, QuorumFs } from "@quorumfs/client";
+import { checkKeyPair, invalidArgument, type KeyPair, type Log, QuorumError } from "@quorumfs/core";
 import { Secret } from "@quorumfs/service/settings";
 import type { Variables } from "./variables.js";
 
@@ -64,6 +64,15 @@ export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log):
     return;
   }
   try {
+    // They go first, so that a crash cannot leave them working.
+    const accounts = all.filter(({ parent, enabled }) => parent === keyName && enabled);
+    if (accounts.length > 0 && (await isOtherRoot(keys, existing, pair))) {
+      for (const { name } of accounts) await keys.disable(name);
+      log.warn("server.accounts-disabled", {
+        keys: accounts.map(({ name }) => name).join(),
+        reason: "they belong to the earlier root user; check for other keys that it has made with `quorumfs key list`",
+      });
+    }
     await keys.set(keyName, { allow, pair, expiresAt: "never" });
   } catch (thrown) {
     const { code, message } = QuorumError.from(thrown);
@@ -72,4 +81,12 @@ export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log):
     return refuse(message);
   }
   if (existing.enabled !== root.isEnabled) await keys[root.isEnabled ? "enable" : "disable"](keyName);
+}
+
+/** As in MinIO, a new password keeps the root user's service accounts. But anybody could use the default one. */
+async function isOtherRoot(keys: QuorumFs["keys"], { pairs }: AccessKeyInfo, pair: KeyPair): Promise<boolean> {
+  if (pairs.every(({ accessKey }) => accessKey !== pair.accessKey)) return true;
+  if (pair.accessKey !== byDefault || pair.secretKey === byDefault) return false;
+  const { changed } = await keys.set(keyName, { pair: { ...pair, secretKey: byDefault }, dryRun: true });
+  return changed.length === 0;
 }

@@ -227,6 +227,25 @@ test("one machine of several that has no root user in its settings leaves the cl
   expect(key?.pairs.map(({ accessKey }) => accessKey)).toEqual([root.accessKey]);
 });
 
+test("the root user's service accounts outlive a new password, but not a new name or the default password", async () => {
+  await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+  await cluster.keys.create("deputy", { parent: "root" });
+  const survives = async (accessKey: string, password: string) => {
+    await cluster.keys.enable("deputy");
+    await setRootUser(
+      cluster,
+      { accessKey, secretKey: new Secret(password), isEnabled: true, isDefault: false },
+      silentLog,
+    );
+    return (await cluster.keys.list()).find(({ name }) => name === "deputy")?.enabled;
+  };
+  expect(await survives(root.accessKey, "third password")).toBe(true);
+  expect(await survives("minioadmin", "minioadmin")).toBe(false);
+  expect(await survives("minioadmin", "minioadmin")).toBe(true);
+  expect(await survives("minioadmin", "a real password")).toBe(false);
+  expect(await survives("minioadmin", "another password")).toBe(true);
+});
+
 test("the root user is disabled if the settings say so, or if the cluster refuses its name or password", async () => {
   await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
   const isEnabledWith = async (accessKey: string, isEnabled = true) => {
