@@ -2127,7 +2127,7 @@ interface AccessKeys {
    * Creates a key. Its secret is in the result; {@link list} does not return it. The key `anonymous` stands for
    * requests without a key; it can be allowed to `read` and `list` in explicitly named buckets.
    *
-   * @param name 1 to 64 letters, digits and `. _ @ -`, with a letter or digit first
+   * @param name 1 to 64 letters, digits and `. _ @ + -`, with a letter or digit first
    * @throws QuorumError `invalid_argument`, `precondition_failed` if the name or the pair is already taken
    */
   create(name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey>;

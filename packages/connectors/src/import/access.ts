@@ -7,13 +7,15 @@ import { createHmac, hash } from "node:crypto";
 import type { ExportedAccessKey, GroupInfo } from "@quorumfs/client";
 import {
   anonymousName,
-  checkKeyName,
   checkKeyPair,
   compileStoredPolicy,
+  isKeyName,
+  isStandIn,
   type KeyPair,
   minioPolicies,
   noop,
   QuorumError,
+  standInName,
 } from "@quorumfs/core";
 import { type Destination, isSame, type Item, type Ledger } from "./ledger.js";
 import type { MinioAccounts, MinioServiceAccount, MinioUser } from "./minio-accounts.js";
@@ -167,7 +169,7 @@ class AccountPlanner {
     const usesName = [...policies, ...groups.flatMap((group) => group.policies)].some((policy) =>
       callerName.test(this.#policies.get(policy)?.text ?? ""),
     );
-    const doubt = name !== accessKey && usesName;
+    const doubt = !keepsUserName(name, accessKey) && usesName;
     if (enabled && doubt) say("it is disabled, because its policies depend on its name");
     const key = {
       name,
@@ -191,7 +193,7 @@ class AccountPlanner {
       return false;
     }
     const limit = policy === undefined ? undefined : (accountPolicyOf(policy, say) ?? policyRefusingAll);
-    const isInDoubt = parent !== account.parent && callerName.test(limit ?? "");
+    const isInDoubt = !keepsUserName(parent, account.parent) && callerName.test(limit ?? "");
     if (account.enabled && isInDoubt) say("it is disabled, because its policy depends on the name of its user");
     const key = {
       name: this.#keyName(accessKey, say),
@@ -316,12 +318,16 @@ class AccountPlanner {
     const isOwn = (one: string) => this.#options.ledger.has(`${kind}/${one}`);
     let other = otherName(name);
     while (!isOwn(other) && !isFree(other)) other = otherName(other);
-    const isValid = isValidName(name);
+    const isValid = isKeyName(name);
     const isRoot = kind === "key" && name === rootName;
     if (isValid && !isRoot && !isOwn(other) && (isOwn(name) || isFree(name))) return name;
     say(`it is named ${other} here, because its name is ${isValid ? "taken" : "not a valid one"}`);
     return other;
   }
+}
+
+function keepsUserName(name: string, accessKey: string): boolean {
+  return name === accessKey || isStandIn({ name, accessKey });
 }
 
 function isBuiltIn(name: string, document: unknown): boolean {
@@ -339,19 +345,7 @@ function isValidPair(pair: KeyPair, say: Say): boolean {
   }
 }
 
-function isValidName(name: string): boolean {
-  try {
-    return checkKeyName(name) === name;
-  } catch {
-    return false;
-  }
-}
-
 /** Always the same for one name, and different for two. */
 function otherName(name: string): string {
-  const readable = name
-    .replaceAll(/[^\w.@-]+/g, "-")
-    .replace(/^[\W_]+/, "")
-    .slice(0, 50);
-  return `${readable || "minio"}-${hash("sha256", name).slice(0, 8)}`;
+  return standInName(name, hash("sha256", name));
 }

@@ -2,7 +2,7 @@
  * Turns another store's policies into ones that allow no more here. An Allow that we cannot enforce is left out as a
  * whole, which only takes rights away. A Deny is never left out: in its place, everything is refused.
  */
-import { compilePolicy, fromMinioPolicy, invalidArgument, isRecord } from "@quorumfs/core";
+import { compilePolicy, fromMinioPolicy, invalidArgument, isBasicPolicy, isRecord } from "@quorumfs/core";
 import { reasonOf, type Say } from "./remark.js";
 
 type Statement = Readonly<Record<string, unknown>>;
@@ -30,8 +30,7 @@ export function accountPolicyOf(document: unknown, say: Say): string | undefined
       (one) => fromMinioPolicy(policyOf([one])),
       say,
     );
-    const translated = statements.flatMap(withVersionActions);
-    return translated.length === 0 ? undefined : fromMinioPolicy(policyOf(translated));
+    return statements.length === 0 ? undefined : fromMinioPolicy(policyOf(statements));
   } catch (thrown) {
     say(`whoever has this policy is refused everything until you rewrite it, because ${reasonOf(thrown)}`);
     return policyRefusingAll;
@@ -73,13 +72,13 @@ export function minioBucketPolicyOf(text: string, bucket: string, say: Say): str
     const forEverybody = all.filter(({ Principal }) => namesIn(Principal).includes("*"));
     if (forEverybody.length < all.length)
       say("its policy's statements for named users are left out, as MinIO ignores them");
-    let statements = enforceable(forEverybody, (one) => check([one]), say);
+    const statements = enforceable(forEverybody, (one) => check([one]), say);
     if (statements.length === 0) return undefined;
-    if (statements.every(isPlainlyPublic)) {
-      say("what its policy allows without a key is allowed with any key too, but not on older versions");
-    } else statements = statements.flatMap(withVersionActions).map(onlyWithoutKey);
-    check(statements);
-    return policyOf(statements);
+    const isPlain = isBasicPolicy(policyOf(statements), bucket);
+    const policy = isPlain ? policyOf(statements) : fromMinioPolicy(policyOf(statements.map(onlyWithoutKey)), bucket);
+    compilePolicy(policy, { title, bucket });
+    if (isPlain) say("what its policy allows without a key is allowed with any key too, but not on older versions");
+    return policy;
   } catch (thrown) {
     say(`it gets no policy, so callers without a key are refused, because ${reasonOf(thrown)}`);
     return undefined;
@@ -88,11 +87,6 @@ export function minioBucketPolicyOf(text: string, bucket: string, say: Say): str
 
 function namesIn(principal: unknown): string[] {
   return [isRecord(principal) ? principal["AWS"] : principal].flat().map(String);
-}
-
-function isPlainlyPublic({ Effect, Condition = {} }: Statement): boolean {
-  const keys = Object.values(Object(Condition) as object).flatMap((values) => Object.keys(Object(values) as object));
-  return Effect === "Allow" && keys.every((key) => key === "s3:prefix");
 }
 
 function onlyWithoutKey(statement: Statement): Statement {
@@ -116,33 +110,6 @@ function enforceable(statements: readonly Statement[], check: (one: Statement) =
       return false;
     }
   });
-}
-
-/** MinIO decides a request for a version by the action for the file. We have an action of its own, as AWS has. */
-const versionActions = new Map([
-  ["s3:GetObject", "s3:GetObjectVersion"],
-  ["s3:GetObjectVersion", "s3:GetObject"],
-  ["s3:DeleteObject", "s3:DeleteObjectVersion"],
-  ...["Get", "Put", "Delete"].map((verb) => [`s3:${verb}ObjectTagging`, `s3:${verb}ObjectVersionTagging`] as const),
-]);
-/** There, a Deny of ListBucket does not stop a listing of versions. */
-const allowedVersionActions = new Map([...versionActions, ["s3:ListBucket", "s3:ListBucketVersions"]]);
-/** In MinIO, these allow nothing by themselves. */
-const idleAction = /^s3:(DeleteObjectVersion|\w+ObjectVersionTagging)$/;
-
-function withVersionActions(statement: Statement): Statement[] {
-  const element = statement["Action"] === undefined ? "NotAction" : "Action";
-  const allows = (statement["Effect"] === "Allow") === (element === "Action");
-  const given = [statement[element]].flat().map(String);
-  const patterns = given.filter((action) => !(allows && element === "Action" && idleAction.test(action)));
-  const expressions = patterns.map(
-    (pattern) => new RegExp(`^${pattern.replaceAll(/[^\w:*]/g, ".").replaceAll(/\*+/g, ".*")}$`),
-  );
-  const isNamed = (action: string) => expressions.some((expression) => expression.test(action));
-  const added = [...(allows ? allowedVersionActions : versionActions)].flatMap(([action, implied]) =>
-    isNamed(action) && !isNamed(implied) ? implied : [],
-  );
-  return patterns.length === 0 ? [] : [{ ...statement, [element]: [...patterns, ...added].sort() }];
 }
 
 /** MinIO keeps lists as sets, and returns them in another order each time. */

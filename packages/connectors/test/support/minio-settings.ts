@@ -32,7 +32,10 @@ export function statement(Effect: string, action: string, resource: string, more
 }
 
 /** Runs `mc` with the store as the alias `m`. An argument that is a list of statements becomes a file with that policy. */
-export async function mc({ url, environment }: OtherStore, ...args: (string | readonly object[])[]): Promise<string> {
+export async function mc(
+  { url, environment }: Pick<OtherStore, "url" | "environment">,
+  ...args: (string | readonly object[])[]
+): Promise<string> {
   const directory = await temporaryDirectory("quorumfs-mc-");
   try {
     const file = join(directory.path, "policy.json");

@@ -13,10 +13,11 @@ import {
   type Clock,
   type KeyPair,
   type Log,
+  plaintextSuffix,
   QuorumError,
   type Random,
 } from "@quorumfs/core";
-import { type Fields, Refusal } from "@quorumfs/service/http";
+import { type Fields, isEncrypted, Refusal } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
 import { newCookie, readCookie } from "./cookie.js";
@@ -57,8 +58,7 @@ export class KeyAuthentication implements Authentication {
   }
 
   sessionOf(request: IncomingMessage): Session | undefined {
-    // Never from a header, which the browser's user could choose. A socket that is closed already has no address.
-    const address = request.socket.remoteAddress;
+    const address = addressOf(request);
     return address === undefined ? undefined : this.#sessions.get(readCookie(request) ?? "")?.at(address);
   }
 
@@ -69,7 +69,7 @@ export class KeyAuthentication implements Authentication {
     const key = this.#keys.get(idOf(pair)) ?? this.#addKey(pair);
     key.pendingLogins += 1;
     try {
-      if (!(await key.viewerAt(request.socket.remoteAddress ?? "").isAccepted())) {
+      if (!(await key.viewerAt(addressOf(request) ?? "").isAccepted())) {
         throw new Refusal(
           403,
           "permission_denied",
@@ -235,6 +235,15 @@ class CookieSession {
     this.#onEnded();
     for (const listener of [...this.#listeners]) listener();
   }
+}
+
+/**
+ * The browser's address, and whether it uses TLS, as the cluster is told. Never from a header, which the browser's user
+ * could choose. A socket that is closed already has no address.
+ */
+function addressOf(request: IncomingMessage): string | undefined {
+  const { remoteAddress } = request.socket;
+  return remoteAddress === undefined || isEncrypted(request) ? remoteAddress : remoteAddress + plaintextSuffix;
 }
 
 /**

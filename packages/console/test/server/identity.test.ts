@@ -243,3 +243,31 @@ test("a bucket's page and the list of buckets understand a policy with patterns 
     restricted: true,
   });
 });
+
+test("a Deny on aws:SecureTransport goes by the browser's connection", async () => {
+  await cluster.admin.buckets.create("sealed");
+  const all = { Action: "s3:*", Resource: "arn:aws:s3:::sealed*" };
+  const Condition = { Bool: { "aws:SecureTransport": "false" } };
+  await cluster.admin.access.setPolicy(
+    "tls",
+    policyOf({ Effect: "Allow", ...all }, { Effect: "Deny", ...all, Condition }),
+  );
+  const { accessKey, secretKey } = await cluster.admin.keys.create("careful", { policies: ["tls"] });
+  const upload = async (url: string) => {
+    const options = { ca: cluster.authority, headers: { "Content-Type": "application/json" } };
+    const login = await ask(url, "/api/login", {
+      ...options,
+      method: "POST",
+      body: JSON.stringify({ accessKey, secretKey }),
+    });
+    const headers = { Cookie: login.headers["set-cookie"][0].split(";")[0] };
+    return (
+      await ask(url, "/api/files/content?bucket=sealed&path=a", { ...options, method: "PUT", headers, body: "x" })
+    ).status;
+  };
+  await until(
+    "an upload with TLS succeeds",
+    async () => (await upload(cluster.url.replace("http:", "https:"))) === 200,
+  );
+  expect(await upload(cluster.url)).toBe(403);
+});

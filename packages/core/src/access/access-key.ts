@@ -6,7 +6,7 @@ import { type AccessRule, everyBucket, formatAccessRule } from "./access-rule.js
 /** The key name whose rules apply to requests without a key. */
 export const anonymousName = "anonymous";
 
-const namePattern = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
+const namePattern = /^[A-Za-z0-9][A-Za-z0-9._@+-]{0,63}$/;
 // Other stores issue keys of 3 to 32 characters. `=`, `/`, `:` and `,` are excluded: they delimit the key in a
 // signature.
 const accessKeyPattern = /^[\w.~@+!#$%&*?^|()[\]{}-]{3,128}$/;
@@ -35,7 +35,7 @@ export function sessionRevocationName(target: { session: string } | { role: stri
 }
 
 export function isSessionRevocation(name: string): boolean {
-  return /^(session:ASIA[A-Z2-7]{16}|person:[A-Za-z0-9._@-]{1,64}\/\P{Cc}{1,255})$/u.test(name);
+  return /^(session:ASIA[A-Z2-7]{16}|person:[A-Za-z0-9._@+-]{1,64}\/\P{Cc}{1,255})$/u.test(name);
 }
 
 export function newKeyPair(random: Random): KeyPair {
@@ -56,11 +56,33 @@ function randomText(random: Random, letters: string, length: number): string {
   return Array.from({ length }, (_, index) => letter(index)).join("");
 }
 
+export function isKeyName(name: string): boolean {
+  return namePattern.test(name);
+}
+
+/**
+ * A valid name in place of one of MinIO's.
+ *
+ * @param hash of that name, in hexadecimal, so that two names never get the same
+ */
+export function standInName(name: string, hash: string): string {
+  const readable = name
+    .replaceAll(/[^\w.@-]+/g, "-")
+    .replace(/^[\W_]+/, "")
+    .slice(0, 50);
+  return `${readable || "minio"}-${hash.slice(0, 8)}`;
+}
+
+/** Whether a key has this name only because its access key is no valid one. Policies then know it by the access key. */
+export function isStandIn({ name, accessKey }: { readonly name: string; readonly accessKey: string }): boolean {
+  return !isKeyName(accessKey) && name === standInName(accessKey, name.slice(-8));
+}
+
 /** @throws QuorumError `invalid_argument` */
 export function checkKeyName(name: string, kind = "key"): string {
   if (namePattern.test(name)) return name;
   throw invalidArgument(
-    `${kind} name ${JSON.stringify(name.slice(0, 80))} is not valid; use 1 to 64 letters, digits and . _ @ -, ` +
+    `${kind} name ${JSON.stringify(name.slice(0, 80))} is not valid; use 1 to 64 letters, digits and . _ @ + -, ` +
       "with a letter or digit first",
   );
 }

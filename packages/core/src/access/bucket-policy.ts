@@ -81,7 +81,8 @@ export function parsePolicy(policy: string, bucket: string): Grant[] {
 export function isBasicPolicy(policy: string, bucket: string): boolean {
   try {
     parsePolicy(policy, bucket);
-    return !policy.startsWith("\uFEFF");
+    // Release 0.2.0 knows neither of these.
+    return !/^\uFEFF|"ID"\s*:/.test(policy);
   } catch {
     return false;
   }
@@ -121,7 +122,7 @@ function isPolicyForEverybody(policy: string, bucket: string): boolean {
 
 function statementsOf(policy: string): unknown[] {
   if (policy.length > policyLengthMax) throw policyError(`is longer than ${policyLengthMax} characters`);
-  const { Version = "2012-10-17", Statement = [] } = fieldsOf(parseJson(policy), ["Version", "Id", "Statement"]);
+  const { Version = "2012-10-17", Statement = [] } = fieldsOf(parseJson(policy), ["Version", "Id", "ID", "Statement"]);
   if (Version !== "2012-10-17" && Version !== "2008-10-17") throw unsupported("the Version", Version, "2012-10-17");
   const statements = [Statement].flat();
   if (statements.length === 0) throw policyError("has no Statement");

@@ -24,7 +24,7 @@ export const certificateLeewayMs = 60 * 60 * 1000;
 /** A certificate states its times in whole seconds, rounded down. */
 export const certificateTickMs = 1000;
 
-const partPattern = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
+const partPattern = /^[A-Za-z0-9][A-Za-z0-9._@+-]{0,63}$/;
 const scheme = "quorumfs://";
 
 /** @throws QuorumError `invalid_argument` */

@@ -6,6 +6,7 @@ import { enforcedPolicy } from "../policy/bucket-access.js";
 import { Pattern } from "../policy/pattern.js";
 import { compileStoredPolicy, refusingPolicy } from "../policy/policy.js";
 import type { Identity, Policy } from "../policy/question.js";
+import { isStandIn } from "./access-key.js";
 import type { AccessCredential, AccessDocument, RoleTrust } from "./access-key-set.js";
 import { type AccessRule, parseAccessRule } from "./access-rule.js";
 import { ensure, hasOnly, isListOf } from "./document-checks.js";
@@ -60,7 +61,7 @@ export function groupsOfClaim({ groupByClaim }: RoleTrust, values: readonly stri
   return values.flatMap((value) => (Object.hasOwn(groupByClaim, value) ? (groupByClaim[value] ?? []) : []));
 }
 
-type Holder = Pick<AccessCredential, "name" | "rules" | "identity">;
+type Holder = Pick<AccessCredential, "name" | "rules" | "identity"> & { readonly accessKey?: string };
 
 export class Identities {
   /** By `KIND/NAME`. */
@@ -82,8 +83,10 @@ export class Identities {
     { parent, furtherGroups = [] }: { parent?: Holder | undefined; furtherGroups?: readonly string[] } = {},
   ): Identity {
     const { name } = key;
-    if (!key.identity && furtherGroups.length === 0) return { kind: "key", name, rules: key.rules };
     const owner = parent ?? key;
+    const { accessKey = owner.name } = owner;
+    const names = { name, ...(isStandIn({ name: owner.name, accessKey }) && { userName: accessKey }) };
+    if (!key.identity && furtherGroups.length === 0) return { kind: "key", ...names, rules: key.rules };
     const groupNames = [...new Set([...(owner.identity?.groups ?? []), ...furtherGroups])];
     const groups = groupNames.map((group) => this.#group(group));
     const own = (owner.identity?.policies ?? []).map((policy) => this.#policy(policy));
@@ -92,7 +95,7 @@ export class Identities {
     );
     return {
       kind: "key",
-      name,
+      ...names,
       rules: [...owner.rules, ...groups.flatMap(({ rules }) => rules)],
       policies: [...new Set([...own, ...groups.flatMap(({ policies }) => policies)])],
       limits,

@@ -10,6 +10,8 @@ export interface ConditionKey {
   readonly type: "string" | "number" | "date" | "boolean" | "address";
   /** A date is in seconds since 1970. Undefined if the request has no such value. */
   readonly valueOf: (question: Question) => string | readonly string[] | undefined;
+  /** Further values that a reader could take for this key's. */
+  readonly otherValuesOf?: (question: Question) => readonly string[];
 }
 
 export const jwtClaims = ["sub", "iss", "aud", "email", "preferred_username"] as const;
@@ -69,15 +71,25 @@ const keys: readonly (readonly [ConditionKey["name"], ConditionKey["type"], Cond
 export function conditionKeyNamed(text: string): ConditionKey | undefined {
   if (text.toLowerCase().startsWith(tagKeyPrefix.toLowerCase())) {
     const tag = text.slice(tagKeyPrefix.length);
-    // A native caller could repeat a tag, to show a condition another value than readers will see.
-    const valueOf = (question: Question) => {
-      const values = tagsOf(question)?.flatMap(([key, value]) => (key === tag ? value : []));
-      return values?.length ? values.join() : undefined;
-    };
-    return { name: tagKeyPrefix + tag, type: "string", valueOf };
+    const valueOf = (question: Question) => tagsOf(question)?.find(([key]) => key === tag)?.[1];
+    // AWS ignores the case of the tag's name here, and MinIO does not. A native caller can also repeat a tag.
+    const otherValuesOf = (question: Question) =>
+      tagsOf(question)?.flatMap(([key, value]) => (key.toLowerCase() === tag.toLowerCase() ? value : [])) ?? [];
+    return { name: tagKeyPrefix + tag, type: "string", valueOf, otherValuesOf };
   }
   const found = keys.find(([name]) => name.toLowerCase() === text.toLowerCase());
   return found && { name: found[0], type: found[1], valueOf: found[2] };
+}
+
+/** In MinIO, some keys are empty instead of missing, and a service account or a session counts as a role. */
+export function keyInMinio(key: ConditionKey): ConditionKey {
+  if (["aws:Referer", "aws:UserAgent", "s3:VersionId"].includes(key.name))
+    return { ...key, valueOf: (question) => key.valueOf(question) ?? "" };
+  if (key.name !== "aws:PrincipalType") return key;
+  const isDerived = (identity: Identity) =>
+    identity.kind === "key" &&
+    (identity.session !== undefined || principalsOf(identity)[0] !== `user/${identity.name}`);
+  return { ...key, valueOf: (question) => (isDerived(question.identity) ? "AssumedRole" : key.valueOf(question)) };
 }
 
 export const variableNames: readonly string[] = [...callerKeys.keys()];
@@ -92,6 +104,7 @@ export function principalArn(principal: string): string {
 }
 
 function userNameOf(identity: Identity): string | undefined {
+  if (identity.userName !== undefined) return identity.userName;
   const [principal] = principalsOf(identity);
   return principal?.startsWith("user/") ? principal.slice("user/".length) : undefined;
 }

@@ -1,14 +1,17 @@
 /** The Condition of a statement. All of its operators and keys must hold; of the values for one key, any may match. */
 import { parseIsoTime } from "./adapters/iso-time.js";
-import { type ConditionKey, conditionKeyNamed, variableNames, variableOf } from "./condition-keys.js";
+import { type ConditionKey, conditionKeyNamed, keyInMinio, variableNames, variableOf } from "./condition-keys.js";
 import { isInRange, parseIpRange } from "./ip-range.js";
 import { Pattern, type Variables } from "./pattern.js";
 import { Place } from "./place.js";
-import type { Question } from "./question.js";
+import type { Question, Statement } from "./question.js";
 
 export interface Condition {
-  /** Undefined if that depends on a fact that a partial request lacks. */
-  holds(question: Question): boolean | undefined;
+  /**
+   * Undefined if that depends on a fact that a partial request lacks. If the request can be read in several ways, one
+   * of them is enough for a Deny, and an Allow needs all.
+   */
+  holds(question: Question, effect: Statement["effect"]): boolean | undefined;
   /** Only certain callers can meet it, so a statement for everybody is not public. */
   readonly selectsCallers: boolean;
   /** Set if it allows only listings whose prefixes begin with one of these. */
@@ -113,29 +116,39 @@ function operatorNamed(name: string): Operator | undefined {
   return operator && { ...operator, isNegated };
 }
 
-export function parseConditions(block: Place): Condition[] {
+/** @param isOfMinio whether the statement has MinIO's meaning */
+export function parseConditions(block: Place, isOfMinio: boolean): Condition[] {
   return [...block.fields()].flatMap(([operator, keys]) => {
     const fields = [...keys.fields()];
     if (fields.length === 0) throw keys.error("names no key");
     return fields.map(([name, values]) => {
       const key = conditionKeyNamed(name);
       if (!key) throw values.error("is a condition key that is not supported; docs/ACCESS.md lists those that are");
-      return conditionOf(operator, key, values);
+      return conditionOf(operator, isOfMinio ? keyInMinio(key) : key, { place: values, isOfMinio });
     });
   });
 }
 
-function conditionOf(operatorName: string, key: ConditionKey, place: Place): Condition {
+interface Written {
+  readonly place: Place;
+  readonly isOfMinio: boolean;
+}
+
+function conditionOf(operatorName: string, key: ConditionKey, { place, isOfMinio }: Written): Condition {
   const values = place.items().map(asText);
-  const holdsFor = operatorName === "Null" ? nullTest(values) : valueTest(operatorName, key, { place, values });
+  const holdsFor =
+    operatorName === "Null" ? nullTest(values) : valueTest(operatorName, key, { place, values, isOfMinio });
   const isFact = key.name.startsWith("s3:") && key.name !== "s3:authType";
   const isAboutPrefixes = key.name === "s3:prefix" && /^String(Like|Equals)$/.test(operatorName);
   const patterns =
     isAboutPrefixes && values.map((value) => patternAt(value, value.text, operatorName === "StringLike"));
   return {
     listPrefixes: patterns ? (variables) => patterns.flatMap((one) => one.start(variables)?.prefix ?? []) : undefined,
-    holds: (question) => {
+    holds: (question, effect) => {
       const actual = key.valueOf(question);
+      const readings = key.otherValuesOf?.(question);
+      if (readings?.length)
+        return [actual, ...readings][effect === "Deny" ? "some" : "every"]((one) => holdsFor(one, question));
       return actual === undefined && isFact && question.request.isPartial ? undefined : holdsFor(actual, question);
     },
     selectsCallers: values.every(({ text }) => selectsCallers(operatorName, key, text)),
@@ -152,7 +165,7 @@ function nullTest(values: readonly Place[]): KeyTest {
 function valueTest(
   operatorName: string,
   key: ConditionKey,
-  { place, values }: { readonly place: Place; readonly values: readonly Place[] },
+  { place, values, isOfMinio }: Written & { readonly values: readonly Place[] },
 ): KeyTest {
   const [, quantifier, name = "", ifExists] =
     /^(?:(ForAllValues|ForAnyValue):)?(.*?)(IfExists)?$/s.exec(operatorName) ?? [];
@@ -162,9 +175,11 @@ function valueTest(
   const { isNegated = false } = operator;
   const tests = values.map(operator.testFor);
   // Without a quantifier, a key that is missing is unlike every value.
-  const needsAll = quantifier === undefined ? isNegated : quantifier === "ForAllValues";
+  // MinIO also negates the quantifier, and compares no number or date that is missing.
+  const needsAll = quantifier === undefined ? isNegated : (quantifier === "ForAllValues") !== (isOfMinio && isNegated);
+  const ifMissing = (needsAll && !(isOfMinio && /^(Numeric|Date)/.test(name))) || ifExists !== undefined;
   return (actual, question) => {
-    if (actual === undefined) return needsAll || ifExists !== undefined;
+    if (actual === undefined) return ifMissing;
     const passes = (value: string): boolean => tests.some((test) => test(value, question)) !== isNegated;
     if (typeof actual === "string") return passes(actual);
     return needsAll ? actual.every(passes) : actual.some(passes);

@@ -1,6 +1,7 @@
-/** Policies as MinIO's users write them. They are in the same language as ours, but some words reach further. */
+/** Policies as MinIO's users write them. They are in the same language as ours, but some words mean other things. */
 import { isRecord } from "../access/document-checks.js";
 import { type Action, actionOnVersion, actions, scopeOf } from "./actions.js";
+import { minioSid, twinSid } from "./minio-meaning.js";
 import { compilePolicy } from "./policy.js";
 
 type Statement = Readonly<Record<string, unknown>>;
@@ -23,33 +24,42 @@ export const minioPolicies: ReadonlyMap<string, string> = new Map([
   ["writeonly", policyAllowing([["s3:PutObject"], allBuckets])],
 ]);
 
-/** Marks the statements that {@link fromMinioPolicy} adds. */
-const addedSid = "AsInMinIO";
-
 /**
- * The policy that means here what this one means in MinIO, for a user, a group or a service account. There,
- * `arn:aws:s3:::BUCKET/*` also covers the bucket itself, and an action such as `s3:GetObject` also covers older
- * versions. Each statement that this concerns gets twins that say so, whether it allows or denies.
+ * Marks each statement, so that it means here what it means in MinIO. Release 0.3.0 ignores the mark, and may still run
+ * on some nodes. For those, statements get twins that say the most important part: `BUCKET/*` also covers the bucket,
+ * and an action also covers older versions.
  *
+ * @param bucket set for the policy of a bucket
  * @throws QuorumError `invalid_argument` if it cannot be enforced
  */
-export function fromMinioPolicy(given: string): string {
-  // MinIO spells this element in capitals.
-  const text = given.replace(/^(\s*\{\s*)"ID"/, '$1"Id"');
-  compilePolicy(text, { title: "the policy" });
-  const { document, statements: written } = parse(text);
+export function fromMinioPolicy(given: string, bucket?: string): string {
+  compilePolicy(given, { title: "the policy", bucket });
+  const { document, statements: written } = unmarked(given);
   const statements = written.map(withVersionsExcepted);
-  const known = new Set(statements.map((statement) => JSON.stringify(statement)));
-  const twins = statements.flatMap(twinsOf).filter((twin) => !known.has(JSON.stringify(twin)));
-  const isSame = twins.length === 0 && statements.every((statement, index) => statement === written[index]);
-  return isSame ? text : JSON.stringify({ ...document, Statement: [...statements, ...twins] });
+  const marked = statements.map(({ Sid, ...others }) => ({
+    Sid: typeof Sid === "string" && Sid ? `${minioSid}-${Sid}` : minioSid,
+    ...others,
+  }));
+  // Release 0.3.0 knows this element only as `Id`.
+  const { ID, ...others } = document;
+  return JSON.stringify({ Id: ID, ...others, Statement: [...marked, ...marked.flatMap(twinsOf)] });
 }
 
-/** Drops the twins of {@link fromMinioPolicy}, for MinIO's clients, which also insist on a list of statements. */
+/** Undoes {@link fromMinioPolicy}, for MinIO's clients, which also insist on a list of statements. */
 export function toMinioPolicy(text: string): { readonly Statement: readonly object[] } {
-  const { document, statements } = parse(text);
-  const twins = new Set(statements.flatMap(twinsOf).map((twin) => JSON.stringify(twin)));
-  return { ...document, Statement: statements.filter((statement) => !twins.has(JSON.stringify(statement))) };
+  const { document, statements } = unmarked(text);
+  return { ...document, Statement: statements };
+}
+
+function unmarked(text: string) {
+  const { document, statements: all } = parse(text);
+  const statements = all.map(({ Sid, ...others }): Statement => {
+    const own = typeof Sid === "string" ? Sid.replace(new RegExp(`^${minioSid}-?`), "") : Sid;
+    return own ? { Sid: own, ...others } : others;
+  });
+  const textOf = (statement: Statement) => JSON.stringify({ Sid: "", ...statement });
+  const twins = new Set(statements.flatMap(twinsOf).map(textOf));
+  return { document, statements: statements.filter((statement) => !twins.has(textOf(statement))) };
 }
 
 function parse(text: string) {
@@ -68,20 +78,21 @@ function withVersionsExcepted(statement: Statement): Statement {
 }
 
 function twinsOf(statement: Statement): readonly Statement[] {
-  if (statement["Sid"] === addedSid) return [];
+  if (statement["Sid"] === twinSid) return [];
   const named = actionsOf(statement);
   const onVersions = named.map((one) =>
     one === "s3:ListBucket" ? "s3:ListBucketVersions" : actionOnVersion(one, "any"),
   );
   const implied = statement["Action"] === undefined ? [] : onVersions.filter((action) => !named.includes(action));
-  const forVersions = implied.length > 0 ? [{ ...statement, Sid: addedSid, Action: implied }] : [];
+  const forVersions = implied.length > 0 ? [{ ...statement, Sid: twinSid, Action: implied }] : [];
   const resources = [statement["Resource"] ?? []].flat().map(String);
   const hasAllBuckets = resources.some((resource) => resource === "*" || allBuckets.includes(resource));
   const buckets = resources.flatMap((resource) => /^([^/]+)\/\*+$/.exec(resource)?.[1] ?? []);
-  const Resource = hasAllBuckets ? [] : buckets.filter((bucket) => !resources.includes(bucket));
+  const isOfBucket = "Principal" in statement || "NotPrincipal" in statement;
+  const Resource = hasAllBuckets || isOfBucket ? [] : buckets.filter((bucket) => !resources.includes(bucket));
   const forBuckets = [statement, ...forVersions]
     .filter((one) => Resource.length > 0 && actionsOf(one).some((action) => scopeOf(action) === "bucket"))
-    .map((one) => ({ ...one, Sid: addedSid, Resource }));
+    .map((one) => ({ ...one, Sid: twinSid, Resource }));
   return [...forVersions, ...forBuckets];
 }
 

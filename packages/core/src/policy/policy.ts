@@ -3,9 +3,25 @@
  * allows more than its author meant to.
  */
 import { anonymousName } from "../access/access-key.js";
-import { type Action, actions, adminActions, foreignActions, includedActions, scopeOf } from "./actions.js";
+import {
+  type Action,
+  actionNamed,
+  actions,
+  adminActions,
+  foreignActions,
+  includedActions,
+  scopeOf,
+} from "./actions.js";
 import { variableOf } from "./condition-keys.js";
 import { type Condition, parseConditions, patternAt } from "./conditions.js";
+import {
+  aclCallInMinio,
+  isAboutInMinio,
+  minioSid,
+  type ResourceTest,
+  resourceTestInMinio,
+  twinSid,
+} from "./minio-meaning.js";
 import { Pattern, type Variables } from "./pattern.js";
 import { Place } from "./place.js";
 import { type Identity, type Policy, principalsOf, type Question, type Reach, type Statement } from "./question.js";
@@ -15,7 +31,7 @@ const policyLengthMax = 20 * 1024;
 /** A policy needs six levels. Some thousands, which fit into a Sid, overflow the stack of JSON.stringify. */
 const depthMax = 100;
 const resourcePrefix = "arn:aws:s3:::";
-const principalPattern = /^(?:arn:aws:iam::(?:quorumfs)?:(user|role|group)\/)?([A-Za-z0-9][A-Za-z0-9._@-]{0,63})$/;
+const principalPattern = /^(?:arn:aws:iam::(?:quorumfs)?:(user|role|group)\/)?([A-Za-z0-9][A-Za-z0-9._@+-]{0,63})$/;
 
 export interface PolicyOwner {
   /** For people: `policy readers`, `the session's policy`. */
@@ -27,7 +43,8 @@ export interface PolicyOwner {
 /** @throws QuorumError `invalid_argument`, with the place of the mistake */
 export function compilePolicy(text: string, owner: PolicyOwner): Policy {
   const root = new Place(parseJson(text));
-  const fields = root.fields(["Version", "Id", "Statement"]);
+  // MinIO writes `Id` in capitals.
+  const fields = root.fields(["Version", "Id", "ID", "Statement"]);
   const version = fields.get("Version");
   // The older version has no variables.
   if (version && version.value !== "2012-10-17" && (version.value !== "2008-10-17" || text.includes("${"))) {
@@ -35,7 +52,26 @@ export function compilePolicy(text: string, owner: PolicyOwner): Policy {
   }
   const statements = fields.get("Statement");
   if (!statements) throw root.error("has no Statement");
-  return statements.items().map((place, index) => new PolicyStatement(place, index, owner));
+  const sids = statements.items().map(sidOf);
+  const isMarked = (sid: string) => sid.startsWith(minioSid);
+  const hasMarks = sids.some(isMarked);
+  // Release 0.3.0 marked nothing but the twins.
+  const isAllOfMinio = owner.bucket === undefined && sids.includes(twinSid) && !hasMarks;
+  return statements.items().flatMap((place, index) => {
+    const sid = sidOf(place);
+    const isTwin = sid === twinSid && (isAllOfMinio || hasMarks);
+    const statement = new PolicyStatement(place, index, {
+      ...owner,
+      isOfMinio: isAllOfMinio || isTwin || isMarked(sid),
+    });
+    // A twin may allow more than the statement that it stands beside. A Deny is never left out.
+    return isTwin && statement.effect === "Allow" ? [] : statement;
+  });
+}
+
+function sidOf(statement: Place): string {
+  const sid = statement.fields().get("Sid")?.value;
+  return typeof sid === "string" ? sid : "";
 }
 
 /** Stands in for a policy that is lost, or that only a later release can read. It might have denied anything. */
@@ -88,7 +124,7 @@ interface Selection<Item> {
 
 interface Resource {
   /** Matches `BUCKET` or `BUCKET/PATH`. */
-  readonly pattern: Pattern;
+  readonly matches: ResourceTest;
   /** The part before the first slash. */
   readonly bucket: Pattern;
   /** The part after it; undefined if it names only buckets. */
@@ -103,12 +139,21 @@ class PolicyStatement implements Statement {
   readonly source: string;
   readonly text: string;
   readonly isPublic: boolean;
+  readonly makesOperator: boolean;
+  /** Set if it has MinIO's meaning: the actions that it names without a wildcard. */
+  readonly #spelledForMinio: readonly Action[] | undefined;
+  /** What follows the name of a bucket when the bucket itself is matched. */
+  readonly #bucketSuffix: string;
   readonly #principals: Selection<string> | undefined;
   readonly #actions: ReadonlySet<Action>;
   readonly #resources: Selection<Resource>;
   readonly #conditions: readonly Condition[];
 
-  constructor(place: Place, index: number, { title, bucket }: PolicyOwner) {
+  constructor(
+    place: Place,
+    index: number,
+    { title, bucket, isOfMinio }: PolicyOwner & { readonly isOfMinio: boolean },
+  ) {
     const names = ["Sid", "Effect", "Action", "NotAction", "Resource", "NotResource", "Condition"];
     const fields = place.fields(bucket === undefined ? names : [...names, "Principal", "NotPrincipal"]);
     const select = <Item>(name: string, parse: (place: Place) => readonly Item[]): Selection<Item> => {
@@ -132,15 +177,17 @@ class PolicyStatement implements Statement {
     const hasResource = fields.has("Resource") || fields.has("NotResource");
     this.#resources =
       bucket === undefined && (isKms || (needsNoResource && !hasResource))
-        ? { items: [parseResource(new Place("*"), bucket)], isNegated: false }
-        : select("Resource", (list) => list.items().map((item) => parseResource(item, bucket)));
+        ? { items: [parseResource(new Place("*"), bucket, isOfMinio)], isNegated: false }
+        : select("Resource", (list) => list.items().map((item) => parseResource(item, bucket, isOfMinio)));
     // MinIO's own policies write the Resource of its `admin:` actions as all buckets.
     const administrative = parseActions(listed.filter(isAdminItem));
     const { items: resources, isNegated: areExcepted } = this.#resources;
     if (administrative.length > 0 && (areExcepted || !resources.some(({ text }) => text === "*"))) {
       throw place.error(`has admin: actions, which cannot be limited to buckets; leave out the Resource, or use "*"`);
     }
-    this.#actions = new Set([...actions.filter((action) => this.#covers(action, named, bucket)), ...administrative]);
+    const isNamed = (action: Action) => named.items.includes(action) !== named.isNegated;
+    const covers = (action: Action) => this.#covers(action, named, bucket);
+    this.#actions = new Set([...actions.filter((action) => isNamed(action) && covers(action)), ...administrative]);
     if (bucket !== undefined && this.#actions.size === 0 && named.items.length > 0) {
       const arn = resourcePrefix + bucket;
       throw place.error(`has an Action that does not apply to its Resource; lists need ${arn}, and objects ${arn}/*`);
@@ -148,17 +195,29 @@ class PolicyStatement implements Statement {
     if (!named.isNegated && this.#actions.size === 0 && named.items.some((action) => scopeOf(action) === "cluster")) {
       throw place.error('is about the cluster, which needs the Resource "*"');
     }
+    this.#bucketSuffix = isOfMinio && bucket === undefined ? "/" : "";
+    if (isOfMinio) {
+      const items = (fields.get("Action") ?? fields.get("NotAction"))?.items() ?? [];
+      const spelled = items.flatMap(({ text }) => actionNamed(text) ?? []);
+      const written = { isDenial: effect === "Deny", isNegated: named.isNegated, matched: named.items, spelled };
+      const coversInMinio = (action: Action) =>
+        (bucket === undefined && this.#coversInMinio(action)) ||
+        (scopeOf(action) === "cluster" ? this.#actions.has(action) || administrative.length > 0 : covers(action));
+      this.#actions = new Set(actions.filter((action) => isAboutInMinio(action, written) && coversInMinio(action)));
+      this.#spelledForMinio = spelled;
+    }
+    this.makesOperator = effect === "Allow" && this.#actions.has("quorumfs:Operate");
     const condition = fields.get("Condition");
-    this.#conditions = condition ? parseConditions(condition) : [];
-    const sid = fields.get("Sid")?.value;
-    this.source = `statement ${index + 1}${typeof sid === "string" && sid ? ` (${sid})` : ""} of ${title}`;
+    this.#conditions = condition ? parseConditions(condition, isOfMinio) : [];
+    const sid = sidOf(place);
+    this.source = `statement ${index + 1}${sid ? ` (${sid})` : ""} of ${title}`;
     this.text = JSON.stringify(place.value);
     const isForEverybody = effect === "Allow" && this.#principals?.items.includes("*") === true;
     this.isPublic = isForEverybody && !this.#conditions.some(({ selectsCallers }) => selectsCallers);
   }
 
+  /** Whether the resources can name what the action is about. */
   #covers(action: Action, named: Selection<Action>, bucket: string | undefined): boolean {
-    if (named.items.includes(action) === named.isNegated) return false;
     const { items, isNegated } = this.#resources;
     switch (scopeOf(action)) {
       case "object":
@@ -174,10 +233,26 @@ class PolicyStatement implements Statement {
     }
   }
 
+  /** What the resources of a user's policy can name in MinIO besides. Only `admin:` allows anything in the cluster. */
+  #coversInMinio(action: Action): boolean {
+    const scope = scopeOf(action);
+    if (scope === "bucket" || scope === "object") return scope === "bucket";
+    const { items, isNegated } = this.#resources;
+    const hasCluster = items.some(({ matches }) => matches("/", () => undefined)) !== isNegated;
+    return hasCluster && (scope === "service" || this.effect === "Deny");
+  }
+
   applies(question: Question): boolean {
+    const { request } = question;
+    if (!request.isAclCall || !this.#spelledForMinio) return this.#applies(question);
+    const counts = this.effect === "Deny" || this.#spelledForMinio.some((action) => action.endsWith("Acl"));
+    return (counts && this.#applies(question)) || this.#applies({ ...question, request: aclCallInMinio(request) });
+  }
+
+  #applies(question: Question): boolean {
     const { identity, request } = question;
     if (!this.#actions.has(request.action) || !this.#names(identity) || !this.#coversResource(question)) return false;
-    return this.#conditions.every((condition) => condition.holds(question) ?? this.effect === "Allow");
+    return this.#conditions.every((condition) => condition.holds(question, this.effect) ?? this.effect === "Allow");
   }
 
   #names(identity: Identity): boolean {
@@ -188,12 +263,12 @@ class PolicyStatement implements Statement {
 
   #coversResource({ identity, request: { action, bucket, path } }: Question): boolean {
     if (bucket === undefined) return true;
-    const name = scopeOf(action) === "object" ? `${bucket}/${path ?? ""}` : bucket;
+    const name = scopeOf(action) === "object" ? `${bucket}/${path ?? ""}` : bucket + this.#bucketSuffix;
     const { items, isNegated } = this.#resources;
     const variables: Variables = (variable) => variableOf(identity, variable);
     // An exception whose variable has no value must not turn into a grant of everything.
     const ifUnknown = isNegated && this.effect === "Allow";
-    return items.some(({ pattern }) => pattern.matches(name, variables) ?? ifUnknown) !== isNegated;
+    return items.some(({ matches }) => matches(name, variables) ?? ifUnknown) !== isNegated;
   }
 
   reach(identity: Identity, bucket: string): Reach | undefined {
@@ -202,7 +277,9 @@ class PolicyStatement implements Statement {
     const { items, isNegated } = this.#resources;
     const inBucket = items.filter((resource) => resource.bucket.matches(bucket, variables));
     const starts = inBucket.flatMap(({ path }) => path?.start(variables) ?? []);
-    const hasBucket = inBucket.some(({ text }) => !text.includes("/"));
+    const hasBucket = this.#bucketSuffix
+      ? items.some(({ matches }) => matches(bucket + this.#bucketSuffix, variables))
+      : inBucket.some(({ text }) => !text.includes("/"));
     const hasAllObjects = starts.some(({ prefix, isWhole }) => prefix === "" && isWhole);
     const scopes = isNegated
       ? { object: !hasAllObjects, bucket: !hasBucket, service: false, cluster: false }
@@ -266,7 +343,7 @@ function withImplied(item: Place, named: readonly Action[], isDenial: boolean): 
   return [...implied];
 }
 
-function parseResource(place: Place, ownBucket: string | undefined): Resource {
+function parseResource(place: Place, ownBucket: string | undefined, isOfMinio: boolean): Resource {
   const isEverything = place.text === "*";
   const text = isEverything ? "*" : place.text.slice(resourcePrefix.length);
   if (!isEverything && (!place.text.startsWith(resourcePrefix) || /^(\/|$)/.test(text))) {
@@ -280,5 +357,8 @@ function parseResource(place: Place, ownBucket: string | undefined): Resource {
   if (ownBucket !== undefined && bucket.matches(ownBucket) === false) {
     throw place.unsupported(`${resourcePrefix}${ownBucket} or ${resourcePrefix}${ownBucket}/PATTERN`);
   }
-  return { pattern, bucket, path, text, isEverything };
+  const matches: ResourceTest = isOfMinio
+    ? resourceTestInMinio(place, text)
+    : (name, variables) => pattern.matches(name, variables);
+  return { matches, bucket, path, text, isEverything };
 }

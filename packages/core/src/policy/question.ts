@@ -18,6 +18,8 @@ export interface Identity {
    * with the key's name.
    */
   readonly principals?: readonly string[] | undefined;
+  /** Its `aws:username`, if its user has a name that no key can have. */
+  readonly userName?: string | undefined;
   readonly session?: SessionFacts | undefined;
 }
 
@@ -40,6 +42,8 @@ export interface ActionRequest {
    * condition on a fact that is missing then neither denies, nor keeps a statement from allowing.
    */
   readonly isPartial?: boolean | undefined;
+  /** This is S3's call that reads or sets the ACL of an object, and not a request that merely includes an ACL. */
+  readonly isAclCall?: boolean | undefined;
   /** A right that rules must grant besides that of the action. */
   readonly furtherRight?: Right | undefined;
 }
@@ -75,6 +79,9 @@ export interface Origin {
   readonly authType?: string | undefined;
 }
 
+/** Follows a forwarded address whose caller uses no TLS. It looks like an address's zone, which release 0.3.0 skips. */
+export const plaintextSuffix = "%plaintext";
+
 export interface Question {
   readonly identity: Identity;
   readonly request: ActionRequest;
@@ -92,6 +99,8 @@ export interface Statement {
   readonly text: string;
   /** It allows anybody, with no condition that only certain callers can meet. */
   readonly isPublic?: boolean;
+  /** It allows `quorumfs:Operate`, if its conditions hold. */
+  readonly makesOperator?: boolean;
   applies(question: Question): boolean;
   /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
   reach(identity: Identity, bucket: string): Reach | undefined;

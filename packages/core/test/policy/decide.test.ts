@@ -184,6 +184,8 @@ describe("a condition", () => {
     [{ Null: { "s3:x-amz-server-side-encryption": "true" } }, { facts: { encryption: "AES256" } }, false],
     [{ StringEquals: { "s3:RequestObjectTag/stage": "a b", "s3:RequestObjectTag/team": "web" } }, tags, true],
     [{ StringEquals: { "s3:RequestObjectTag/team": "web" } }, { facts: { tags: "team=web&team=ops" } }, false],
+    [{ StringEquals: { "s3:RequestObjectTag/Team": "web" } }, tags, false],
+    [{ StringNotEquals: { "s3:RequestObjectTag/Team": "web" } }, tags, false],
     [{ "ForAllValues:StringEquals": { "s3:RequestObjectTagKeys": ["team"] } }, tags, false],
     [{ "ForAllValues:StringEquals": { "s3:RequestObjectTagKeys": ["team"] } }, {}, true],
     [{ "ForAnyValue:StringEquals": { "s3:RequestObjectTagKeys": ["team"] } }, tags, true],

@@ -46,3 +46,25 @@ test("BUCKET/* covers the bucket as in MinIO, in a Deny too, and the policy read
   expect(toMinioPolicy(fromMinioPolicy(text))).toEqual(JSON.parse(text));
   expect(fromMinioPolicy(fromMinioPolicy(text))).toBe(fromMinioPolicy(text));
 });
+
+test("a policy that release 0.3.0 has given twins gets all of MinIO's meaning, and reads back without them", () => {
+  const written = [allow("s3:*", [arn("box/*"), arn("*-prod/*")]), deny("s3:GetObjectVersion", arn("box/*"))];
+  const text = textOf(...written, { ...written[0], Resource: [arn("box"), arn("*-prod")], Sid: "AsInMinIO" });
+  const owner = user({ policies: [compilePolicy(text, { title: "p" })] });
+  expect(ask(owner, "s3:ListBucket", "box").outcome).toBe("allowed");
+  expect(ask(owner, "s3:GetObject", "box/a").outcome).toBe("denied");
+  expect(ask(owner, "s3:GetObject", "other/not-prod").outcome).toBe("not allowed");
+  expect(toMinioPolicy(text).Statement).toEqual(written);
+});
+
+test("a node that ignores the marks still finds the bucket and older versions in a Deny", () => {
+  const text = fromMinioPolicy(textOf(allow("s3:*", "*"), deny(["s3:GetObject", "s3:ListBucket"], arn("box/*"))));
+  const owner = user({ policies: [compilePolicy(text.replaceAll(/FromMinIO|AsInMinIO/g, ""), { title: "p" })] });
+  expect(ask(owner, "s3:GetObjectVersion", "box/a").outcome).toBe("denied");
+  expect(ask(owner, "s3:ListBucket", "box").outcome).toBe("denied");
+});
+
+test("a statement's own Sid and the policy's ID are kept", () => {
+  const Statement = [{ Sid: "Mine", ...allow("s3:GetObject", arn("box/*")) }];
+  expect(toMinioPolicy(fromMinioPolicy(JSON.stringify({ Statement, ID: "one" })))).toEqual({ Id: "one", Statement });
+});

@@ -86,6 +86,7 @@ function actionRequestOf(action: Action, { operation, address, head, headers }: 
       path: scopeOf(action) === "object" ? key : undefined,
       facts: factsOfHeaders(headers),
       isPartial,
+      isAclCall: action.endsWith("ObjectAcl"),
     };
   }
   // HeadBucket asks whether any prefix may be listed.

@@ -49,10 +49,10 @@ export function identityOf(credential: AccessCredential | SessionCredential, { d
   const { name, accessKey } = credential;
   const isSession = "sessionIdentity" in credential;
   const rights = isSession ? credential.sessionIdentity : directory?.identityOf(credential);
-  const { rules = credential.rules, policies, limits, principals, session } = rights ?? {};
+  const { rules = credential.rules, policies, limits, principals, userName, session } = rights ?? {};
   const sessionToken = isSession ? credential.sessionToken : undefined;
   // Listed one by one, since a spread with further fields is slow in Node.js 20.
-  return { kind: "key", name, accessKey, sessionToken, rules, policies, limits, principals, session };
+  return { kind: "key", name, accessKey, sessionToken, rules, policies, limits, principals, userName, session };
 }
 
 export function anonymousIdentity({ anonymousRules }: Credentials): Identity {

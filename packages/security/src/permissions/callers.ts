@@ -10,6 +10,7 @@ import {
   ipAddressIn,
   noPolicy,
   type Origin,
+  plaintextSuffix,
   type Policy,
   type Principal,
   type ProvedCaller,
@@ -112,7 +113,10 @@ export class Callers {
 
   #surroundingsOf({ peer, identity }: CallContext): Surroundings {
     const { buckets, clock } = this.#options;
-    const originAt = (text: string): Origin => ({ address: ipAddressIn(text), isEncrypted: true });
+    const originAt = (text: string): Origin => ({
+      address: ipAddressIn(text),
+      isEncrypted: !text.endsWith(plaintextSuffix),
+    });
     const forwardedFor = identity.get(forwardedForHeader);
     return {
       origins: [peer.slice(0, peer.lastIndexOf(":")), ...(forwardedFor === undefined ? [] : [forwardedFor])].map(

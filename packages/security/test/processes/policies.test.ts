@@ -66,6 +66,19 @@ test("a condition on tags lets the chunks of a large file through, and decides w
   await expect(admin.stat("teams/b")).rejects.toMatchObject({ code: "not_found" });
 });
 
+test("a Deny on a tag holds however the tag is spelled or repeated", async () => {
+  const Condition = { StringEquals: { "s3:RequestObjectTag/Share": "public" } };
+  const { fs } = await userWith(
+    "shares",
+    allow("s3:*", arn("shares*")),
+    deny("s3:PutObject", arn("shares/*"), { Condition }),
+  );
+  const put = (tags) => fs.put("shares/a", "x", { attributes: { "s3:tags": tags } });
+  for (const tags of ["share=public", "Share=public&Share=public", "Share=no&Share=public", "Share=no&SHARE=public"])
+    await expect(put(tags)).rejects.toMatchObject(denied);
+  await put("Share=no&other=public");
+});
+
 test("in a bucket without versions, the id null does not get around a Deny", async () => {
   const { fs } = await userWith(
     "plain",

@@ -181,6 +181,39 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
     ]);
   });
 
+  test("a single admin action does not reach a user or a group that operates in any other way", async () => {
+    await fs.access.setGroup("operators", { allow: ["operate:*"] });
+    await fs.keys.create("oncall", {
+      groups: ["operators"],
+      pair: { accessKey: "oncall", secretKey: "oncall-secret" },
+    });
+    const Action = ["admin:CreateServiceAccount", "admin:CreateUser", "admin:AddUserToGroup"];
+    await fs.access.setPolicy("front", JSON.stringify({ Statement: { Effect: "Allow", Action } }));
+    const pair = { accessKey: "front", secretKey: "front-secret" };
+    await fs.keys.create("front", { policies: ["front"], pair });
+    const steps = await run(`mc admin user add store chief chief-secret
+      mc admin policy attach store consoleAdmin --user chief
+      as front front-secret
+      mc admin group add user others front
+      mc admin user svcacct add user oncall
+      mc admin user svcacct add user chief
+      mc admin user add user oncall other-secret
+      mc admin group add user operators front`);
+    expect(steps.map(({ output }) => output[0].error?.cause.error.Code ?? output[0].status)).toEqual([
+      ...Array(3).fill("success"),
+      ...Array(4).fill("AccessDenied"),
+    ]);
+  });
+
+  test("a bucket's policy can have MinIO's element ID", async () => {
+    const Statement = [{ Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::named/*" }];
+    const steps = await run(`echo '${JSON.stringify({ ID: "one", Version: "2012-10-17", Statement })}' > named.json
+      mc mb store/named
+      mc anonymous set-json named.json store/named`);
+    expect(steps.map(({ code }) => code)).toEqual([0, 0]);
+    expect((await fs.access.check({ who: "anonymous", action: "GetObject", resource: "named/a" })).allowed).toBe(true);
+  });
+
   test("a service account gets no more than its user has, and cannot lift its own limit", async () => {
     const policy = (...actions) =>
       JSON.stringify({

@@ -2,18 +2,24 @@
  * One call of MinIO's admin API: who makes it, what that caller may do, and the keys as MinIO's clients see them. Those
  * know a user by its access key alone, and never see operators, roles and gateways, as they never see MinIO's root.
  */
+import { hash } from "node:crypto";
 import {
   type AccessDocument,
   type AdminAction,
   type AdminObstacle,
+  compileStoredPolicy,
   decideFor,
   describeDecision,
   isAllowedInCluster,
+  isKeyName,
+  isStandIn,
   minioPolicies,
   notAllowed,
   parseAccessRule,
+  parseGroup,
   type Principal,
   type Random,
+  standInName,
 } from "@quorumfs/core";
 import type { AccessKey, AdministerRequest, AdministerResponse } from "@quorumfs/proto";
 import type { AccessKeys } from "../access/access-keys.js";
@@ -57,12 +63,36 @@ export function requireMaySwitch(call: AdminCall, kind: "User" | "Group"): void 
 
 /** Only a user as MinIO has them. Other keys get no right that their operator has not given them. */
 function looksAfterItself({ caller }: AdminCall, owner: AccessKey): boolean {
-  const isNamedByAccessKey = owner.pairs.some(({ accessKey }) => owner.name.startsWith(accessKey));
+  const isNamedByAccessKey = owner.pairs.some(
+    ({ accessKey }) => owner.name.startsWith(accessKey) || isStandIn({ name: owner.name, accessKey }),
+  );
   return caller.name === owner.name && !caller.session && owner.rules.length === 0 && isNamedByAccessKey;
 }
 
 export function isOperator({ rules }: AccessKey): boolean {
   return isAllowedInCluster(rules.map(parseAccessRule), "operate");
+}
+
+/**
+ * Whoever gets a secret of this user, or a place in this group, gets its rights. If those include operating, by
+ * whatever way and under whatever condition, a single `admin:` action must not be enough.
+ *
+ * @throws QuorumError `permission_denied`
+ */
+export function requireMayTakeOver(call: AdminCall, holder: AccessKey | { readonly group: string }): void {
+  const { caller } = call;
+  const key = "group" in holder ? undefined : holder;
+  if (key?.name === caller.name && !caller.session && !isOperator(key)) return;
+  const groupNames = "group" in holder ? [holder.group] : (holder.identity?.groups ?? []);
+  const groups = groupNames
+    .flatMap((name) => findDocument(call, "group", name) ?? [])
+    .map(({ text }) => parseGroup(text));
+  const rules = [key, ...groups].flatMap((one) => one?.rules ?? []).map(parseAccessRule);
+  const statements = [key?.identity, ...groups]
+    .flatMap((one) => one?.policies ?? [])
+    .flatMap((name) => compileStoredPolicy(findDocument(call, "policy", name)?.text, { title: name }));
+  if (isAllowedInCluster(rules, "operate") || statements.some(({ makesOperator }) => makesOperator))
+    requireAdmin(call, "quorumfs:Operate");
 }
 
 /** Whether it can have service accounts: a user or an operator. */
@@ -90,8 +120,8 @@ export function findUser(call: AdminCall, accessKey: string): AccessKey | undefi
 
 /** The name for a new key: `wanted`, unless that is no valid name, or taken, as `admin` is. */
 export function freeName({ keys }: AdminCall, wanted: string): string {
-  const base = wanted.replaceAll(/[^\w.@-]/g, "_").replace(/^[^A-Za-z0-9]/, "key$&");
-  let name = base.slice(0, 64);
+  const base = isKeyName(wanted) ? wanted : standInName(wanted, hash("sha256", wanted));
+  let name = base;
   for (let number = 2; keys.has(name) || name === "anonymous"; number += 1) name = `${base.slice(0, 56)}.${number}`;
   return name;
 }

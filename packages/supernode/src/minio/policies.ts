@@ -18,6 +18,7 @@ import {
   type Outcome,
   requireAdmin,
   requireMaySwitch,
+  requireMayTakeOver,
   type Task,
 } from "./admin-call.js";
 
@@ -72,6 +73,7 @@ export const policyTasks = {
   async "add-members"(call) {
     const { name } = call.request;
     requireAdmin(call, "admin:AddUserToGroup");
+    requireMayTakeOver(call, { group: name });
     const users = namedUsers(call);
     if (!users) return "no-user";
     if (!findGroup(call, name)) await saveGroup(call, name, { rules: [], policies: [] });

@@ -14,6 +14,7 @@ import {
   type Outcome,
   requireAdmin,
   requireMaySwitch,
+  requireMayTakeOver,
   type Task,
 } from "./admin-call.js";
 
@@ -104,6 +105,7 @@ async function addUser(call: AdminCall): Promise<Outcome> {
   const existing = findKey(call, accessKey);
   requireAdmin(call, "admin:CreateUser", existing && isUser(existing) ? existing : undefined);
   if (existing && !isUser(existing)) return "not-a-user";
+  if (existing) requireMayTakeOver(call, existing);
   // Without either, the keys would make up a pair.
   if (accessKey === "") throw invalidArgument("a user needs an access key");
   const name = existing?.name ?? freeName(call, accessKey);
@@ -139,10 +141,10 @@ function findOwner(call: AdminCall, accessKey: string | undefined): AccessKey | 
   return key && isOwner(key) ? key : undefined;
 }
 
-/** The service account of an operator can operate, so a single `admin:` action must not be enough to get one. */
 function requireMayManage(call: AdminCall, action: AdminAction, owner: AccessKey | undefined): void {
-  requireAdmin(call, action, owner);
-  if (owner && isOperator(owner) && action !== "admin:ListServiceAccounts") requireAdmin(call, "quorumfs:Operate");
+  // As in MinIO, a user needs this action for its own service accounts too.
+  requireAdmin(call, action, action === "admin:UpdateServiceAccount" ? undefined : owner);
+  if (owner && action !== "admin:ListServiceAccounts") requireMayTakeOver(call, owner);
 }
 
 function withAccount(

@@ -1,0 +1,189 @@
+/**
+ * The same generated policies and requests go to a real MinIO and to a gateway, which gets the policies through the
+ * import, and then through `mc`. It must never allow what MinIO refuses. SEED chooses others.
+ */
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { type KeyPair, noop } from "@quorumfs/core";
+import { isInstalled } from "../../../../scripts/test-programs.mjs";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { accountPolicyOf } from "../../../connectors/src/import/policies.js";
+import { SettingsImport } from "../../../connectors/src/import/settings.js";
+import { mc } from "../../../connectors/test/support/minio-settings.js";
+import { type OtherStore, startOtherStore } from "../../../connectors/test/support/other-stores.js";
+import { type SecureCluster, startSecureCluster } from "../../../console/test/support/secure-cluster.js";
+import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+import { urlOf } from "../support/gateway.js";
+import {
+  bucketCases,
+  buckets,
+  bystander,
+  isAllowed,
+  knownCases,
+  type MinioCase,
+  stricterCases,
+  userCases,
+  userNames,
+} from "../support/minio-cases.js";
+
+jest.setTimeout(isSoak ? 1_800_000 : 400_000);
+
+type Store = Pick<OtherStore, "url" | "environment">;
+
+const pairOf = (accessKey: string): KeyPair => ({ accessKey, secretKey: "the-secret" });
+const accountOf = (user: number) => pairOf(`account-${user}`);
+const rootOf = ({ environment }: Store): KeyPair => ({
+  accessKey: environment["AWS_ACCESS_KEY_ID"],
+  secretKey: environment["AWS_SECRET_ACCESS_KEY"],
+});
+const run = (store: Store, line: string, ...more: (string | readonly object[])[]) =>
+  mc(store, ...line.split(" "), ...more);
+
+const hasNotAction = ({ statements }: MinioCase) => statements.some(({ NotAction }) => NotAction);
+const cases = [...knownCases, ...userCases(isSoak ? 150 : 12, isSoak ? 60 : 40)].toSorted(
+  (a, b) => Number(hasNotAction(a)) - Number(hasNotAction(b)),
+);
+/** Users are slow to create, so each gets one policy after the other. */
+const rounds = Array.from({ length: cases.length / userNames.length }, (_, round) =>
+  cases.slice(round * userNames.length, (round + 1) * userNames.length),
+);
+
+describeProgram(isInstalled("minio") ? "mc" : "minio")("beside a real MinIO", () => {
+  let cluster: SecureCluster;
+  let minio: OtherStore;
+  let ours: Store;
+  const answersOfMinio = new Map<MinioCase, boolean[]>();
+
+  beforeAll(async () => {
+    [cluster, minio] = await Promise.all([startSecureCluster(), startOtherStore("minio")]);
+    const { accessKey, secretKey } = cluster.adminKey;
+    const environment = { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
+    ours = { url: urlOf(await cluster.startGateway()), environment };
+    await run(minio, "mb --with-versioning", ...buckets.map((bucket) => `m/${bucket}`));
+    await run(minio, "admin user add m", bystander, "the-secret");
+    await run(minio, "admin group add m", bystander, bystander);
+    await addUsers(minio);
+  });
+
+  afterAll(() => Promise.all([cluster, minio].map((part) => part?.[Symbol.asyncDispose]())));
+
+  async function savePolicies(store: Store, round: readonly MinioCase[]): Promise<void> {
+    await Promise.all(
+      round.map(({ statements }, user) => run(store, `admin policy create m policy-${user}`, statements)),
+    );
+  }
+
+  async function addUsers(store: Store): Promise<void> {
+    await savePolicies(store, rounds[0]);
+    for (const [user, name] of userNames.entries()) {
+      await run(store, "admin user add m", name, "the-secret");
+      await run(store, `admin policy attach m policy-${user} --user`, name);
+      await run(store, `admin user svcacct add m ${name} --access-key account-${user} --secret-key the-secret`);
+    }
+  }
+
+  async function importSettings(names: readonly string[]): Promise<void> {
+    const call = { timeoutMs: 60_000, signal: new AbortController().signal };
+    const { accessKey: accessKeyId, secretKey: secretAccessKey } = rootOf(minio);
+    const source = {
+      endpoint: new URL(minio.url),
+      region: "us-east-1",
+      credentials: { accessKeyId, secretAccessKey },
+      ...call,
+    };
+    const consent = { sourceId: undefined, lossesMax: 1000 };
+    const versions = { tallies: () => [], hasWitness: () => Promise.resolve(true) };
+    const settings = () =>
+      new SettingsImport({ source, cluster: cluster.admin, call, accounts: true, consent, versions });
+    await settings().prepare(names);
+    await settings().finish(names);
+    await untilInForce();
+  }
+
+  /** MinIO 2025-01-20 cannot export its accounts while any policy has a NotAction, so the import is handed these. */
+  async function importWithoutExport(round: readonly MinioCase[]): Promise<void> {
+    for (const [user, { statements }] of round.entries())
+      await cluster.admin.access.setPolicy(`policy-${user}`, accountPolicyOf({ Statement: statements }, noop));
+    await untilInForce();
+  }
+
+  /** An administrative call returns once the gateway has all earlier changes. */
+  const untilInForce = () => isAllowed(ours.url, rootOf(ours), { operation: "groups" });
+
+  /** @param user undefined for a caller without a key */
+  async function answers(store: Store, { requests }: MinioCase, user?: number): Promise<boolean[]> {
+    const allowed = [];
+    for (const request of requests) {
+      // MinIO reports a missing object to these even if they may not read it.
+      if (user === undefined || request.operation === "getTags")
+        await isAllowed(store.url, rootOf(store), { ...request, operation: "put" });
+      const key = user === undefined ? undefined : request.byAccount ? accountOf(user) : pairOf(userNames[user]);
+      allowed.push(await isAllowed(store.url, key, request));
+    }
+    return allowed;
+  }
+
+  async function answersOfRound(store: Store, round: readonly MinioCase[]): Promise<boolean[][]> {
+    const all = [];
+    for (const [user, one] of round.entries()) all.push(await answers(store, one, user));
+    return all;
+  }
+
+  /** What we allow and MinIO refuses, and what we refuse without a reason that the manual gives. */
+  function faults(one: MinioCase, allowed: readonly boolean[]): string[] {
+    return one.requests.flatMap((request, index) => {
+      if (allowed[index] === answersOfMinio.get(one)[index]) return [];
+      const isListed = Object.values(stricterCases).some((explains) => explains(request, one.statements));
+      if (!allowed[index] && isListed && !knownCases.includes(one)) return [];
+      return `${allowed[index] ? "allowed" : "refused"} ${JSON.stringify(request)} by ${JSON.stringify(one.statements)}`;
+    });
+  }
+
+  async function faultsOfRound(round: readonly MinioCase[]): Promise<string[]> {
+    return (await answersOfRound(ours, round)).flatMap((allowed, user) => faults(round[user], allowed));
+  }
+
+  test("imported policies of buckets allow nothing that it refuses", async () => {
+    const named = bucketCases(isSoak ? 20 : 2, 20).map((one, index): MinioCase =>
+      JSON.parse(JSON.stringify(one).replaceAll("BUCKET", `site-${index}`)),
+    );
+    const names = named.map((_, index) => `site-${index}`);
+    await run(minio, "mb --with-versioning", ...names.map((name) => `m/${name}`));
+    for (const [index, { statements }] of named.entries())
+      await run(minio, "anonymous set-json", statements, `m/${names[index]}`);
+    await importSettings(names);
+    const found = [];
+    for (const one of named) {
+      answersOfMinio.set(one, await answers(minio, one));
+      const allowed = await answers(ours, one);
+      // A policy that only makes files public does not cover older versions.
+      const isPlain = one.statements.every(({ Effect }) => Effect === "Allow");
+      found.push(...faults(one, allowed).filter((fault) => !(isPlain && /^refused \S*Version\w*",/.test(fault))));
+    }
+    expect(found).toEqual([]);
+  });
+
+  test("imported policies of users allow nothing that it refuses", async () => {
+    const found = [];
+    for (const round of rounds) {
+      await savePolicies(minio, round);
+      await (round.some(hasNotAction) ? importWithoutExport(round) : importSettings(buckets));
+      for (const [user, allowed] of (await answersOfRound(minio, round)).entries())
+        answersOfMinio.set(round[user], allowed);
+      found.push(...(await faultsOfRound(round)));
+    }
+    expect(found).toEqual([]);
+    const all = [...answersOfMinio.values()].flat();
+    for (const answer of [true, false]) expect(all.filter((one) => one === answer).length).toBeGreaterThan(10);
+  });
+
+  test("policies that are saved with mc allow nothing that it refuses", async () => {
+    for (const name of userNames) await run(ours, "admin user rm m", name);
+    await addUsers(ours);
+    const found = [];
+    for (const round of rounds) {
+      await savePolicies(ours, round);
+      found.push(...(await faultsOfRound(round)));
+    }
+    expect(found).toEqual([]);
+  });
+});
