@@ -180,6 +180,7 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     ["ACLs", [`${aclStatus}; the bucket's own is ${acl ?? "private"}`]],
     ["public block", blockFlags.length > 0 ? [blockFlags.join(", ")] : []],
     ["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []],
+    ["encryption", info.settings.encryption ? [`${info.settings.encryption} for every write through S3`] : []],
     ["tags", Object.entries(tags).map(([key, value]) => `${key}=${value}`)],
     ...[...storeFacts(bucket), ...protectionFacts(bucket)].map(([label, value]): [string, string[]] => [
       label,

@@ -70,6 +70,7 @@ test("with --encrypt, a bucket's default encryption applies to uploads and copie
   const encrypted = { ServerSideEncryption: "AES256" };
   await send(s3, "PutBucketEncryption", { Bucket, ServerSideEncryptionConfiguration });
   expect(await send(s3, "GetBucketEncryption", { Bucket })).toMatchObject({ ServerSideEncryptionConfiguration });
+  expect((await bucket("settings")).stdout).toMatch(/encryption +AES256/);
   expect(await send(s3, "PutObject", { Bucket, Key: "default", Body: "x" })).toMatchObject(encrypted);
   expect(await send(s3, "CopyObject", { Bucket, Key: "copy", CopySource: `${Bucket}/default` })).toMatchObject(
     encrypted,
