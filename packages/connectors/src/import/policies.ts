@@ -8,6 +8,8 @@ import { reasonOf, type Say } from "./remark.js";
 type Statement = Readonly<Record<string, unknown>>;
 
 const title = "the policy";
+const proxyRemark =
+  "the policy depends on aws:SourceIp; behind a proxy, start the gateways with --trusted-proxy, or every client has the proxy's address";
 const refusal = { Sid: "NotImported", Effect: "Deny", Action: "*", Resource: "*" };
 
 /** For a user, a group or a service account. */
@@ -100,6 +102,7 @@ function enforceable(statements: readonly Statement[], check: (one: Statement) =
   return statements.filter((statement) => {
     try {
       check(statement);
+      if (/"aws:SourceIp"/i.test(JSON.stringify(statement["Condition"] ?? {}))) say(proxyRemark);
       return true;
     } catch (thrown) {
       // The check saw the statement alone, so the position in its message would mislead.
