@@ -24,7 +24,7 @@ import { newVersionHeaders } from "../objects/object-version.js";
 import { currentFile, findEarlierWrite, runConditional } from "../objects/write-condition.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { type OpenUpload, type StoredPart, uploadIdOf } from "./upload-records.js";
+import { noSuchUpload, type OpenUpload, type StoredPart, uploadIdOf } from "./upload-records.js";
 
 /** Room for ten thousand parts with an ETag and a checksum each. */
 const bodyBytesMax = 4 * 1024 * 1024;
@@ -39,24 +39,31 @@ export async function completeMultipartUpload(call: Call): Promise<Answer> {
   const uploadId = uploadIdOf(call);
   const target = { bucketId, key: call.key };
   const { uploads, log } = call.context;
+  const resultOfRefusal = async (thrown: unknown) => {
+    // An abort, or another completion, takes the parts away after it has closed the upload.
+    const lacksParts = /^Invalid(Part|Argument)$/.test(S3Error.from(thrown).code);
+    const refusal = lacksParts && !(await uploads.isOpen(target, uploadId)) ? noSuchUpload(uploadId) : thrown;
+    const earlier =
+      refusal instanceof S3Error && (await findEarlierCompletion(call, { uploadId, listedParts, refusal }));
+    if (!earlier) throw refusal;
+    return { headers: newVersionHeaders(earlier.file), body: resultXml(call, earlier.facts) };
+  };
   let completion: Completion;
   try {
     const upload = await uploads.find(target, uploadId);
     const parts = await chosenParts(call, listedParts, uploadId);
     completion = { upload, parts, facts: await factsOfParts(call, upload, parts) };
   } catch (refusal) {
-    const earlierResult =
-      refusal instanceof S3Error && (await findEarlierCompletion(call, { uploadId, listedParts, refusal }));
-    if (earlierResult)
-      return {
-        status: 200,
-        headers: newVersionHeaders(earlierResult.file),
-        body: resultXml(call, earlierResult.facts),
-      };
-    throw refusal;
+    return { status: 200, ...(await resultOfRefusal(refusal)) };
   }
   return slowAnswer(call, async () => {
-    const file = await commitObject(call, completion);
+    let file: FileInfo;
+    try {
+      file = await commitObject(call, completion);
+    } catch (thrown) {
+      if (S3Error.from(thrown).code !== "InvalidArgument") throw thrown;
+      return resultOfRefusal(thrown);
+    }
     // The object exists now, even if this fails. In the background, `UploadUpkeep` removes leftover records.
     await uploads.close(target, uploadId).catch((thrown: unknown) => {
       log.warn("s3.upload-not-forgotten", { uploadId, error: QuorumError.from(thrown) });

@@ -2,7 +2,7 @@
  * Records open multipart uploads and their parts as small files in an internal bucket. So any gateway can continue an
  * upload that another one started, and nothing is lost when a gateway dies.
  */
-import { QuorumError, s3UploadRecords, type S3UploadTarget } from "@quorumfs/core";
+import { noop, QuorumError, s3UploadRecords, type S3UploadTarget } from "@quorumfs/core";
 import type { FileInfo, ListEntry, QuorumFs, UploadedPart } from "@quorumfs/client";
 import type { Checksum, ChecksumAlgorithm } from "@quorumfs/platform";
 import { isoDateOf } from "../http/adapters/http-date.js";
@@ -67,6 +67,24 @@ export class UploadRecords {
     const until = lock?.retention && isoDateOf(String(lock.retention.until));
     const restoredLock = until && lock.retention && { lock: { ...lock, retention: { ...lock.retention, until } } };
     return { ...record, ...restoredLock, key: target.key };
+  }
+
+  async isOpen(target: S3UploadTarget, uploadId: string): Promise<boolean> {
+    return (await this.#read(nameOf(target, uploadId))) !== undefined;
+  }
+
+  /**
+   * Lends `use` the name of a file in the cluster that no bucket shows, and deletes the file afterwards. If that fails,
+   * {@link removeStrayParts} takes it for a part of no upload.
+   */
+  async withScratchFile<Result>(requestId: string, use: (name: string) => Promise<Result>): Promise<Result> {
+    await this.#requireBucket();
+    const name = partName(requestId, 1);
+    try {
+      return await use(name);
+    } finally {
+      await this.#remove(name).catch(noop);
+    }
   }
 
   async #read(name: string): Promise<string | undefined> {
