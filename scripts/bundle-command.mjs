@@ -55,7 +55,15 @@ async function bundleCommand(root, { name, home, forks = {} }) {
     target: "node20",
     format: "esm",
     // Native, or loaded only on demand.
-    external: ["@node-rs/crc32", "@grpc/proto-loader", "@grpc/reflection", "grpc-health-check", "hash-wasm", "lmdb"],
+    external: [
+      "@node-rs/crc32",
+      "@grpc/proto-loader",
+      "@grpc/reflection",
+      "grpc-health-check",
+      "hash-wasm",
+      "lmdb",
+      "tar-stream",
+    ],
     // The CommonJS libraries require Node's own modules.
     banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     // Identifiers are not minified, to keep stack traces readable.

@@ -11,6 +11,7 @@ const debian = {
   caddy: "caddy",
   chromium: "chromium",
   curl: "curl",
+  haproxy: "haproxy",
   initdb: "postgresql",
   ip: "iproute2",
   jq: "jq",
@@ -34,6 +35,7 @@ const condaForge = {
   minio: "minio-server",
   "python3.13": "python=3.13",
   s5cmd: "s5cmd",
+  traefik: "traefik",
   weed: "seaweedfs",
 };
 

@@ -17,7 +17,7 @@ export interface S3GatewayConfig {
   readonly domains: readonly string[];
   /** The region that the gateway reports. Requests may be signed for any. Default: `us-east-1`. */
   readonly region?: string | undefined;
-  /** Origins whose scripts may use the gateway; `*` allows all, and an empty list none. */
+  /** Origins whose scripts may use the gateway. A `*` stands for any text, and alone allows all without credentials. */
   readonly corsOrigins: readonly string[];
   /** Address ranges whose `X-Forwarded-For` and `X-Forwarded-Proto` count in the conditions of policies. */
   readonly trustedProxies?: readonly string[];
@@ -70,7 +70,8 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
     throw invalidArgument(`domain ${JSON.stringify(domain)} is not a host name; write it like s3.example.com`);
   });
   for (const origin of corsOrigins) {
-    if (origin === "*" || (URL.canParse(origin) && new URL(origin).origin === origin)) continue;
+    const isPattern = origin.includes("*") && /^([a-z*][\w+.*-]*:\/\/)?[\w.:*[\]-]+$/i.test(origin);
+    if (isPattern || (URL.canParse(origin) && new URL(origin).origin === origin)) continue;
     throw invalidArgument(`origin ${JSON.stringify(origin)} is not valid; write it like https://app.example.com, or *`);
   }
   for (const range of config.trustedProxies ?? []) {
@@ -151,7 +152,7 @@ export const flags = {
     type: "string",
     array: true,
     default: ["*"],
-    describe: "Origin of web pages that may use the gateway, or none; a bucket's own CORS rules replace it",
+    describe: "Origin or pattern of web pages that may use the gateway, or none; a bucket's CORS rules replace it",
   },
   "trusted-proxy": {
     type: "string",

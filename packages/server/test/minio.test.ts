@@ -92,6 +92,8 @@ test("with certificates, other machines must use HTTPS", async () => {
 test.each([
   ["DOMAIN=a.example.com,b.example.com", "--domain=b.example.com"],
   ["API_CORS_ALLOW_ORIGIN=https://app.example.com", "--cors-origin=https://app.example.com"],
+  ["API_CORS_ALLOW_ORIGIN=https://*.example.com", "--cors-origin=https://*.example.com"],
+  ["API_CORS_ALLOW_ORIGIN=*", "--cors-origin=*://*"],
   ["REGION_NAME=eu-west-1", "--region=eu-west-1"],
   ["SERVER_URL=https://s3.example.com", "--public-url=https://s3.example.com"],
   ["API_STALE_UPLOADS_EXPIRY=24h", "--abandon-uploads=24h"],

@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 import { chunkSignerOf, type PayloadSignature } from "./payload-signature.js";
@@ -108,10 +109,23 @@ function presignedPayload(head: RequestHead): string | undefined {
   return signedHash === unsignedPayload ? head.headers["x-amz-content-sha256"] : signedHash;
 }
 
+/** By header, for the algorithms that the JS SDK has. */
+const emptyChecksums = Object.entries({
+  crc32: "AAAAAA==",
+  crc32c: "AAAAAA==",
+  crc64nvme: "AAAAAAAAAAA=",
+  ...Object.fromEntries(["md5", "sha1", "sha256", "sha512"].map((name) => [name, hash(name, "", "base64")])),
+}).map(([name, value]) => [`x-amz-checksum-${name}`, value] as const);
+
 /** The JS SDK presigns PUT URLs with the checksum of an empty body, since it does not know the content yet. */
 function withoutEmptyChecksum(hoisted: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-  const { "x-amz-checksum-crc32": checksum, "x-amz-sdk-checksum-algorithm": _algorithm, ...others } = hoisted;
-  return checksum === "AAAAAA==" ? others : hoisted;
+  const [header] = emptyChecksums.find(([name, value]) => hoisted[name] === value) ?? [];
+  if (header === undefined) return hoisted;
+  const { [header]: _empty, "x-amz-sdk-checksum-algorithm": algorithm, ...others } = hoisted;
+  // CRC32 is the SDK's default, which nobody has asked for.
+  if (header === "x-amz-checksum-crc32") return others;
+  // Without the algorithm, the application has given the value itself. With it, the object gets that kind of checksum.
+  return algorithm === undefined ? hoisted : { ...others, "x-amz-sdk-checksum-algorithm": algorithm };
 }
 
 const unsignedPayload = "UNSIGNED-PAYLOAD";

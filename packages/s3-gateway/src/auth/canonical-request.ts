@@ -11,19 +11,26 @@ export interface CanonicalOptions {
   readonly signedHeaders: readonly string[];
   /** The payload's SHA-256 in hex, or a keyword such as `UNSIGNED-PAYLOAD`. */
   readonly payload: string;
-  /** The host that the client used, if a proxy has rewritten it. */
-  readonly host?: string | undefined;
-  /** Keeps a repeated parameter's values in request order, as MinIO's clients sign them. Default: sorted. */
-  readonly keepsValueOrder?: boolean;
+  /** Headers as the client sent them, if a proxy has rewritten or dropped them. */
+  readonly originals?: ReadonlyMap<string, string> | undefined;
+  readonly urlForm?: UrlForm | undefined;
 }
 
+/** MinIO's clients do not sort the values of a repeated parameter, and curl before 8.3 signs the URL as it is typed. */
+export const urlForms = ["canonical", "values unsorted", "as sent"] as const;
+export type UrlForm = (typeof urlForms)[number];
+
 export function canonicalRequest(head: RequestHead, options: CanonicalOptions): string {
-  const { signedHeaders, payload, host, keepsValueOrder = false } = options;
+  const { signedHeaders, payload, originals, urlForm = "canonical" } = options;
   let headers = "";
   for (const name of signedHeaders) {
-    headers += `${name}:${name === "host" && host !== undefined ? host : headerValue(head, name)}\n`;
+    headers += `${name}:${originals?.get(name) ?? headerValue(head, name)}\n`;
   }
-  return `${head.method}\n${canonicalPath(head.path)}\n${canonicalQuery(head.query, keepsValueOrder)}\n${headers}\n${signedHeaders.join(";")}\n${payload}`;
+  const url =
+    urlForm === "as sent"
+      ? `${head.path}\n${head.rawQuery}`
+      : `${canonicalPath(head.path)}\n${canonicalQuery(head.query, urlForm === "values unsorted")}`;
+  return `${head.method}\n${url}\n${headers}\n${signedHeaders.join(";")}\n${payload}`;
 }
 
 /** Joins repeated headers with a bare comma, and collapses runs of whitespace into one space. */

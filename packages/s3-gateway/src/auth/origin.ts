@@ -2,6 +2,9 @@
 import type { IncomingMessage } from "node:http";
 import { ipAddressIn, type IpRange, isInRange, type Origin, parseIpRange } from "@quorumfs/core";
 import { isEncrypted } from "@quorumfs/service/http";
+import type { ProxyWarnings } from "./proxy-warnings.js";
+
+const proxyHeaders = ["x-forwarded-for", "x-forwarded-proto", "x-real-ip", "forwarded", "via"];
 
 /** Works out each part only if a condition asks for it. */
 export class RequestOrigin implements Origin {
@@ -11,9 +14,11 @@ export class RequestOrigin implements Origin {
   readonly #peer: string;
   readonly #isEncrypted: boolean;
   readonly #proxies: readonly IpRange[];
+  readonly #warnings: ProxyWarnings | undefined;
 
   /** @param proxies only their `X-Forwarded-For` and `X-Forwarded-Proto` are believed */
-  constructor(request: IncomingMessage, proxies: readonly IpRange[]) {
+  constructor(request: IncomingMessage, proxies: readonly IpRange[], warnings?: ProxyWarnings) {
+    this.#warnings = warnings;
     this.#request = request;
     this.#peer = request.socket.remoteAddress ?? "";
     this.#isEncrypted = isEncrypted(request);
@@ -21,6 +26,7 @@ export class RequestOrigin implements Origin {
   }
 
   get address(): string | undefined {
+    this.#warnOfHiddenClient();
     // Each proxy appends the address that it sees. What stands before the last of our own is the client's claim.
     const hops = [...this.#listed("x-forwarded-for"), this.#peer].map(ipAddressIn);
     return hops.findLast((hop, index) => index === 0 || !this.#isProxy(hop));
@@ -37,6 +43,14 @@ export class RequestOrigin implements Origin {
 
   get userAgent(): string | undefined {
     return this.#request.headers["user-agent"];
+  }
+
+  #warnOfHiddenClient(): void {
+    const { headers } = this.#request;
+    const peer = ipAddressIn(this.#peer);
+    if (peer === undefined || !proxyHeaders.some((name) => headers[name] !== undefined)) return;
+    if (!this.#isProxy(peer)) this.#warnings?.warn("untrusted", peer);
+    else if (headers["x-forwarded-for"] === undefined) this.#warnings?.warn("silent", peer);
   }
 
   #listed(header: string): string[] {

@@ -5,7 +5,7 @@ import { bucketOfHost } from "../http/address.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 import { basicTimeOf, isoTimeOf } from "./adapters/time-text.js";
-import { canonicalRequest } from "./canonical-request.js";
+import { canonicalRequest, type UrlForm, urlForms } from "./canonical-request.js";
 import type { Credentials } from "./identity.js";
 import { expired, missingDate, unknownAccessKey, wrongSignature } from "./refusals.js";
 import { checkSkew, parseBasicTime, parseTime, skewMsMax } from "./request-time.js";
@@ -45,6 +45,7 @@ interface SignedFacts {
 
 const algorithm = "AWS4-HMAC-SHA256";
 const payloadHeader = "x-amz-content-sha256";
+const emptySha256 = hash("sha256", "");
 const presignedSecondsMax = 7 * 24 * 3600;
 const signatureParameters = [
   "X-Amz-Algorithm",
@@ -93,9 +94,6 @@ export function verifyHeaderV4(
 ): VerifiedSignature {
   const signature = parseAuthorization(authorization, stsBody ? "sts" : "s3");
   const payload = stsBody ? hash("sha256", stsBody) : head.headers[payloadHeader];
-  if (payload === undefined) {
-    throw new S3Error("InvalidRequest", `Missing required header for this request: ${payloadHeader}`);
-  }
   const amzDate = head.headers["x-amz-date"];
   const atMs = amzDate === undefined ? parseTime(head.headers["date"] ?? "") : parseBasicTime(amzDate);
   if (atMs === undefined) throw missingDate();
@@ -103,7 +101,17 @@ export function verifyHeaderV4(
   const time = amzDate ?? basicTimeOf(atMs);
   if (!isSameDay(signature.signer, time))
     throw malformedHeader("the credential's date does not match the request's date");
-  return verify(head, signature, { time, payload }, options);
+  try {
+    // Older versions of curl send no hash, and sign that of an empty body even if they upload a file. As in MinIO, the
+    // body then counts as unsigned.
+    return verify(head, signature, { time, payload: payload ?? emptySha256 }, options);
+  } catch (cause) {
+    const hasBody = Number(head.headers["content-length"]) > 0 || head.headers["transfer-encoding"] !== undefined;
+    if (payload !== undefined || !hasBody || S3Error.from(cause).code !== "SignatureDoesNotMatch") throw cause;
+    const advice = `Either the secret is wrong, or the signature covers the body: then send ${payloadHeader}`;
+    const message = `The signature does not match. ${advice}, for example with the value UNSIGNED-PAYLOAD.`;
+    throw new S3Error("SignatureDoesNotMatch", message, { cause });
+  }
 }
 
 /** @throws S3Error */
@@ -155,19 +163,18 @@ function verify(
   if (!credential) throw unknownAccessKey(accessKey);
   checkSignedHeaders(head, signedHeaders);
   const key = signingKeyOf(credential, scope);
-  const stringToSign = (host?: string, keepsValueOrder = false): string => {
-    const request = canonicalRequest(head, { signedHeaders, payload, host, keepsValueOrder });
+  const stringToSign = (originals?: ReadonlyMap<string, string>, urlForm?: UrlForm): string => {
+    const request = canonicalRequest(head, { signedHeaders, payload, originals, urlForm });
     return `${algorithm}\n${time}\n${scope}\n${sha256OfLatin1(request)}`;
   };
   const isValid = (text: string): boolean =>
     isSameText(signature, createHmac("sha256", key).update(text).digest("hex"));
   const defaultStringToSign = stringToSign();
   if (!isValid(defaultStringToSign)) {
-    // Try the other forms that a client may have signed: with the host name from before a proxy rewrote it, and with
-    // the values of a repeated query parameter left unsorted, as MinIO's clients do.
-    const isValidFor = (host?: string): boolean => isValid(stringToSign(host)) || isValid(stringToSign(host, true));
-    const hosts = [undefined, ...forwardedHosts(head, domains)];
-    if (!hosts.some(isValidFor)) throw wrongSignature(accessKey, defaultStringToSign);
+    const isValidWith = (originals: ReadonlyMap<string, string>): boolean =>
+      urlForms.some((urlForm) => isValid(stringToSign(originals, urlForm)));
+    if (!possibleOriginals(head, signedHeaders, domains).some(isValidWith))
+      throw wrongSignature(accessKey, defaultStringToSign);
   }
   cacheSigningKey(credential, scope, key);
   return { credential, scope, key, time, signature };
@@ -184,12 +191,30 @@ function sha256OfLatin1(text: string): string {
 function checkSignedHeaders({ headers }: RequestHead, signedHeaders: readonly string[]): void {
   const unsigned = signedHeaders.includes("host") ? [] : ["host"];
   for (const name in headers) {
-    if (name.startsWith("x-amz-") && !signedHeaders.includes(name) && !harmlessHeaders.test(name)) unsigned.push(name);
+    const isInstruction = name.startsWith("x-amz-") || name.startsWith("x-minio-");
+    if (isInstruction && !signedHeaders.includes(name) && !harmlessHeaders.test(name)) unsigned.push(name);
   }
   if (unsigned.length === 0) return;
   throw new S3Error("AccessDenied", "There were headers present in the request which were not signed", {
     elements: { HeadersNotSigned: unsigned.join(", ") },
   });
+}
+
+/** What the client may have sent before a proxy changed its headers, beginning with no change at all. */
+function possibleOriginals(
+  head: RequestHead,
+  signedHeaders: readonly string[],
+  domains: readonly string[],
+): readonly ReadonlyMap<string, string>[] {
+  const { headers } = head;
+  const isDropped = (name: string): boolean => signedHeaders.includes(name) && headers[name] === undefined;
+  const dropped: [string, string][] = [];
+  // A proxy answers `Expect` itself, and omits the length of no body. A body in chunks may have any length.
+  if (isDropped("expect")) dropped.push(["expect", "100-continue"]);
+  if (isDropped("content-length") && headers["transfer-encoding"] === undefined) dropped.push(["content-length", "0"]);
+  const hosts = [[], ...forwardedHosts(head, domains).map((host) => [["host", host] as const])];
+  const restored = dropped.length > 0 ? [[], dropped] : [[]];
+  return restored.flatMap((others) => hosts.map((host) => new Map<string, string>([...others, ...host])));
 }
 
 /**

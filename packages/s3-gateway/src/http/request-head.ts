@@ -8,6 +8,8 @@ export interface RequestHead {
   readonly path: string;
   /** Decoded, in request order. */
   readonly query: readonly (readonly [name: string, value: string])[];
+  /** The part after the `?`, as it was sent. */
+  readonly rawQuery: string;
   /** Names in lower case; values in Latin-1, one character for each byte, as Node.js provides them. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   /** Alternating names and values, as received. Signatures distinguish `a: 1` plus `a: 2` from `a: 1, 2`. */
@@ -17,9 +19,17 @@ export interface RequestHead {
 export function requestHeadOf({ method = "", url = "", headers, rawHeaders }: IncomingMessage): RequestHead {
   const mark = url.indexOf("?");
   const path = mark < 0 ? url : url.slice(0, mark);
-  const query = mark < 0 || mark === url.length - 1 ? noQuery : queryOf(url.slice(mark + 1));
+  const rawQuery = mark < 0 ? "" : url.slice(mark + 1);
+  const query = rawQuery === "" ? noQuery : queryOf(rawQuery);
   // Node.js gives a list only for set-cookie, which no client sends, so all values are strings.
-  return { method, path, query, headers: headers as Readonly<Record<string, string | undefined>>, rawHeaders };
+  return {
+    method,
+    path,
+    query,
+    rawQuery,
+    headers: headers as Readonly<Record<string, string | undefined>>,
+    rawHeaders,
+  };
 }
 
 const noQuery: RequestHead["query"] = [];

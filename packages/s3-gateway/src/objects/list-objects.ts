@@ -6,6 +6,7 @@ import type { Answer } from "../http/answer.js";
 import { element, escaped, text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
+import { listedMetadata } from "./listed-metadata.js";
 import { storageClassOf } from "./storage-class.js";
 import { ownerXml } from "./owner.js";
 
@@ -43,7 +44,7 @@ export async function listObjectsV1(call: Call): Promise<Answer> {
     text("Marker", encodeKey(marker)),
     text("IsTruncated", page.next !== undefined),
     text("NextMarker", page.next === undefined ? undefined : encodeKey(page.next.path)),
-    contentsXml(page, { encodeKey, hasOwner: true }),
+    contentsXml(page, { encodeKey, hasOwner: true, metadata: await listedMetadata(call, page.files) }),
     ...commonPrefixesXml(page, encodeKey),
   ]);
 }
@@ -61,7 +62,7 @@ export async function listObjectsV2(call: Call): Promise<Answer> {
     text("ContinuationToken", token),
     text("IsTruncated", page.next !== undefined),
     text("NextContinuationToken", page.next === undefined ? undefined : tokenOfPath(page.next.path)),
-    contentsXml(page, { encodeKey, hasOwner }),
+    contentsXml(page, { encodeKey, hasOwner, metadata: await listedMetadata(call, page.files) }),
     ...commonPrefixesXml(page, encodeKey),
   ]);
 }
@@ -73,13 +74,14 @@ export async function listObjectVersions(call: Call): Promise<Answer> {
   const page = await versionPageOf(call, request, { after: marker, afterVersionId: idMarker });
   const { encodeKey } = request;
   const { next } = page;
+  const format = { encodeKey, hasOwner: true, metadata: await listedMetadata(call, page.files) };
   return listAnswer(call, { root: "ListVersionsResult" }, request, [
     text("KeyMarker", encodeKey(marker)),
     text("VersionIdMarker", idMarker),
     text("IsTruncated", next !== undefined),
     text("NextKeyMarker", next && encodeKey(next.path)),
     text("NextVersionIdMarker", next && versionMarkerOf(next)),
-    ...page.files.map((version) => versionXml(version, encodeKey)),
+    ...page.files.map((version) => versionXml(version, format)),
     ...commonPrefixesXml(page, encodeKey),
   ]);
 }
@@ -92,12 +94,13 @@ function versionMarkerOf(last: Version | Prefix): string {
   return "sequence" in last ? String(last.sequence) : "null";
 }
 
-function versionXml(version: Version, encodeKey: ListRequest["encodeKey"]): string {
+function versionXml(version: Version, format: EntryFormat): string {
+  const { encodeKey } = format;
   const { versionId = "null", isLatest = true, isDeleteMarker, path, modifiedAt } = version;
   const id = text("VersionId", versionId) + text("IsLatest", isLatest);
   // With milliseconds, since clients order the versions of an object by their times.
   const time = modifiedAt.toISOString();
-  if (!isDeleteMarker) return element("Version", id, objectFieldsXml(version, time, { encodeKey, hasOwner: true }));
+  if (!isDeleteMarker) return element("Version", id, objectFieldsXml(version, time, format));
   return element("DeleteMarker", text("Key", encodeKey(path)), id, text("LastModified", time), ownerXml);
 }
 
@@ -196,6 +199,7 @@ async function firstPage<File extends FileInfo & { readonly kind: "file" | "vers
 interface EntryFormat {
   readonly encodeKey: ListRequest["encodeKey"];
   readonly hasOwner: boolean;
+  readonly metadata: ReadonlyMap<FileInfo, string> | undefined;
 }
 
 function contentsXml({ files }: ListPage, format: EntryFormat): string {
@@ -205,7 +209,7 @@ function contentsXml({ files }: ListPage, format: EntryFormat): string {
   return xml;
 }
 
-function objectFieldsXml(file: FileInfo, time: string, { encodeKey, hasOwner }: EntryFormat): string {
+function objectFieldsXml(file: FileInfo, time: string, { encodeKey, hasOwner, metadata }: EntryFormat): string {
   const { etag, checksum } = factsOf(file);
   const key = escaped(encodeKey(file.path));
   const sum = checksum
@@ -213,7 +217,7 @@ function objectFieldsXml(file: FileInfo, time: string, { encodeKey, hasOwner }: 
     : "";
   const owner = hasOwner ? ownerXml : "";
   // Use a single template, because each extra piece is a string that has to be allocated and later copied.
-  return `<Key>${key}</Key><LastModified>${time}</LastModified><ETag>&quot;${etag}&quot;</ETag>${sum}<Size>${file.size}</Size><StorageClass>${storageClassOf(file)}</StorageClass>${owner}`;
+  return `<Key>${key}</Key><LastModified>${time}</LastModified><ETag>&quot;${etag}&quot;</ETag>${sum}<Size>${file.size}</Size><StorageClass>${storageClassOf(file)}</StorageClass>${owner}${metadata?.get(file) ?? ""}`;
 }
 
 function commonPrefixesXml({ prefixes }: ListPage, encodeKey: ListRequest["encodeKey"]): readonly string[] {

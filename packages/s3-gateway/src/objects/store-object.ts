@@ -8,7 +8,7 @@ import { algorithmOf } from "../body/claimed-digests.js";
 import type { BodyDigests, RequestBody } from "../body/request-body.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
-import type { Call } from "../operations/call.js";
+import type { Call, RepeatableMutation } from "../operations/call.js";
 import { attributesOfHeaders } from "./metadata.js";
 import { lockOfRequest } from "./object-lock.js";
 import { optionAttributes, optionHeaders } from "./object-options.js";
@@ -23,6 +23,8 @@ export interface ObjectToStore {
   readonly headers: RequestHead["headers"];
   /** Called only after the rest of the request has been validated. */
   readonly openBody: () => RequestBody;
+  /** Needed if the request stores several objects. */
+  readonly mutation?: RepeatableMutation;
 }
 
 export interface StoredObject extends ContentFacts {
@@ -43,7 +45,7 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
   const inlineContent = isSmall ? await body.readAll(inlineBytesMax) : undefined;
   // Different content must not share a request id, so small content adds its checksum to the id. For chunked content
   // the size is enough, because the cluster itself rejects different chunks under the same id.
-  const { requestId, mayHaveRun } = call.mutation(key, inlineContent ? crc32(inlineContent) : size);
+  const { requestId, mayHaveRun } = object.mutation ?? call.mutation(key, inlineContent ? crc32(inlineContent) : size);
   // The request id also identifies the uploaded content, and has the storage class encoded in it.
   const mutation = { requestId: uploadIdFor({ attributes }, requestId), mayHaveRun };
   let facts: ContentFacts | undefined;
@@ -77,7 +79,7 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
  */
 export async function attributesOfRequest(
   call: Call,
-  object: Omit<ObjectToStore, "openBody"> = call,
+  object: Pick<ObjectToStore, "key" | "headers"> = call,
 ): Promise<Record<string, string>> {
   const { key, headers } = object;
   const tagList = tagsOfHeader(headers["x-amz-tagging"]);

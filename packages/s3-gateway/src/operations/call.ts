@@ -41,6 +41,8 @@ export interface CallOptions {
   readonly requestId: string;
   /** Creates a signal that aborts when the client disconnects. Called once, and only by slow operations. */
   readonly signal: () => AbortSignal;
+  /** Keeps the connection open during work of any length whose outcome only the response's status can tell. */
+  readonly allowSilence: () => void;
   /** Opens the body, and sends `100 Continue` if the client is waiting for it. */
   readonly openBody: (options?: Partial<BodyOptions>) => RequestBody;
   /** Like `openBody`, for a browser's form upload. */
@@ -65,6 +67,7 @@ export class Call {
   readonly #isEncrypted: boolean;
   readonly #signalOf: () => AbortSignal;
   #signal: AbortSignal | undefined;
+  readonly allowSilence: CallOptions["allowSilence"];
   readonly openBody: CallOptions["openBody"];
   readonly readForm: CallOptions["readForm"];
   readonly checkPolicy: CallOptions["checkPolicy"];
@@ -79,6 +82,7 @@ export class Call {
     this.#isEncrypted = options.isEncrypted;
     this.requestId = options.requestId;
     this.#signalOf = options.signal;
+    this.allowSilence = options.allowSilence;
     this.openBody = options.openBody;
     this.readForm = options.readForm;
     this.checkPolicy = options.checkPolicy;
@@ -162,6 +166,11 @@ export class Call {
     const request = [caller, invocation, this.head.method, this.name, this.head.query, distinguishers];
     const requestId = hash("sha256", JSON.stringify(request)).slice(0, 32);
     return { requestId, mayHaveRun: this.isRetry };
+  }
+
+  /** For one of many changes that a request makes, if a retry can simply make them again. */
+  step(number: number): RepeatableMutation {
+    return { requestId: hash("md5", `${this.requestId} ${number}`), mayHaveRun: false };
   }
 
   get isRetry(): boolean {

@@ -35,6 +35,7 @@ import { uploadPart, uploadPartCopy } from "../multipart/upload-part.js";
 import { copyObject } from "../objects/copy-object.js";
 import { deleteObject } from "../objects/delete-object.js";
 import { deleteObjects } from "../objects/delete-objects.js";
+import { extractArchive } from "../objects/extract-archive.js";
 import { listObjectsV1, listObjectsV2, listObjectVersions } from "../objects/list-objects.js";
 import { getObjectAttributes } from "../objects/object-attributes.js";
 import {
@@ -45,11 +46,13 @@ import {
 } from "../objects/object-lock.js";
 import { deleteObjectTagging, getObjectTagging, putObjectTagging } from "../objects/object-tagging.js";
 import { postObject } from "../objects/post-object.js";
+import { purgeTree } from "../objects/purge-tree.js";
 import { putObject } from "../objects/put-object.js";
 import { getObject, headObject } from "../objects/read-object.js";
 import { S3Error, type S3ErrorCode } from "../s3-error.js";
 import { stsOperationNames } from "../sts/sts.js";
 import type { Call } from "./call.js";
+import { extractHeader, extractOperation, forceDeleteHeader } from "./request-headers.js";
 
 /** `visible`: any right in the bucket is enough. `own`: the operation checks permissions itself. */
 export type Permission = Action | "visible" | "own";
@@ -74,6 +77,8 @@ interface Selector {
   readonly value?: string;
   /** A header that must be present. */
   readonly header?: string;
+  /** A header that must be `true`. */
+  readonly flag?: string;
 }
 
 type Row = readonly [method: string, selector: Selector, name: string, permission: Permission, run: Operation["run"]];
@@ -289,7 +294,9 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ["GET", {}, "GetObject", "s3:GetObject", getObject],
     ["HEAD", {}, "HeadObject", "s3:GetObject", headObject],
     ["PUT", { header: "x-amz-copy-source" }, "CopyObject", "s3:PutObject", copyObject],
+    ["PUT", { flag: extractHeader }, extractOperation, "own", extractArchive],
     ["PUT", {}, "PutObject", "s3:PutObject", putObject],
+    ["DELETE", { flag: forceDeleteHeader }, "DeleteObject", "s3:DeleteObject", purgeTree],
     ["DELETE", {}, "DeleteObject", "s3:DeleteObject", deleteObject],
   ],
 };
@@ -327,7 +334,8 @@ export function operationOf(
     readonly header: (name: string) => string | undefined;
   },
 ): Operation | undefined {
-  const matchesRequest = ({ selector: { parameter, value, header } }: Choice): boolean => {
+  const matchesRequest = ({ selector: { parameter, value, header, flag } }: Choice): boolean => {
+    if (flag !== undefined && request.header(flag)?.toLowerCase() !== "true") return false;
     if (header !== undefined && request.header(header) === undefined) return false;
     if (parameter === undefined) return true;
     const given = parameterOf(request, parameter);

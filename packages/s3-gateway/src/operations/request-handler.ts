@@ -1,6 +1,6 @@
 /** Handles one request: authenticates it, finds its operation, checks the permission, and reports the outcome. */
 import type { ServerResponse } from "node:http";
-import { type ActionRequest, assert, auditNameOf, type IpRange, parseIpRange } from "@quorumfs/core";
+import { type ActionRequest, assert, auditNameOf, ipAddressIn, type IpRange, parseIpRange } from "@quorumfs/core";
 import type { RefusalAudit, TokenVerifier } from "@quorumfs/security";
 import { isEncrypted, allowsPlaintextDefault } from "@quorumfs/service/http";
 import { adminErrorAnswer, isAdminRequest, quotaAttemptOf } from "../admin/admin-request.js";
@@ -10,6 +10,7 @@ import { RequestAccess } from "../auth/authorize.js";
 import { type Credentials, type Identity, withSession } from "../auth/identity.js";
 import { RequestOrigin } from "../auth/origin.js";
 import { checkPostPolicy } from "../auth/post-policy.js";
+import { ProxyWarnings } from "../auth/proxy-warnings.js";
 import { type Attempt, attemptOf, operationNeeding, type RefusedRequest } from "../auth/attempt.js";
 import { RunningRequests } from "../auth/running-requests.js";
 import { isSignedV4 } from "../auth/signature-v4.js";
@@ -20,7 +21,7 @@ import type { S3GatewayConfig } from "../config.js";
 import type { Exchange } from "../http/adapters/s3-server.js";
 import { type Address, addressOf, bucketOf } from "../http/address.js";
 import { type Answer, type AnswerHeaders, errorAnswer, writeAnswer } from "../http/answer.js";
-import { bucketCorsHeaders, corsHeaders } from "../http/cors.js";
+import { bucketCorsHeaders, corsHeaders, exposeByName } from "../http/cors.js";
 import { type RequestHead, requestHeadOf } from "../http/request-head.js";
 import type { GatewayInstruments } from "../metrics.js";
 import { S3Error } from "../s3-error.js";
@@ -52,11 +53,13 @@ export class RequestHandler {
   readonly #failures: FailureLog;
   readonly #running: RunningRequests;
   readonly #proxies: readonly IpRange[];
+  readonly #proxyWarnings: ProxyWarnings;
   #downloads = 0;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
     this.#failures = new FailureLog(options.context);
+    this.#proxyWarnings = new ProxyWarnings(options.context);
     this.#running = new RunningRequests(options);
     this.#proxies = (options.config.trustedProxies ?? []).flatMap((range) => parseIpRange(range) ?? []);
   }
@@ -89,7 +92,7 @@ export class RequestHandler {
         this.#audit(exchange, { ...state.attempt, reason: failure.code, requestId });
       }
       if (failure.status === 403 && state.adminCall) {
-        const fields = { ...state.adminCall, address: request.socket.remoteAddress, code: failure.code };
+        const fields = { ...state.adminCall, address: this.#clientOf(request), code: failure.code };
         this.#failures.warn("s3.admin-refused", { requestId, ...fields });
       }
       // A client that has disconnected gets no answer.
@@ -105,6 +108,7 @@ export class RequestHandler {
       // The client may or may not send the body now, so the start of its next request is unknown.
       state.headers["Connection"] = "close";
     }
+    exposeByName(state.headers, answer.headers);
     let { status } = answer;
     let isClientGone = response.destroyed;
     let firstByteMs: number | undefined;
@@ -193,7 +197,7 @@ export class RequestHandler {
       reports.keyUsed(identity.name);
     };
     noteCaller(authentication.identity);
-    const origin = new RequestOrigin(request, this.#proxies);
+    const origin = new RequestOrigin(request, this.#proxies, this.#proxyWarnings);
     if (attempt.key) origin.authType = authentication.isPresigned ? "REST-QUERY-STRING" : "REST-HEADER";
     const access = new RequestAccess(context, authentication.identity, origin, (refused: ActionRequest) => {
       state.attempt = undefined;
@@ -231,6 +235,7 @@ export class RequestHandler {
       isEncrypted: isEncrypted(request),
       requestId,
       signal: () => signalOf(response),
+      allowSilence: () => void response.setTimeout(0),
       openBody: (options) => {
         const body = openBody(request, head, { payload: authentication.payload, headers }, { clock, ...options });
         beginReadingBody();
@@ -319,8 +324,16 @@ export class RequestHandler {
     return rules ? bucketCorsHeaders(head, rules) : corsHeaders(head, config.corsOrigins);
   }
 
-  #audit({ request: { socket } }: Exchange, refused: Omit<RefusedRequest, "address">): void {
-    this.#options.refusals.record({ ...refused, address: `${socket.remoteAddress}:${socket.remotePort}` });
+  #audit({ request }: Exchange, refused: Omit<RefusedRequest, "address">): void {
+    const { remoteAddress = "", remotePort } = request.socket;
+    const client = this.#clientOf(request);
+    // A proxy does not tell its client's port.
+    const address = client === ipAddressIn(remoteAddress) ? undefined : client;
+    this.#options.refusals.record({ ...refused, address: address ?? `${remoteAddress}:${remotePort}` });
+  }
+
+  #clientOf(request: Exchange["request"]): string | undefined {
+    return new RequestOrigin(request, this.#proxies).address;
   }
 }
 

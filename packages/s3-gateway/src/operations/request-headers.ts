@@ -1,8 +1,8 @@
 /**
  * The headers that the gateway understands. S3 adds features as `x-amz-` headers on existing operations: ignoring
  * `x-amz-write-offset-bytes`, for example, would turn an append into an overwrite. So every `x-amz-` header that is not
- * listed here is refused. Other headers belong to HTTP, to proxies or to the client, and are ignored unless they are
- * listed.
+ * listed here is refused, and so is every `x-minio-` header. Other headers belong to HTTP, to proxies or to the client,
+ * and are ignored unless they are listed.
  */
 import { isPublicAcl } from "@quorumfs/core";
 import { checksumAlgorithms } from "@quorumfs/platform";
@@ -18,6 +18,11 @@ type Headers = RequestHead["headers"];
 
 /** @returns undefined to accept the header; otherwise an error, or words to append to "The header is not supported" */
 type Rule = (value: string, operation: string) => S3Error | string | undefined;
+
+export const forceDeleteHeader = "x-minio-force-delete";
+export const extractHeader = "x-amz-meta-snowball-auto-extract";
+/** MinIO's name for a Snowball upload. */
+export const extractOperation = "PutObjectExtract";
 
 const acceptAny: Rule = () => undefined;
 
@@ -36,10 +41,19 @@ function conditionalHeaderIn(...writeOperations: readonly string[]): Rule {
   return (value, operation) => (/^(Get|Head|List)/.test(operation) ? undefined : onlyInWrites(value, operation));
 }
 
+/** For a header that is `true` or `false`, and that only these operations honor if it is `true`. */
+function flagOf(...operations: readonly string[]): Rule {
+  return (value, operation) => {
+    const flag = value.toLowerCase();
+    return flag === "true" ? onlyIn(...operations)(value, operation) : oneOf(["false"])(flag, operation);
+  };
+}
+
 const mustBeOwner: Rule = (value) =>
   value === owner ? undefined : new S3Error("AccessDenied", `The owner of all buckets is ${owner}.`);
 
 const objectCreations = ["PutObject", "PostObject", "CopyObject", "CreateMultipartUpload"];
+const creations = [...objectCreations, extractOperation];
 // Some clients repeat a multipart upload's conditions in each of its requests. They are only checked on completion.
 const writes = [...objectCreations, "UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
 
@@ -66,7 +80,7 @@ const harmlessHeaders = [
 const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ...[...understoodHeaders, ...harmlessHeaders].map((name) => [`x-amz-${name}`, acceptAny] as const),
   ...checksumAlgorithms.map((algorithm) => [checksumHeaderOf(algorithm), acceptAny] as const),
-  ...lockHeaderNames.map((name) => [name, onlyIn(...objectCreations)] as const),
+  ...lockHeaderNames.map((name) => [name, onlyIn(...creations)] as const),
   ["content-range", conditionalHeaderIn()],
   ["if-match", conditionalHeaderIn(...writes, "DeleteObject")],
   ["if-none-match", conditionalHeaderIn(...writes)],
@@ -81,13 +95,13 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
     "x-amz-acl",
     (value, operation) =>
       isPublicAcl(value)
-        ? onlyIn(...writes, "PutObjectAcl", "PutBucketAcl", "CreateBucket")(value, operation)
+        ? onlyIn(...writes, extractOperation, "PutObjectAcl", "PutBucketAcl", "CreateBucket")(value, operation)
         : oneOf(["private", "bucket-owner-full-control", "bucket-owner-read"])(value, operation),
   ],
   [
     encryptionHeader,
     (value, operation) =>
-      objectCreations.includes(operation)
+      creations.includes(operation)
         ? oneOf(["AES256"], "; use AES256")(value, operation)
         : new S3Error("InvalidArgument", `The header ${encryptionHeader} is not valid in ${operation}.`),
   ],
@@ -108,6 +122,17 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["x-amz-object-annotation-directive", oneOf(["COPY", "EXCLUDE"])],
   ["x-amz-optional-object-attributes", oneOf(["RestoreStatus"])],
   ["x-amz-object-ownership", oneOf(["BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"])],
+  [forceDeleteHeader, flagOf("DeleteObject")],
+  ["x-minio-extract", flagOf()],
+  ["x-minio-force-create", flagOf()],
+  // Elsewhere it is plain metadata. But these two would store the archive instead of its files.
+  [
+    extractHeader,
+    (value, operation) =>
+      value.toLowerCase() === "true" && (operation === "CreateMultipartUpload" || operation === "PostObject")
+        ? `in ${operation}; send the archive in a single PUT`
+        : undefined,
+  ],
   // Which classes are valid depends on the bucket.
   ["x-amz-storage-class", acceptAny],
 ]);
@@ -138,6 +163,7 @@ export function checkHeaders(operation: string, headers: Headers): void {
       if (refusal instanceof S3Error) throw refusal;
       if (refusal !== undefined) throw notSupported(name, ` ${refusal}`);
     } else if (name.startsWith("x-amz-") && !name.startsWith("x-amz-meta-")) throw notSupported(name);
+    else if (name.startsWith("x-minio-")) throw notSupported(name);
   }
 }
 

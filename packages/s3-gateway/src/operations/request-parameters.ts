@@ -13,6 +13,7 @@
  */
 import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
+import { extractOperation } from "./request-headers.js";
 
 /** Parameters of listings and reads. Clients also send them empty, and with reads that do not use them. */
 const readParameters: ReadonlySet<string> = new Set([
@@ -23,6 +24,10 @@ const readParameters: ReadonlySet<string> = new Set([
 
 /** Presigned URL parameters, hoisted headers, and the names that S3 leaves to applications. */
 const linkParameters = /^(x-|content-|response-|AWSAccessKeyId$|Signature$|Expires$)/i;
+/** MinIO's own operations. They are refused in any request, although some have a value. */
+const minioParameters = /^(lambdaArn$|replication-(check|metrics|reset)|minio-inventory$|qos(-metrics)?$|x-minio-)/i;
+/** What SDKs put into `x-id` for these operations. A URL for a GET also serves for a HEAD. */
+const sdkNames: Readonly<Record<string, string>> = { HeadObject: "GetObject", [extractOperation]: "PutObject" };
 const versionChangingOperations = /^(DeleteObject|DeleteObjectTagging|PutObject(Tagging|Acl|Retention|LegalHold))$/;
 /** Names that look like those with which S3 selects an operation, such as `acl` or `legal-hold`. */
 const subresourcePattern = /^[a-z][A-Za-z-]*$/;
@@ -41,8 +46,9 @@ export function checkParameters(operation: ChosenOperation, head: RequestHead, i
   const isLink = isPresigned || (headers["authorization"] ?? headers["amz-sdk-invocation-id"]) === undefined;
   const isAccepted = (name: string, value: string): boolean => {
     if (name === operation.parameter) return true;
+    if (minioParameters.test(name)) return false;
     if (name === "versionId") return isRead || value === "" || versionChangingOperations.test(operation.name);
-    if (name === "x-id") return value === operation.name || (method === "HEAD" && value === "GetObject");
+    if (name === "x-id") return value === operation.name || value === sdkNames[operation.name];
     if (name === "partNumber") return /^(UploadPart|UploadPartCopy|GetObject|HeadObject)$/.test(operation.name);
     if (isRead)
       return (

@@ -31,10 +31,19 @@ function outcome(request: string, headers: Readonly<Record<string, string>>, atM
 describe("SigV4 in the header", () => {
   const minute = 60_000;
 
+  it("a signed length of 0 may be missing, but not with a body in chunks", () => {
+    const names = "content-length;host;x-amz-content-sha256;x-amz-date";
+    const values = "content-length:0\nhost:h:9000\nx-amz-content-sha256:UNSIGNED-PAYLOAD\nx-amz-date:20130524T000000Z";
+    const headers = { ...signed, Authorization: signV4(`PUT\n/b/k\n\n${values}\n\n${names}\nUNSIGNED-PAYLOAD`) };
+    expect(outcome("PUT /b/k", headers)).toBe("example");
+    expect(outcome("PUT /b/k", { ...headers, "Transfer-Encoding": "chunked" })).toBe("SignatureDoesNotMatch 403");
+  });
+
   it.each([
     ["as it was signed", {}, "example"],
     ["no x-amz-date", { "x-amz-date": "" }, "AccessDenied 403"],
-    ["no payload hash", { "x-amz-content-sha256": undefined }, "InvalidRequest 400"],
+    ["without its payload hash", { "x-amz-content-sha256": undefined }, "SignatureDoesNotMatch 403"],
+    ["an unsigned x-minio header", { "x-minio-force-delete": "true" }, "AccessDenied 403"],
     ["an unsigned x-amz header", { "x-amz-acl": "public-read" }, "AccessDenied 403"],
     ["an unsigned checksum", { "x-amz-checksum-crc32": "NhCmhg==" }, "example"],
     ["another host", { Host: "h" }, "SignatureDoesNotMatch 403"],

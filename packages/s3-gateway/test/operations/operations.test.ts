@@ -68,6 +68,9 @@ describe("query parameters", () => {
     ["presigned", "PUT", "object", "renameObject"],
     ["presigned", "PUT", "object", "partNumber=1"],
     ["public", "DELETE", "object", "annotation"],
+    ["presigned", "GET", "object", "lambdaArn=arn:minio:s3-object-lambda::redact:webhook"],
+    ["client", "GET", "bucket", "replication-metrics=2"],
+    ["client", "DELETE", "object", "x-minio-force-delete=true"],
   ] as const)("are refused in a %s %s of %s?%s", (sender, method, level, query) => {
     expect(check(sender, method, level, query)).toThrow(notImplemented);
   });
@@ -92,6 +95,17 @@ describe("headers", () => {
     ["CompleteMultipartUpload", "x-amz-write-offset-bytes"],
   ])("%s rejects %s instead of ignoring it", (operation, name) => {
     expect(() => checkHeaders(operation, { [name]: "1" })).toThrow(notImplemented);
+  });
+
+  test.each([
+    ["DeleteBucket", "x-minio-force-delete"],
+    ["CreateBucket", "x-minio-force-create"],
+    ["GetObject", "x-minio-extract"],
+    ["PutObject", "x-minio-source-mtime"],
+    ["CreateMultipartUpload", "x-amz-meta-snowball-auto-extract"],
+    ["PostObject", "x-minio-fanout-list"],
+  ])("%s rejects MinIO's %s instead of ignoring it", (operation, name) => {
+    expect(() => checkHeaders(operation, { [name]: "true" })).toThrow(notImplemented);
   });
 
   test("count as absent if they are empty, unless ignoring them would overwrite data", () => {

@@ -1,12 +1,17 @@
 /** Tests details of S3 that only some clients depend on, using those clients. */
+import { execFileSync } from "node:child_process";
 import { createHash, createHmac } from "node:crypto";
 import { once } from "node:events";
+import { linkSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { GetObjectCommand, type S3Client } from "@aws-sdk/client-s3";
+import { GetObjectCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
+import { pack } from "tar-stream";
+import { sample, sha256 } from "../../../local-cluster/test/support/sample.js";
 import { changing } from "../support/changed-requests.js";
 import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
 import { describeProgram, S3Program } from "../support/s3-program.js";
@@ -32,6 +37,12 @@ const s3 = (operation: string, input: object, by = client) => send(by, operation
 const put = (Key: string, Body: string | Uint8Array, more: object = {}) => s3("PutObject", { Key, Body, ...more });
 const stored = async (key: string) => Buffer.from((await cluster.fs.get(`${Bucket}/${key}`)).content).toString();
 const urlOf = (key: string) => `${cluster.url}/${Bucket}/${key}`;
+
+async function keysIn(bucket: string, prefix = ""): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const { path } of cluster.fs.versions(bucket, { prefix })) keys.push(path);
+  return keys;
+}
 
 describe("reads", () => {
   test("a 304 response has the headers that a cache needs to renew its copy", async () => {
@@ -162,6 +173,87 @@ describe("checksums", () => {
   });
 });
 
+test.each(["SHA256", "SHA1", "CRC32C"] as const)("a presigned PUT stores any content, with its %s", async (name) => {
+  const url = await getSignedUrl(client, new PutObjectCommand({ Bucket, Key: "presigned", ChecksumAlgorithm: name }));
+  expect((await fetch(url, { method: "PUT", body: "content" })).status).toBe(200);
+  const direct = await put("direct", "content", { ChecksumAlgorithm: name });
+  const head = await s3("HeadObject", { Key: "presigned", ChecksumMode: "ENABLED" });
+  expect(head).toHaveProperty(`Checksum${name}`, String(direct[`Checksum${name}`]));
+});
+
+describe("a Snowball upload", () => {
+  const Metadata = { "snowball-auto-extract": "true" };
+  const extract = (
+    Body: Uint8Array,
+    { by = client, options = {}, ...more }: { by?: S3Client; options?: object; Key?: string } = {},
+  ) => s3("PutObject", { Key: "archive.tar", Body, Metadata: { ...Metadata, ...options }, ...more }, by);
+  const under = (prefix: string, more = {}) => ({ options: { "minio-snowball-prefix": prefix, ...more } });
+  const archiveOf = (...entries: readonly (readonly [name: string, content: string, pax?: object])[]) => {
+    const archive = pack();
+    for (const [name, content, pax] of entries) archive.entry({ name, pax }, content);
+    archive.finalize();
+    return buffer(archive);
+  };
+  const large = sample(3_000_000, 1);
+  const tar = (...args: string[]) =>
+    execFileSync("tar", ["-C", join(cluster.directory, "tar"), ...args], { maxBuffer: Infinity });
+
+  beforeAll(() => {
+    const at = (name: string) => join(cluster.directory, "tar", name);
+    mkdirSync(at("tree/deep"), { recursive: true });
+    const files = { "tree/empty": "", "tree/deep/é +%": "small", "tree/large": large, one: "a" };
+    for (const [name, content] of Object.entries(files)) writeFileSync(at(name), content);
+    symlinkSync("empty", at("tree/link"));
+    linkSync(at("one"), at("two"));
+  });
+
+  test.each(["-c", "-cz"])("stores the files of tar %s, and no archive", async (flags) => {
+    await extract(tar(flags, "./tree"), under(flags));
+    const keys = ["", "deep/", "deep/é +%", "empty", "large"].map((key) => `${flags}/tree/${key}`);
+    expect(await keysIn(Bucket, `${flags}/`)).toEqual(keys);
+    expect(await stored(`${flags}/tree/deep/é +%`)).toBe("small");
+    expect(sha256((await cluster.fs.get(`${Bucket}/${flags}/tree/large`)).content)).toBe(sha256(large));
+    expect([...(await keysIn(Bucket, "archive")), ...(await keysIn(".s3-uploads", "parts/"))]).toEqual([]);
+  });
+
+  test("takes each file's own metadata, and of two with one name the later", async () => {
+    const pax = { "minio.metadata.Content-Type": "text/plain", "minio.metadata.X-Amz-Meta-Owner": "ann" };
+    const archive = await archiveOf(["twice", "first"], ["twice", "later", pax]);
+    // MinIO's Go client leaves out the two empty blocks at the end.
+    await extract(archive.subarray(0, -1024));
+    expect(await stored("twice")).toBe("later");
+    const head = await s3("HeadObject", { Key: "twice" });
+    expect([head["ContentType"], head["Metadata"]]).toEqual(["text/plain", { owner: "ann" }]);
+  });
+
+  test("stores nothing if the archive is damaged, or has a file that cannot be stored", async () => {
+    const good = await archiveOf(["a", "a"]);
+    const refusals = [
+      ["BadDigest", good, { ContentMD5: createHash("md5").digest("base64") }],
+      ["InvalidArgument", tar("-c", "one", "tree/large").subarray(0, 1_000_000)],
+      ["InvalidArgument", tar("-cz", "one", "tree/large").subarray(0, 1_000_000)],
+      ["InvalidArgument", Buffer.alloc(2000, "no archive")],
+      ["InvalidArgument", await archiveOf(["a", "a"], ["../b", "b"])],
+      ["InvalidRequest", good, { ObjectLockLegalHoldStatus: "ON" }],
+      ["NotImplemented", tar("-c", "one", "two")],
+      ["NotImplemented", Buffer.from("28b52ffd00", "hex")],
+    ] as const;
+    for (const [name, Body, more] of refusals) {
+      await expect(extract(Body, { ...under("refused"), ...more })).rejects.toMatchObject({ name });
+    }
+    expect(await keysIn(Bucket, "refused/")).toEqual([]);
+  });
+
+  test("needs the right to write each file", async () => {
+    const by = await cluster.clientThatMay("unpacker", `write:${Bucket}/mine/`);
+    const archive = await archiveOf(["mine/a", "a"], ["theirs/b", "b"]);
+    await expect(extract(archive, { by, Key: "mine/a.tar" })).rejects.toMatchObject({ name: "AccessDenied" });
+    expect(await keysIn(Bucket, "mine/")).toEqual([]);
+    await extract(archive, { by, Key: "mine/a.tar", options: { "minio-snowball-ignore-errors": "true" } });
+    expect([...(await keysIn(Bucket, "mine/")), ...(await keysIn(Bucket, "theirs/"))]).toEqual(["mine/a"]);
+  });
+});
+
 describe("the early refusal of a 50 MB request", () => {
   const body = Buffer.alloc(50_000_000, " ");
 
@@ -268,11 +360,78 @@ describeProgram("s5cmd")("s5cmd", () => {
   });
 });
 
+describeProgram("curl")("curl", () => {
+  test("--aws-sigv4 uploads, lists and downloads, but only with the right secret", async () => {
+    const curl = (secret: string, ...args: string[]) =>
+      new S3Program(cluster, "curl").run(
+        ...["--silent", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", `${cluster.key.accessKey}:${secret}`, ...args],
+      );
+    const { secretKey } = cluster.key;
+    const file = join(cluster.directory, "curl");
+    writeFileSync(file, "by curl");
+    expect(await curl(secretKey, "-T", file, urlOf("curl/a+b"))).toBe("");
+    expect(await curl(secretKey, urlOf("curl/a+b"))).toBe("by curl");
+    expect(await curl(secretKey, urlOf("?prefix=curl/&list-type=2"))).toContain("<Key>curl/a+b</Key>");
+    const unsigned = ["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-X", "PUT", "--data-binary", "data"];
+    expect(await curl(secretKey, ...unsigned, urlOf("curl/data"))).toBe("");
+    expect(await curl("wrong", "-T", file, urlOf("curl/a+b"))).toContain("SignatureDoesNotMatch");
+  });
+});
+
 describeProgram("mc")("mc", () => {
   let mc: S3Program;
+  const mcOf = ({ accessKey, secretKey }: S3Cluster["key"]) => {
+    const MC_HOST_q = cluster.url.replace("//", `//${accessKey}:${secretKey}@`);
+    return new S3Program(cluster, "mc", { environment: { MC_HOST_q, MC_UPDATE: "off" } });
+  };
   beforeAll(() => {
-    const MC_HOST_q = cluster.url.replace("//", `//${cluster.key.accessKey}:${cluster.key.secretKey}@`);
-    mc = new S3Program(cluster, "mc", { environment: { MC_HOST_q, MC_UPDATE: "off" } });
+    mc = mcOf(cluster.key);
+  });
+
+  test.each(["plain", "versioned"])("rm --purge removes a tree from a %s bucket, and nothing else", async (name) => {
+    await mc.run("mb", `q/${name}`, ...(name === "versioned" ? ["--with-versioning"] : []));
+    for (const Key of ["a", "a", "a.txt", "a/", "a/b", "a/b", "a/c/d", "ab/c", "b", "b/c"]) {
+      await s3("PutObject", { Bucket: name, Key, Body: "" });
+    }
+    await s3("DeleteObject", { Bucket: name, Key: "a/b" });
+    await mc.run("rm", "--purge", "--force", `q/${name}/a`, `q/${name}/b/`);
+    expect(await keysIn(name)).toEqual(["a.txt", "ab/c", "b"]);
+  });
+
+  test("rm --purge removes nothing if a right is missing for one object, or the bucket has Object Lock", async () => {
+    for (const key of ["kept/a", "kept/z"]) await put(key, "a");
+    const denial = { Effect: "Deny", Principal: "*", Action: "s3:DeleteObject", Resource: "arn:aws:s3:::open/kept/z" };
+    await s3("PutBucketPolicy", { Policy: JSON.stringify({ Version: "2012-10-17", Statement: [denial] }) });
+    await expect(mc.run("rm", "--purge", "--force", `q/${Bucket}/kept`)).rejects.toThrow("Access Denied");
+    await s3("DeleteBucketPolicy", {});
+    expect(await keysIn(Bucket, "kept")).toEqual(["kept/a", "kept/z"]);
+
+    const deleter = mcOf(await cluster.fs.keys.create("deleter", { allow: ["delete,list:versioned"] }));
+    await expect(deleter.run("rm", "--purge", "--force", "q/versioned/ab")).rejects.toThrow("Access Denied");
+
+    await mc.run("mb", "--with-lock", "q/locked");
+    await s3("PutObject", { Bucket: "locked", Key: "a", Body: "a" });
+    await expect(mc.run("rm", "--purge", "--force", "q/locked/a")).rejects.toThrow("Object Lock");
+  });
+
+  test("find selects by tags and metadata, which only a caller who may read them gets", async () => {
+    await put("find/kept", "a", { Tagging: "keep=a%20b", Metadata: { "made-by": "ann", "a+b": "c" } });
+    await put("find/other", "a");
+    const found = async (by: S3Program, ...args: string[]) =>
+      (await by.run("find", `q/${Bucket}/find/`, ...args)).match(/\w+$/gm);
+    expect(await found(mc, "--tags", "keep=")).toEqual(["other"]);
+    expect(await found(mc, "--tags", "keep=^a b$")).toEqual(["kept"]);
+    expect(await found(mc, "--metadata", "made-by=ann")).toEqual(["kept"]);
+    await s3("PutObject", { Bucket: "versioned", Key: "tagged", Body: "a", Tagging: "keep=1" });
+    expect(await mc.run("find", "q/versioned", "--versions", "--tags", "keep=1")).toContain("tagged");
+    const lister = mcOf(await cluster.fs.keys.create("lister", { allow: ["list:versioned"] }));
+    expect(await lister.run("find", "q/versioned", "--tags", "keep=1")).toBe("");
+    expect(await lister.run("find", "q/versioned", "--metadata", "content-type=.")).toBe("");
+  });
+
+  test("rb --force removes a bucket with versions", async () => {
+    await mc.run("rb", "--force", "q/versioned");
+    expect(await mc.run("ls", "q")).not.toContain("versioned");
   });
 
   test("mc ready reports that the cluster is ready", async () => {

@@ -1,9 +1,9 @@
-/** Runs nginx and Caddy with the configurations from docs/S3.md. Only addresses and file names are changed. */
+/** Runs proxies with the configurations from docs/S3.md. Only addresses and file names are changed. */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import type { IncomingMessage } from "node:http";
-import { Agent, request } from "node:https";
+import { get as httpGet, type IncomingMessage } from "node:http";
+import { Agent, request, type RequestOptions } from "node:https";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
@@ -16,6 +16,8 @@ import { systemRandom } from "@quorumfs/platform";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { mebibyte, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
 import { clone } from "../../../local-cluster/test/support/built.js";
+import type { Program } from "../../../local-cluster/test/support/program.js";
+import { changing } from "../support/changed-requests.js";
 import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
 import { describeProgram } from "../support/s3-program.js";
 import { send } from "../support/sdk-model.js";
@@ -27,6 +29,9 @@ let privateKey: string;
 let agent: Agent;
 /** A second gateway, which has the certificate too and serves both HTTP and HTTPS. */
 let secondGateway: string;
+let firstGateway: { url: string; program: Program };
+/** On Linux, every address of 127.0.0.0/8 is the machine's own. The proxies have 127.0.0.1. */
+const [insider, outsider] = ["127.0.0.2", "127.0.0.3"];
 
 beforeAll(async () => {
   cluster = await S3Cluster.start({ nodes: 1 });
@@ -36,17 +41,28 @@ beforeAll(async () => {
   const names = ["-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"];
   execFileSync("openssl", ["req", "-x509", ...key, ...names, "-out", certificate], { stdio: "ignore" });
   agent = new Agent({ ca: readFileSync(certificate), family: 4, keepAlive: true });
-  const { url } = await cluster.startGateway("second", "--tls-cert", certificate, "--tls-key", privateKey);
-  secondGateway = new URL(url).host;
+  await cluster.fs.buckets.create("office");
+  await cluster.fs.put("office/plan", "a");
+  const Condition = { IpAddress: { "aws:SourceIp": insider }, Bool: { "aws:SecureTransport": "true" } };
+  const reading = { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::office/*" };
+  const policy = JSON.stringify({ Version: "2012-10-17", Statement: [{ ...reading, Condition }] });
+  await cluster.fs.buckets.setSettings("office", { policy });
+  const trusting = ["--trusted-proxy", "127.0.0.1"];
+  const [first, second] = await Promise.all([
+    cluster.startGateway("first", ...trusting),
+    cluster.startGateway("second", ...trusting, "--tls-cert", certificate, "--tls-key", privateKey),
+  ]);
+  firstGateway = first;
+  secondGateway = new URL(second.url).host;
 }, startTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-/** The manual's code block in this language, with the replacements applied. */
-function documented(language: string, replacements: Record<string, string>): string {
+/** The manual's code block under this heading, with the replacements applied. */
+function documented(heading: string, replacements: Record<string, string>): string {
   const page = readFileSync(join(clone, "docs/S3.md"), "utf8");
-  let block = new RegExp(`\`\`\`${language}\n([^]*?)\`\`\``).exec(page)?.[1] ?? "";
-  const gateways = { "10.0.0.11:9000": cluster.gateway.address, "10.0.0.12:9000": secondGateway };
+  let block = new RegExp(`### ${heading}\n[^]*?\`\`\`\\w+\n([^]*?)\`\`\``).exec(page)?.[1] ?? "";
+  const gateways = { "10.0.0.11:9000": new URL(firstGateway.url).host, "10.0.0.12:9000": secondGateway };
   for (const [from, to] of Object.entries({ ...gateways, ...replacements })) {
     expect(block).toContain(from);
     block = block.replaceAll(from, to);
@@ -70,18 +86,37 @@ const proxies: Record<string, (file: string, port: number) => readonly string[]>
     return ["-e", "stderr", "-c", file];
   },
   caddy: (file, port) => {
-    const site = documented("caddyfile", {
+    const site = documented("Caddy", {
       "s3.example.com {": `https://localhost:${port} {\nbind 127.0.0.1\ntls ${certificate} ${privateKey}`,
     });
     writeFileSync(file, `{\nadmin off\nauto_https off\nocsp_stapling off\n}\n${site}`);
     return ["run", "--adapter", "caddyfile", "--config", file];
   },
+  haproxy: (file, port) => {
+    writeFileSync(`${file}.pem`, Buffer.concat([readFileSync(certificate), readFileSync(privateKey)]));
+    writeFileSync(
+      file,
+      documented("HAProxy", { "bind :443": `bind 127.0.0.1:${port}`, "/etc/haproxy/s3.pem": `${file}.pem` }),
+    );
+    return ["-db", "-n", "100", "-f", file];
+  },
+  traefik: (file, port) => {
+    const site = documented("Traefik", {
+      "address: :443": `address: 127.0.0.1:${port}`,
+      "s3.example.com": "localhost",
+      "/etc/traefik/traefik.yml": `${file}.yml`,
+      "/etc/ssl/s3/fullchain.pem": certificate,
+      "/etc/ssl/s3/privkey.pem": privateKey,
+    });
+    writeFileSync(`${file}.yml`, `global: { checkNewVersion: false, sendAnonymousUsage: false }\n${site}`);
+    return [`--configFile=${file}.yml`];
+  },
 };
 
 /** Sends the path unchanged. `fetch` would resolve its dot segments. */
-async function plainRequest(url: string, { method = "GET", body = "" } = {}) {
+async function plainRequest(url: string, { body = "", ...options }: RequestOptions & { body?: string } = {}) {
   const { origin, port } = new URL(url);
-  const sent = request({ host: "localhost", port, path: url.slice(origin.length), method, agent }).end(body);
+  const sent = request({ host: "localhost", port, path: url.slice(origin.length), agent, ...options }).end(body);
   const [answer] = (await once(sent, "response")) as [IncomingMessage];
   return { status: answer.statusCode, body: await buffer(answer) };
 }
@@ -98,6 +133,14 @@ describe("without a proxy", () => {
     const endpoint = `https://localhost:${secondGateway.split(":")[1]}`;
     const client = cluster.client({ endpoint, requestHandler: { httpsAgent: agent } });
     expect(await uploadInParts(client, "direct")).toBe(`${endpoint}/${Bucket}/direct`);
+  });
+
+  test("a gateway warns if a condition sees the address of a proxy that it does not trust", async () => {
+    const headers = { "X-Forwarded-For": insider, "X-Forwarded-Proto": "https" };
+    const sent = httpGet(`${firstGateway.url}/office/plan`, { localAddress: outsider, headers });
+    const [answer] = (await once(sent, "response")) as [IncomingMessage];
+    expect(answer.resume().statusCode).toBe(403);
+    await firstGateway.program.said(`--trusted-proxy ${outsider}`);
   });
 });
 
@@ -147,6 +190,45 @@ for (const [name, configure] of Object.entries(proxies)) {
         await s3("DeleteObject", { Key });
       },
     );
+
+    test("a policy sees the client's own address and protocol, whatever the client claims", async () => {
+      const statusFor = async (localAddress: string, headers = {}) =>
+        (await plainRequest(`${endpoint}/office/plan`, { localAddress, headers })).status;
+      const lies = [
+        { "X-Forwarded-For": insider },
+        { "X-Forwarded-For": [insider, `${insider}, 127.0.0.1`] },
+        { "X-Forwarded-For": insider, Connection: "X-Forwarded-For" },
+        { X_Forwarded_For: insider, "X-Real-IP": insider, Forwarded: `for=${insider}` },
+      ];
+      // A client on the proxy's own machine has an address that the gateway trusts.
+      for (const liar of [outsider, "127.0.0.1"]) {
+        for (const headers of [{}, ...lies]) expect(await statusFor(liar, headers)).toBe(403);
+      }
+      expect(await statusFor(insider)).toBe(200);
+      expect(await statusFor(insider, { "X-Forwarded-For": outsider, "X-Forwarded-Proto": "http" })).toBe(200);
+    });
+
+    test.each([
+      ["HeadObject", { "content-length": "0" }],
+      ["PutObject", { expect: "100-continue" }],
+      ["DeleteObject", { "content-length": "0", expect: "100-continue" }],
+    ])("%s may sign %j, which proxies drop", async (operation, headers) => {
+      await s3("PutObject", { Key: name, Body: "a" });
+      // The SDK itself never signs `Expect`.
+      const { signer } = client.config;
+      const signing = async () => {
+        const sigV4 = await signer();
+        return { sign: (request) => sigV4.sign(request, { signableHeaders: new Set(Object.keys(headers)) }) };
+      };
+      const other = cluster.client({
+        endpoint,
+        maxAttempts: 1,
+        requestHandler: { httpsAgent: agent },
+        signer: signing,
+      });
+      changing(other, (request) => Object.assign(request.headers, headers));
+      expect(await send(other, operation, { Bucket, Key: name, Body: "b" })).toHaveProperty("$metadata");
+    });
 
     test("metadata passes through with underscores and dots in its names, and at its maximum size", async () => {
       const many = Array.from({ length: 120 }, (_, index) => [`key${index}`, "a".repeat(10)] as const);

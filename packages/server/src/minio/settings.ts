@@ -82,7 +82,7 @@ export function translateMinio(
     // Elsewhere, the console answers to every name unless some are listed.
     "console-name": isLoopback(consoleHost) ? consoleName : undefined,
     domain: variables.take("DOMAIN")?.replaceAll(" ", ""),
-    "cors-origin": origins.join(","),
+    "cors-origin": corsOriginsOf(origins, context.environment).join(","),
     region: variables.take("SITE_REGION", "REGION_NAME", "REGION"),
     "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
     "log-level": flags.quiet === "true" ? "warn" : undefined,
@@ -96,7 +96,7 @@ export function translateMinio(
     ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
     ...drives.notices,
     ...certificates.notices,
-    ...origins.flatMap((one) => (one !== "*" && /[*?]/.test(one) ? `the CORS origin ${one} matches no page` : [])),
+    ...origins.flatMap((one) => (one.includes("?") ? `the CORS origin ${one} matches no page` : [])),
     ...roles.flatMap(openIdNotices),
     ...checkUnsupported(variables, command),
   ];
@@ -134,6 +134,14 @@ function parseAddress(flag: string, text: string, anyHost: string): { readonly h
     throw invalidArgument(`--${flag} takes HOST:PORT or :PORT, got ${JSON.stringify(text)}`);
   }
   return { host: name === "localhost" ? "127.0.0.1" : (ipv6 ?? (name || anyHost)), port: Number(port) };
+}
+
+/** MinIO lets the pages of `*`, its default, send credentials. Here that takes a pattern. */
+function corsOriginsOf(origins: readonly string[], environment: Environment): readonly string[] {
+  // The default must not take the place of a narrower setting of our own.
+  const mayBeSet = ["cors-origin", "config"].some((flag) => environment[environmentName(flag)]);
+  const wanted = origins.length > 0 || mayBeSet ? origins : ["*"];
+  return wanted.includes("*") ? ["*://*", "*"] : wanted;
 }
 
 /** Leaves a URL with a path untaken, so that it is named as ignored. */

@@ -131,6 +131,15 @@ test("after the health check, the root user has the buckets over plain HTTP", as
   expect(container.output()).toContain("MINIO_COMPRESSION_ENABLE is ignored");
 });
 
+test("as in MinIO, any page may send credentials", async () => {
+  const origin = "https://app.example";
+  const { headers } = await fetch(`${s3Url()}/site/a`, { headers: { origin } });
+  expect(Object.fromEntries(headers)).toMatchObject({
+    "access-control-allow-origin": origin,
+    "access-control-allow-credentials": "true",
+  });
+});
+
 test.each([
   ["closed", 403, 403],
   ["site", 403, 200],
