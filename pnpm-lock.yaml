@@ -98,6 +98,9 @@ importers:
       tinyglobby:
         specifier: 0.2.17
         version: 0.2.17
+      undici:
+        specifier: 7.30.4
+        version: 7.30.4
       uplot:
         specifier: 1.6.32
         version: 1.6.32
@@ -584,6 +587,9 @@ importers:
       jose:
         specifier: 6.3.1
         version: 6.3.1
+      undici:
+        specifier: 7.30.4
+        version: 7.30.4
     devDependencies:
       '@aws-sdk/client-s3':
         specifier: 3.1194.0
@@ -4629,6 +4635,10 @@ packages:
   undici-types@6.21.0:
     resolution: {integrity: sha512-iwDZqg0QAGrg9Rav5H4n0M64c3mkR59cJ6wQp+7C4nI0gsmExaedaYLNO44eT4AtBBwjbTiGPMlt2Md0T9H9JQ==}
 
+  undici@7.30.4:
+    resolution: {integrity: sha512-6Rm9gfqCSduFg96dw2p7LwBtT67I8b+5/qYOY9o9+CPdbfs8sEiNvXs7FTn8d7TW5ykMsk+aWE/jIYhDnmNOWg==}
+    engines: {node: '>=20.18.1'}
+
   unrs-resolver@1.13.0:
     resolution: {integrity: sha512-mcPQo9Vm6kXd84d/WqMiYBi2CcA57QHBX/ev5PoUEb8b2oQzUvJ6xYsfseQblnCncgnVmCZGWiFwK7KkS5JZJA==}
 
@@ -8351,6 +8361,8 @@ snapshots:
   unbash@6.0.6: {}
 
   undici-types@6.21.0: {}
+
+  undici@7.30.4: {}
 
   unrs-resolver@1.13.0:
     dependencies:

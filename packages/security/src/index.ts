@@ -40,7 +40,7 @@ export {
   type TokenKind,
 } from "./certificates/join-token.js";
 export { type CertificateKeys, fingerprintOf, newCertificateKeys } from "./certificates/key-pair.js";
-export { reasonOf } from "./adapters/fetch-json.js";
+export { fetchFromIssuer, reasonOf } from "./adapters/fetch-json.js";
 export { fetchAuthorities } from "./adapters/fetch-authorities.js";
 export {
   accessKeySetOf,
@@ -69,6 +69,7 @@ export {
   checkJwks,
   groupsClaimIn,
   isLocalIssuer,
+  spellingsOf,
   TokenExpired,
   TokenVerifier,
   type WebIdentity,

@@ -12,9 +12,9 @@ const keyOf = (name, more = {}) => ({
 const app = keyOf("app", { rules: [parseAccessRule("all:box")] });
 const identity = (more) => ({ identity: { groups: [], policies: [], ...more } });
 const account = keyOf("job", identity({ parent: { name: "app", createdAtMs: 1 } }));
-const trust = { issuer: "https://issuer", subjects: ["ci:*"], groupByClaim: { admins: "all" } };
+const trust = { issuer: "https://issuer", audience: "us", subjects: ["ci:*"], groupByClaim: { admins: "all" } };
 const role = keyOf("role", identity({ trust }));
-const claims = { "jwt:iss": trust.issuer, "jwt:sub": "ci:1" };
+const claims = { "jwt:iss": trust.issuer, "jwt:aud": "us", "jwt:sub": "ci:1" };
 const documents = [{ kind: "group", name: "all", text: '{"rules":["all:*"],"policies":[]}' }];
 let keys, sessions;
 
@@ -54,7 +54,7 @@ test("a user who writes a token with its own secret gains no group, no claim and
   expect(find(forged).sessionIdentity.session).toEqual({ id: forged.accessKey, person: "p" });
   expect([mayRead(forged, "box"), mayRead(forged, "cup")]).toEqual([true, false]);
   expect(find(issue(app, {}, nowMs + hourMs))).toBeUndefined();
-  expect(issue(app, { expiresAtMs: Infinity }).expiresAtMs).toBe(nowMs + 12 * hourMs);
+  expect(issue(app, { expiresAtMs: Infinity }).expiresAtMs).toBe(nowMs + 24 * hourMs);
 });
 
 test.each([
@@ -79,6 +79,17 @@ test("a role's session has the groups that the role maps now, and ends when the 
   install({ ...role, ...identity({ trust: { ...trust, groupByClaim: {} } }) });
   expect(mayRead(session, "cup")).toBe(false);
   install({ ...role, ...identity({ trust: { ...trust, subjects: ["ci:2"] } }) });
+  expect(find(session)).toBeUndefined();
+});
+
+test.each([
+  ["has another audience", { audience: "them" }],
+  ["gives everybody's account nothing", { subjects: ["*"], groupByClaim: {} }],
+  ["maps only other groups", { groupByClaim: { others: "all" } }],
+])("a session ends when its role %s", (_, change) => {
+  const session = issue(role, { claims, groups: ["admins"] });
+  expect(find(session)).toBeDefined();
+  install({ ...role, ...identity({ trust: { ...trust, ...change } }) });
   expect(find(session)).toBeUndefined();
 });
 

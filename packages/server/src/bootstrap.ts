@@ -43,7 +43,7 @@ export async function createKeyAndBuckets(
 
 async function applyMinioSettings(cluster: QuorumFs, minio: MinioSettings, log: Log): Promise<void> {
   await setRootUser(cluster, minio.root, log);
-  await setOpenIdRoles(cluster, minio.roles, log);
+  await setOpenIdRoles(cluster, minio, log);
   await createDefaultBuckets(cluster, minio.buckets);
   for (const { name } of minio.webhooks) await cluster.notificationTargets.add(name);
 }

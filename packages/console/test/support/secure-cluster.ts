@@ -25,19 +25,27 @@ export interface SecureCluster extends AsyncDisposable {
   startGateway(): Promise<Program>;
 }
 
-/** @param disks the names of the disks of the one machine. Default: it has only its data directory. */
+/**
+ * @param disks the names of the disks of the one machine. Default: it has only its data directory.
+ * @param variables for the SuperNode
+ */
 export async function startSecureCluster(
   superNodeArgs: readonly string[] = [],
   disks: readonly string[] = [],
+  variables: Readonly<Record<string, string>> = {},
 ): Promise<SecureCluster> {
   const directory = await temporaryDirectory("quorumfs-console-");
   const home = (name: string) => ["--data-dir", join(directory.path, name), "--log-dir", join(directory.path, "logs")];
-  const superNode = new Program(binary("supernode"), [
-    ...(superNodeArgs.includes("--port") ? [] : ["--port", "0", "--console-port", "0"]),
-    ...["--tls", "required", "--replicas", "1"],
-    ...home("supernode"),
-    ...superNodeArgs,
-  ]);
+  const superNode = new Program(
+    binary("supernode"),
+    [
+      ...(superNodeArgs.includes("--port") ? [] : ["--port", "0", "--console-port", "0"]),
+      ...["--tls", "required", "--replicas", "1"],
+      ...home("supernode"),
+      ...superNodeArgs,
+    ],
+    variables,
+  );
   const parts: AsyncDisposable[] = [superNode];
   const close = async (): Promise<void> => {
     for (const part of parts.toReversed()) await part[Symbol.asyncDispose]();

@@ -7,9 +7,8 @@ import { type AccessRule, everyBucket, formatAccessRule } from "./access-rule.js
 export const anonymousName = "anonymous";
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._@+-]{0,63}$/;
-// Other stores issue keys of 3 to 32 characters. `=`, `/`, `:` and `,` are excluded: they delimit the key in a
-// signature.
-const accessKeyPattern = /^[\w.~@+!#$%&*?^|()[\]{}-]{3,128}$/;
+// Other stores issue keys of 3 to 32 characters. `=` and `,` delimit the key in a signature, so MinIO excludes them too.
+const accessKeyPattern = /^(?!.*[=,])[!-~]{3,128}$/;
 const secretKeyPattern = /^[^\p{Cc}\p{Cs}]{8,512}$/u;
 
 const accessKeyPrefix = "QFS";
@@ -95,7 +94,7 @@ export function checkKeyName(name: string, kind = "key"): string {
 export function checkKeyPair({ accessKey, secretKey }: KeyPair): KeyPair {
   if (!accessKeyPattern.test(accessKey)) {
     throw invalidArgument(
-      `access key ${JSON.stringify(accessKey.slice(0, 80))} is not valid; it has 3 to 128 letters, digits and . _ ~ @ + - ! # $ % & * ? ^ | ( ) [ ] { }`,
+      `access key ${JSON.stringify(accessKey.slice(0, 80))} is not valid; it has 3 to 128 ASCII characters, without spaces, commas and =`,
     );
   }
   if (!secretKeyPattern.test(secretKey)) {

@@ -76,7 +76,7 @@ test("rejects invalid names and pairs", () => {
   expect(checkKeyName("ci@build-1")).toBe("ci@build-1");
   for (const name of ["", "-ci", "a b", "a/b", "a".repeat(65)]) expect(() => checkKeyName(name)).toThrow("key name");
   const secretKey = "12345678";
-  for (const accessKey of ["ab", "a/b", "a=b", "a,b", "a b"]) {
+  for (const accessKey of ["ab", "köln", "a=b", "a,b", "a b"]) {
     expect(() => checkKeyPair({ accessKey, secretKey })).toThrow("access key");
   }
   for (const secret of ["1234567", "1234567\n8"]) {

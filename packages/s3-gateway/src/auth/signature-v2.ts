@@ -70,8 +70,8 @@ export function isPresignedV2(head: RequestHead): boolean {
 
 /** @throws S3Error */
 export function verifyHeaderV2(head: RequestHead, authorization: string, options: VerifyV2Options): AccessCredential {
-  const [accessKey, signature, ...rest] = authorization.slice("AWS ".length).trim().split(":");
-  if (!accessKey || !signature || rest.length > 0) {
+  const [, accessKey, signature] = /^(.*):([^:]*)$/.exec(authorization.slice("AWS ".length).trim()) ?? [];
+  if (!accessKey || !signature) {
     throw new S3Error("InvalidArgument", "AWS authorization header is invalid.  Expected AwsAccessKeyId:signature");
   }
   const { headers } = head;

@@ -248,7 +248,7 @@ function parseAuthorization(authorization: string, service: string): SignatureV4
   return { signer, signedHeaders: signedHeaders.split(";"), signature };
 }
 
-const credentialPattern = /^([^/]+)\/(\d{8}\/[^/]*\/(s3|sts)\/aws4_request)$/;
+const credentialPattern = /^(.{1,128})\/(\d{8}\/[^/]*\/(s3|sts)\/aws4_request)$/;
 
 /** `KEY/20130524/us-east-1/s3/aws4_request`, with any region. */
 export function parseCredential(text: string, service = "s3"): Signer | undefined {

@@ -64,13 +64,19 @@ export interface StsContext {
 
 type Operation = (parameters: URLSearchParams, request: StsRequest, context: StsContext) => Promise<string>;
 
-const sessionParameters = ["RoleArn", "RoleSessionName", "DurationSeconds", "Policy"];
+const sessionParameters = "RoleArn|RoleSessionName|DurationSeconds|Policy";
+/** In AWS, these only give values to condition keys. No policy here can ask for those, so they restrict nothing. */
+const labelParameters = String.raw`ExternalId|SourceIdentity|Tags\.member\.\d+\.(Key|Value)|TransitiveTagKeys\.member\.\d+`;
+const oneOf = (...names: string[]) => new RegExp(`^(${["Action", "Version", ...names].join("|")})$`);
 
 /** Any other parameter is refused: it may be a restriction, as PolicyArns is. */
-const operations = new Map<string, readonly [run: Operation, parameters: readonly string[]]>([
-  ["AssumeRole", [assumeRole, sessionParameters]],
-  ["AssumeRoleWithWebIdentity", [assumeRoleWithWebIdentity, [...sessionParameters, "WebIdentityToken"]]],
-  ["GetCallerIdentity", [getCallerIdentity, []]],
+const operations = new Map<string, { readonly run: Operation; readonly known: RegExp }>([
+  ["AssumeRole", { run: assumeRole, known: oneOf(sessionParameters, labelParameters) }],
+  [
+    "AssumeRoleWithWebIdentity",
+    { run: assumeRoleWithWebIdentity, known: oneOf(sessionParameters, "WebIdentityToken") },
+  ],
+  ["GetCallerIdentity", { run: getCallerIdentity, known: oneOf() }],
 ]);
 
 export const stsOperationNames = [...operations.keys()];
@@ -90,15 +96,16 @@ export async function answerSts(request: StsRequest, context: StsContext): Promi
     ...new URLSearchParams(Buffer.from(body).toString()),
   ]);
   const name = parameters.get("Action") ?? "";
-  const [run, known = []] = operations.get(name) ?? [];
-  if (!run) throw new S3Error("InvalidAction", `The action is not supported; use ${stsOperationNames.join(", ")}.`);
+  const operation = operations.get(name);
+  if (!operation)
+    throw new S3Error("InvalidAction", `The action is not supported; use ${stsOperationNames.join(", ")}.`);
   request.onOperation(name);
   for (const [parameter, value] of parameters) {
     // SDKs send an empty list as a parameter without a value.
-    if (value === "" || ["Action", "Version", ...known].includes(parameter)) continue;
+    if (value === "" || operation.known.test(parameter)) continue;
     throw new S3Error("ValidationError", `The parameter ${parameter.slice(0, 80)} is not supported.`);
   }
-  const result = element(`${name}Result`, await run(parameters, request, context));
+  const result = element(`${name}Result`, await operation.run(parameters, request, context));
   const metadata = element("ResponseMetadata", text("RequestId", requestId));
   return {
     status: 200,
@@ -130,8 +137,12 @@ async function assumeRole(parameters: URLSearchParams, request: StsRequest, cont
   const person = parameters.get("RoleSessionName") || signer.name;
   if (!isSessionName(person))
     throw new S3Error("ValidationError", "RoleSessionName can have 64 letters, digits and _+=,.@-.");
+  const sourceIdentity = parameters.get("SourceIdentity") || undefined;
+  if (sourceIdentity !== undefined && !isSessionName(sourceIdentity))
+    throw new S3Error("ValidationError", "SourceIdentity can have 64 letters, digits and _+=,.@-.");
   const session = issueSession(signer, { ...limitsOf(parameters, wallMs), person }, { wallMs, random });
-  return sessionXml(session, { key: signer.name, person }, context);
+  const owner = { key: signer.name, person, ...(sourceIdentity && { sourceIdentity }) };
+  return sessionXml(session, owner, context) + text("SourceIdentity", sourceIdentity);
 }
 
 async function assumeRoleWithWebIdentity(
@@ -147,7 +158,6 @@ async function assumeRoleWithWebIdentity(
   const role = directory?.role(roleNameOf(parameters), clock.wallMs());
   const trust = role?.identity?.trust;
   if (!directory || !trust) throw new S3Error("AccessDenied", "The role does not exist, or is disabled.");
-  const limits = limitsOf(parameters, clock.wallMs());
   const identity = await tokens.verify(token, trust).catch((thrown: unknown) => {
     const isOutage = QuorumError.from(thrown).code === "unavailable";
     const code =
@@ -158,6 +168,8 @@ async function assumeRoleWithWebIdentity(
           : "InvalidIdentityToken";
     throw new S3Error(code, messageAsSentence(thrown));
   });
+  // Only now, so that nobody without a token can have a policy compiled.
+  const limits = limitsOf(parameters, clock.wallMs());
   const session = issueRoleSession(role, { ...limits, ...identity }, { directory, wallMs: clock.wallMs(), random });
   context.reports.keyUsed(role.name);
   const subject = text("SubjectFromWebIdentityToken", identity.claims?.["jwt:sub"]);
@@ -204,13 +216,10 @@ function limitsOf(parameters: URLSearchParams, wallMs: number): Pick<SessionTerm
   return { expiresAtMs: wallMs + seconds * 1000, policy: given ? packedPolicy(given) : undefined };
 }
 
+/** The size is checked first, since a long policy takes long to compile. */
 function packedPolicy(given: string): string {
-  try {
-    compilePolicy(given, { title: "the session's policy" });
-  } catch (thrown) {
-    throw new S3Error("MalformedPolicyDocument", messageAsSentence(thrown));
-  }
-  const policy = JSON.stringify(JSON.parse(given.trim()));
+  const withoutSpace = given.replaceAll(/\s/g, "");
+  const policy = Buffer.byteLength(withoutSpace) > policyBytesMax ? withoutSpace : checkedPolicy(given);
   if (Buffer.byteLength(policy) <= policyBytesMax) return policy;
   throw new S3Error(
     "PackedPolicyTooLarge",
@@ -218,13 +227,23 @@ function packedPolicy(given: string): string {
   );
 }
 
+function checkedPolicy(given: string): string {
+  try {
+    compilePolicy(given, { title: "the session's policy" });
+  } catch (thrown) {
+    throw new S3Error("MalformedPolicyDocument", messageAsSentence(thrown));
+  }
+  return JSON.stringify(JSON.parse(given.trim()));
+}
+
 function sessionXml(
   session: IssuedSession,
-  { key, person }: { key: string; person: string },
+  owner: { readonly key: string; readonly person: string; readonly sourceIdentity?: string },
   { log }: StsContext,
 ): string {
   const { accessKey, secretKey, sessionToken, expiresAtMs } = session;
-  log.info("session.issued", { key, session: accessKey, person, expiresAtMs });
+  const { key, person } = owner;
+  log.info("session.issued", { ...owner, session: accessKey, expiresAtMs });
   const pair = text("AccessKeyId", accessKey) + text("SecretAccessKey", secretKey);
   return (
     element("Credentials", pair, text("SessionToken", sessionToken), text("Expiration", isoTimeOf(expiresAtMs))) +

@@ -15,6 +15,7 @@ import {
   type Identity,
   QuorumError,
   type Random,
+  type RoleTrust,
   sessionRevocationName,
   trustsSubject,
 } from "@quorumfs/core";
@@ -23,8 +24,8 @@ import { dayOf, signingKeyFor } from "./day-keys.js";
 /** The header with which a native caller sends its token. */
 export const sessionHeader = "quorumfs-session";
 
-/** As in AWS. DataNodes keep yesterday's day keys, so it must stay below a day. */
-export const sessionMsMax = 12 * 60 * 60 * 1000;
+/** DataNodes keep yesterday's day keys and no older ones, so it cannot be more than a day. */
+export const sessionMsMax = 24 * 60 * 60 * 1000;
 /** A person who is removed at the provider keeps access for this long. */
 const loginSessionMs = 15 * 60 * 1000;
 /** It must fit into a header, beside a long path. */
@@ -90,17 +91,34 @@ export function issueRoleSession(
 ): IssuedSession {
   const { directory, wallMs } = options;
   const { person, groups = [], first } = terms;
-  const { groups: ownGroups = [], policies = [], trust } = role.identity ?? {};
+  const trust = role.identity?.trust;
   const refusal = (reason: string) => new QuorumError({ code: "permission_denied", message: `${person} ${reason}` });
-  const isByGroupsOnly =
-    Object.keys(trust?.groupByClaim ?? {}).length > 0 && role.rules.length + ownGroups.length + policies.length === 0;
-  if (isByGroupsOnly && groups.length === 0) throw refusal(`is in no group that has access through role ${role.name}`);
+  if (!admits(role, groups)) throw refusal(`is in no group that has access through role ${role.name}`);
   if (first && isSessionRevoked(directory, role.name, { ...terms, first }))
     throw refusal("was logged out by an operator");
   const expiresAtMs = Math.min(terms.expiresAtMs, trust?.login ? wallMs + loginSessionMs : Infinity);
   const session = issueSession(role, { ...terms, expiresAtMs }, options);
   if (session.sessionToken.length > sessionTokenLengthMax) throw refusal("has more groups than fit into a session");
   return session;
+}
+
+/**
+ * Even a session without rights gets what is open to any key, so an account at the provider is not enough for one.
+ *
+ * @param groups the values of the token's groups claim
+ */
+function admits({ rules, identity }: AccessCredential, groups: readonly string[]): boolean {
+  if (!identity?.trust) return false;
+  const { trust, groups: ownGroups, policies } = identity;
+  if (rules.length + ownGroups.length + policies.length + groupsOfClaim(trust, groups).length > 0) return true;
+  // A role for named subjects may have all its rights from the policies of buckets.
+  return Object.keys(trust.groupByClaim).length === 0 && trust.subjects.every((pattern) => /[^*?]/.test(pattern));
+}
+
+/** Whether the role, as it is now, would still give this session. */
+function stillTrusts(role: AccessCredential, trust: RoleTrust, { claims = {}, groups = [] }: SessionTerms): boolean {
+  const isSameClient = claims["jwt:iss"] === trust.issuer && claims["jwt:aud"] === trust.audience;
+  return isSameClient && trustsSubject(trust, claims["jwt:sub"] ?? "") && admits(role, groups);
 }
 
 function isSessionKey(accessKey: string): boolean {
@@ -178,9 +196,7 @@ function verify(directory: Directory, accessKey: string, sessionToken: string, w
   const terms = parseTerms(decode(content), trust !== undefined);
   if (!terms || terms.expiresAtMs > issuedAtMs + sessionMsMax) return undefined;
   const { person, policy, claims, groups = [], expiresAtMs } = terms;
-  // A role that no longer trusts a token's subject takes its sessions back.
-  if (trust && (claims?.["jwt:iss"] !== trust.issuer || !trustsSubject(trust, claims["jwt:sub"] ?? "")))
-    return undefined;
+  if (trust && !stillTrusts(issuer, trust, terms)) return undefined;
   const identity = directory.identityOf(issuer, trust && groupsOfClaim(trust, groups));
   const limits = policy === undefined ? [] : [compileStoredPolicy(policy, { title: "the session's policy" })];
   const session = { id: terms.first?.id ?? accessKey, person, claims };

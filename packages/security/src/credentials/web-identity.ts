@@ -14,7 +14,7 @@ import {
 import type { PrivateFile } from "@quorumfs/platform";
 import type { JSONWebKeySet } from "jose";
 import { dateAt } from "../adapters/day-text.js";
-import { fetchJson } from "../adapters/fetch-json.js";
+import { fetchJson, isOnThisMachine } from "../adapters/fetch-json.js";
 import type { SessionTerms } from "./session.js";
 
 /** A key that the issuer has withdrawn is accepted for this long. */
@@ -65,9 +65,12 @@ export class TokenVerifier {
     const { issuer, audience } = trust;
     const verifyWith = async (jwks: JSONWebKeySet) => {
       const currentDate = dateAt(this.#options.clock.wallMs());
-      const checks = { issuer, audience, algorithms, currentDate, clockTolerance: clockToleranceSeconds };
-      return (await jwtVerify(token.trim(), createLocalJWKSet(jwks), { ...checks, requiredClaims: ["exp", "sub"] }))
-        .payload;
+      const { payload, protectedHeader } = await jwtVerify(token.trim(), createLocalJWKSet(jwks), {
+        ...{ issuer: spellingsOf(issuer), audience, algorithms, requiredClaims: ["exp", "sub"] },
+        ...{ currentDate, clockTolerance: clockToleranceSeconds },
+      });
+      checkPurpose(payload, protectedHeader.typ, trust);
+      return payload;
     };
     try {
       if (trust.jwks) return webIdentityOf(await verifyWith(JSON.parse(trust.jwks) as JSONWebKeySet), trust);
@@ -110,7 +113,8 @@ export class TokenVerifier {
     const { file, clock, log } = this.#options;
     try {
       const metadata = await fetchJson(`${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
-      if (metadata["issuer"] !== issuer) throw invalidArgument("its configuration names another issuer");
+      if (!spellingsOf(issuer).includes(String(metadata["issuer"])))
+        throw invalidArgument("its configuration names another issuer");
       const jwks = await fetchJson(checkIssuerUrl(String(metadata["jwks_uri"])));
       keys.set(issuer, { jwks: checkJwks(jwks), atMs: clock.wallMs() });
       await file?.write(JSON.stringify([...keys]));
@@ -129,6 +133,26 @@ export class TokenVerifier {
   }
 }
 
+/**
+ * An issuer with and without a slash at its end. Both have their configuration at the same address, and that address is
+ * all that MinIO's settings tell.
+ */
+export function spellingsOf(issuer: string): [given: string, other: string] {
+  return [issuer, issuer.endsWith("/") ? issuer.slice(0, -1) : `${issuer}/`];
+}
+
+/** An issuer signs other things with the same keys, such as logouts and the tokens of other clients. */
+function checkPurpose(claims: Readonly<Record<string, unknown>>, type: unknown, { audience }: RoleTrust): void {
+  const refusal = (reason: string) =>
+    new QuorumError({ code: "permission_denied", message: `the token is not valid for this role: ${reason}` });
+  const isOfOtherType =
+    typeof type === "string" && /\+|logout/i.test(type) && !/(^|\/)(at|id.?token)\+jwt$/i.test(type);
+  if (isOfOtherType || "events" in claims) throw refusal("it is neither an ID token nor an access token");
+  // A workload that asks for its own token, as at Google Cloud, is its own client.
+  const { azp = audience, sub } = claims;
+  if (azp !== audience && azp !== sub) throw refusal('its claim "azp" names another client');
+}
+
 /** @throws QuorumError `invalid_argument` unless it is HTTPS, or HTTP on this machine */
 export function checkIssuerUrl(url: string): string {
   if (URL.canParse(url) && (url.startsWith("https://") || isLocalIssuer(url))) return url;
@@ -136,8 +160,7 @@ export function checkIssuerUrl(url: string): string {
 }
 
 export function isLocalIssuer(url: string): boolean {
-  const { protocol, hostname } = new URL(url);
-  return protocol === "http:" && /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(hostname);
+  return new URL(url).protocol === "http:" && isOnThisMachine(url);
 }
 
 /** @throws QuorumError `invalid_argument` */

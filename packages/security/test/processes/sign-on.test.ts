@@ -78,6 +78,49 @@ test("a person whose groups stand for nothing cannot log in", async () => {
   await expect(logIn("u4", ["staff"])).rejects.toThrow("u4@example.com is in no group that has access");
 });
 
+test("a role with neither rights nor a map admits nobody", async () => {
+  await cluster.admin.keys.create("empty", { trust: { issuer: provider.issuer, ...client, login: true } });
+  provider.people.set("u8", {});
+  const begun = await sso.begin("empty", "http://127.0.0.1/callback");
+  const { search } = await provider.logIn(begun.url, "u8");
+  await expect(sso.finish(begun, search)).rejects.toThrow("is in no group that has access");
+});
+
+/** Creates a role for another provider, and logs in there with the device flow. */
+async function logInAt(other, role) {
+  await cluster.admin.keys.create(role, { trust: { issuer: other.issuer, ...client, login: true }, groups: ["staff"] });
+  other.people.set("u9", {});
+  const begun = await sso.begin(role);
+  await other.logIn(begun.url, "u9");
+  expect((await sso.finish(begun)).session).toMatchObject({ role, person: "u9" });
+}
+
+test("an issuer that ends in a slash, as Authentik's does, is found without it", async () => {
+  const middleware = async (context, next) => {
+    context.path = context.path.replace(/^\/app/, "");
+    await next();
+  };
+  await using other = await startProvider([], { issuerEnd: "/app/", middleware });
+  await logInAt({ ...other, issuer: `${other.issuer}/app` }, "slash");
+  expect((await sso.exchange("slash", await other.token({ sub: "u9" }))).session.person).toBe("u9");
+});
+
+test("a provider with Google's habits gets the secret in the body, and is asked for offline access", async () => {
+  const middleware = async (context, next) => {
+    if (context.get("authorization").startsWith("Basic")) {
+      return void Object.assign(context, { status: 401, body: { error: "invalid_client" } });
+    }
+    await next();
+    const { verification_uri: url, verification_uri_complete: complete, ...rest } = context.body ?? {};
+    if (url) context.body = { ...rest, verification_url: complete };
+    if (context.body?.scopes_supported) context.body.scopes_supported = ["openid", "email", "profile"];
+  };
+  await using other = await startProvider([], { middleware });
+  await logInAt(other, "google");
+  const { url } = await sso.begin("google", "http://127.0.0.1/callback");
+  expect(new URL(url).searchParams.get("access_type")).toBe("offline");
+});
+
 test("a callback counts only for the login that it belongs to, and a changed ticket for nothing", async () => {
   provider.people.set("u5", { groups: ["/employees"] });
   const [own, other] = await Promise.all([1, 2].map(() => sso.begin("sso", "http://127.0.0.1/callback")));

@@ -175,6 +175,31 @@ describe("AssumeRole", () => {
     await until("the link is refused", async () => (await statusOf(url)) === 403);
   });
 
+  test("it takes what Trino and Hadoop send, and a session of 24 hours works at both doors", async () => {
+    const command = new AssumeRoleCommand({
+      ...{ RoleArn: "arn:aws:iam:::role/any", RoleSessionName: "trino", DurationSeconds: 86_400 },
+      ...{
+        ExternalId: "lake",
+        SourceIdentity: "ann",
+        Tags: [{ Key: "team", Value: "a" }],
+        TransitiveTagKeys: ["team"],
+      },
+    });
+    const answer = await stsAt(urlOf(gateway), app).send(command);
+    expect(answer.SourceIdentity).toBe("ann");
+    expect(answer.Credentials.Expiration.getTime()).toBeGreaterThan(Date.now() + 23 * 3_600_000);
+    expect(await read(sessionOf(answer))).toBe("text");
+    await (await native(sessionOf(answer))).stat(`${Bucket}/in/a`);
+  });
+
+  test("an access key with a slash and a colon signs in every way", async () => {
+    const pair = { accessKey: "team/a:b", secretKey: "its secret" };
+    await untilGatewayKnows(await admin.keys.create("odd", { allow: [`read,write:${Bucket}`], pair }));
+    for (const write of Object.values(writes)) expect(await write(pair, "in/odd")).toBe(200);
+    expect(await read(await assume(pair))).toBe("text");
+    await (await native(pair)).stat(`${Bucket}/in/odd`);
+  });
+
   test("a session ends when its key expires", async () => {
     const expiresAt = new Date(Date.now() + 600_000);
     const key = await admin.keys.create("brief", { allow: [`read:${Bucket}`], expiresAt });
@@ -187,7 +212,7 @@ describe("AssumeRole", () => {
   test.each([
     ["a policy with a mistake", { Policy: allowing("${aws:nobody}") }, "MalformedPolicyDocumentException"],
     ["a long policy", { Policy: allowing("x".repeat(2048)) }, "PackedPolicyTooLargeException"],
-    ["more than 12 hours", { DurationSeconds: 43_201 }, "ValidationError"],
+    ["more than 24 hours", { DurationSeconds: 86_401 }, "ValidationError"],
     ["a limit that it would ignore", { PolicyArns: [{ arn: "arn:aws:iam:::policy/inside" }] }, "ValidationError"],
     ["a role that needs a token", { RoleArn: "arn:aws:iam:::role/ci" }, "AccessDenied"],
   ])("it refuses %s", async (_, input, name) => {
@@ -223,11 +248,38 @@ describe("AssumeRoleWithWebIdentity", () => {
     ["has expired", { exp: Math.floor(Date.now() / 1000) - 120 }, "ExpiredTokenException", "expired"],
     ["never expires", { exp: undefined }, invalid, '"exp"'],
     ["is for another audience", { aud: "other" }, invalid, '"aud"'],
+    ["was issued to another client", { aud: [audience, "other"], azp: "other" }, invalid, '"azp"'],
+    ["announces an event", { events: {} }, invalid, "neither an ID token"],
     ["names another issuer", { iss: "http://127.0.0.1/other" }, invalid, '"iss"'],
     ["has a subject that the role does not trust", { sub: "guest" }, invalid, '"guest"'],
   ])("a token that %s is refused", async (_, claims, name, reason) => {
     const refusal = { name, message: expect.stringContaining(reason) };
     await expect(exchange(await provider.token({ ...job, ...claims }))).rejects.toMatchObject(refusal);
+  });
+
+  test("an access token of this client counts, and a logout token does not", async () => {
+    await exchange(await provider.token({ ...job, azp: audience }, { typ: "at+jwt" }));
+    await expect(exchange(await provider.token(job, { typ: "logout+jwt" }))).rejects.toMatchObject({ name: invalid });
+  });
+
+  test("no policy is compiled before the token is checked, nor one that is too long", async () => {
+    const Policy = JSON.stringify({ Statement: { Effect: "Allow", Action: [...Array(4000).fill("*"), "wrong"] } });
+    await expect(exchange("no token", "ci", { Policy })).rejects.toMatchObject({ name: invalid });
+    await expect(jobSession("job-1", "ci", { Policy })).rejects.toMatchObject({
+      name: "PackedPolicyTooLargeException",
+    });
+  });
+
+  test("a role without rights admits named subjects, but not everybody, and a new audience ends its sessions", async () => {
+    const trust = { issuer: provider.issuer, audience, subjects: ["job-*"] };
+    await admin.keys.create("named", { trust });
+    await admin.keys.create("open", { trust: { ...trust, subjects: ["*"] } });
+    await untilGatewayKnows(await admin.keys.create("after-open", { allow: [`read:${Bucket}`] }));
+    await expect(jobSession("job-1", "open")).rejects.toMatchObject({ name: "AccessDenied" });
+    const session = await jobSession("job-1", "named");
+    expect(await read(session)).toBe("AccessDenied");
+    await admin.keys.set("named", { trust: { ...trust, audience: "new" } });
+    await until("the session has ended", async () => (await read(session)) === "InvalidAccessKeyId");
   });
 
   test("a token that the provider has not signed is refused", async () => {

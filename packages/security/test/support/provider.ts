@@ -12,8 +12,11 @@ function newKey() {
   return { privateKey, kid: randomUUID() };
 }
 
-/** @param redirectUris where it may send browsers back to */
-export async function startProvider(redirectUris: string[] = []) {
+/**
+ * @param redirectUris where it may send browsers back to
+ * @param quirks `issuerEnd` is added to the issuer's address; `middleware` can change requests and answers, as in Koa
+ */
+export async function startProvider(redirectUris: string[] = [], { issuerEnd = "", middleware = undefined } = {}) {
   /** The claims of each person, by subject. */
   const people = new Map<string, object>();
   let key = newKey();
@@ -24,7 +27,7 @@ export async function startProvider(redirectUris: string[] = []) {
   const issuer = `http://127.0.0.1:${(server.address() as { port: number }).port}`;
   const configure = () => {
     const grants = ["authorization_code", "refresh_token", "urn:ietf:params:oauth:grant-type:device_code"];
-    handle = new Provider(issuer, {
+    const provider = new Provider(issuer + issuerEnd, {
       clients: [
         {
           client_id: client.audience,
@@ -48,16 +51,23 @@ export async function startProvider(redirectUris: string[] = []) {
       ),
       findAccount: (_, sub) =>
         people.has(sub) ? { accountId: sub, claims: () => ({ sub, ...people.get(sub) }) } : undefined,
-    }).callback();
+    });
+    if (middleware) provider.use(middleware);
+    handle = provider.callback();
   };
   configure();
   return {
     issuer,
     people,
     /** A token as the provider would sign it. */
-    token: (claims) =>
-      new SignJWT({ iss: issuer, aud: client.audience, exp: Math.floor(Date.now() / 1000) + 600, ...claims })
-        .setProtectedHeader({ alg: "RS256", kid: key.kid })
+    token: (claims, header = {}) =>
+      new SignJWT({
+        iss: issuer + issuerEnd,
+        aud: client.audience,
+        exp: Math.floor(Date.now() / 1000) + 600,
+        ...claims,
+      })
+        .setProtectedHeader({ alg: "RS256", kid: key.kid, ...header })
         .sign(key.privateKey),
     rotateKeys: () => {
       key = newKey();

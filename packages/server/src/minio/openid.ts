@@ -1,5 +1,5 @@
 /** `MINIO_IDENTITY_OPENID_*`: each provider becomes a role for logins. */
-import type { QuorumFs } from "@quorumfs/client";
+import type { AccessKeyInfo, QuorumFs } from "@quorumfs/client";
 import { invalidArgument, type Log, minioPolicies, QuorumError } from "@quorumfs/core";
 import { Secret } from "@quorumfs/service/settings";
 import type { Variables } from "./variables.js";
@@ -17,7 +17,7 @@ export interface OpenIdRole {
 
 const prefix = "IDENTITY_OPENID_";
 const discoveryPath = "/.well-known/openid-configuration";
-/** Roles of this name belong to the settings, and are deleted when those are gone. */
+/** Roles of this name belong to the settings, and are turned off when those are gone. */
 const roleName = /^minio-openid(-|$)/;
 
 /** @throws QuorumError `invalid_argument` */
@@ -43,6 +43,11 @@ export function openIdRolesOf(variables: Variables): readonly OpenIdRole[] {
   });
 }
 
+/** Whether the settings say anything about providers, if only that they are off. */
+export function mentionsOpenId({ names }: Variables): boolean {
+  return names.some((name) => name.startsWith(prefix));
+}
+
 /** What the owner has to do so that people can log in with a role. */
 export function openIdNotices({ name, groupsClaim, policies }: OpenIdRole): readonly string[] {
   const mapping = `the claim ${groupsClaim} gives rights only after \`quorumfs role set ${name} --map VALUE=GROUP\``;
@@ -53,10 +58,21 @@ export function openIdNotices({ name, groupsClaim, policies }: OpenIdRole): read
 }
 
 /** Makes the roles match the settings, and keeps what `quorumfs role set --map` has added. */
-export async function setOpenIdRoles(cluster: QuorumFs, roles: readonly OpenIdRole[], log: Log): Promise<void> {
+export async function setOpenIdRoles(
+  cluster: QuorumFs,
+  { roles, keepsRoles }: { readonly roles: readonly OpenIdRole[]; readonly keepsRoles: boolean },
+  log: Log,
+): Promise<void> {
   const { keys, access } = cluster;
   const existing = (await keys.list()).filter(({ name, trust }) => trust && roleName.test(name));
-  for (const { name } of existing) if (!roles.some((role) => role.name === name)) await keys.delete(name);
+  for (const key of existing.filter(({ name, enabled }) => enabled && !roles.some((role) => role.name === name))) {
+    const consequence = keepsRoles ? "the role stays as it is" : "the role is disabled until it has them again";
+    log.warn("server.key-not-set", {
+      key: key.name,
+      reason: `this machine lacks its MINIO_${prefix}*; ${consequence}`,
+    });
+    if (!keepsRoles) await turnOff(cluster, key);
+  }
   for (const { name, policies: wanted, clientSecret, ...provider } of roles) {
     const warn = (reason: string) => log.warn("server.key-not-set", { key: name, reason });
     const known = (await access.policies()).map((policy) => policy.name);
@@ -66,16 +82,29 @@ export async function setOpenIdRoles(cluster: QuorumFs, roles: readonly OpenIdRo
       else await access.setPolicy(policy, builtIn);
     }
     const policies = wanted.filter((policy) => known.includes(policy) || minioPolicies.has(policy));
-    const before = existing.find((key) => key.name === name)?.trust;
-    const trust = { ...before, ...provider, login: true, clientSecret: clientSecret?.reveal() };
+    const before = existing.find((key) => key.name === name);
+    const trust = { ...before?.trust, ...provider, login: true, clientSecret: clientSecret?.reveal() };
     try {
       await (before ? keys.set(name, { trust, policies }) : keys.create(name, { trust, policies }));
+      if (before?.enabled === false) {
+        if (before.trust?.login) warn(`the role is disabled; \`quorumfs key enable ${name}\` lets people log in`);
+        else await keys.enable(name);
+      }
     } catch (thrown) {
       const { code, message } = QuorumError.from(thrown);
       if (code !== "invalid_argument") throw thrown;
       warn(message);
       // It would go on trusting the provider of earlier settings.
-      if (before) await keys.delete(name);
+      if (before?.enabled) await turnOff(cluster, before);
     }
   }
+}
+
+/**
+ * Ends the role's logins and sessions, and keeps its map. That it is no longer for logins tells it from a role that an
+ * operator has disabled, which no start may enable.
+ */
+async function turnOff({ keys }: QuorumFs, { name, trust }: AccessKeyInfo): Promise<void> {
+  if (trust) await keys.set(name, { trust: { ...trust, login: false, scopes: [] } });
+  await keys.disable(name);
 }

@@ -6,7 +6,7 @@ import type { MinioCommand } from "./command.js";
 import { type DefaultBucket, parseDefaultBuckets } from "./default-buckets.js";
 import { drivesOf } from "./drives.js";
 import type { LocalFiles } from "./local-files.js";
-import { openIdNotices, type OpenIdRole, openIdRolesOf } from "./openid.js";
+import { mentionsOpenId, openIdNotices, type OpenIdRole, openIdRolesOf } from "./openid.js";
 import { type RootUser, rootUserOf } from "./root-user.js";
 import { checkUnsupported } from "./unsupported.js";
 import { type Environment, Variables } from "./variables.js";
@@ -22,6 +22,8 @@ export interface MinioSettings {
   readonly buckets: readonly DefaultBucket[];
   readonly webhooks: readonly WebhookTarget[];
   readonly roles: readonly OpenIdRole[];
+  /** One machine of several that lacks the variables must not end the logins of the whole cluster. */
+  readonly keepsRoles: boolean;
   /** Set if several drives are used: the data directory unless `--data-dir` names one. */
   readonly workingDirectory: string | undefined;
   /** Warnings for the start. */
@@ -114,6 +116,7 @@ export function translateMinio(
       buckets,
       webhooks,
       roles,
+      keepsRoles: drives.peers.length > 0 && !mentionsOpenId(variables),
       workingDirectory: drives.disks.length > 0 ? drives.dataDirectory : undefined,
       notices,
     },

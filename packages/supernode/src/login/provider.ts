@@ -1,6 +1,6 @@
 /** The conversation with an OpenID Connect provider: the code flow with PKCE, the device flow, and renewals. */
-import { invalidArgument, QuorumError, type RoleTrust } from "@quorumfs/core";
-import { groupsClaimIn, isLocalIssuer, reasonOf } from "@quorumfs/security";
+import { invalidArgument, isRecord, noop, QuorumError, type RoleTrust } from "@quorumfs/core";
+import { fetchFromIssuer, groupsClaimIn, isLocalIssuer, reasonOf, spellingsOf } from "@quorumfs/security";
 import * as oidc from "openid-client";
 import type { Ticket } from "./ticket.js";
 
@@ -21,28 +21,31 @@ export interface Tokens {
 export class Provider {
   readonly #config: oidc.Configuration;
   readonly #trust: RoleTrust;
+  readonly #secret: ClientSecret;
 
-  private constructor(config: oidc.Configuration, trust: RoleTrust) {
+  private constructor(config: oidc.Configuration, trust: RoleTrust, secret: ClientSecret) {
     this.#config = config;
     this.#trust = trust;
+    this.#secret = secret;
   }
 
   static discover(trust: RoleTrust, clientSecret: string): Promise<Provider> {
-    const { issuer, audience } = trust;
-    const execute = isLocalIssuer(issuer) ? [oidc.allowInsecureRequests] : [];
-    // The standard's default is Basic, and some providers accept only that.
-    const authenticate: oidc.ClientAuth = (server, ...request) => {
-      const hasBasic = server.token_endpoint_auth_methods_supported?.includes("client_secret_basic") ?? true;
-      const method =
-        clientSecret === "" ? oidc.None() : (hasBasic ? oidc.ClientSecretBasic : oidc.ClientSecretPost)(clientSecret);
-      method(server, ...request);
-    };
-    return translated(async () => {
-      const config = await oidc.discovery(new URL(issuer), audience, {}, authenticate, {
-        execute,
+    const [issuer, otherSpelling] = spellingsOf(trust.issuer);
+    const secret = new ClientSecret(clientSecret);
+    const discoverAt = (url: string) =>
+      oidc.discovery(new URL(url), trust.audience, {}, secret.authenticate, {
+        execute: isLocalIssuer(issuer) ? [oidc.allowInsecureRequests] : [],
         timeout: timeoutSeconds,
+        [oidc.customFetch]: fetchFromProvider,
       });
-      return new Provider(config, trust);
+    return translated(async () => {
+      const config = await discoverAt(issuer).catch((thrown: unknown) => {
+        const isOtherIssuer =
+          thrown instanceof oidc.ClientError && thrown.code === "OAUTH_JSON_ATTRIBUTE_COMPARISON_FAILED";
+        if (isOtherIssuer) return discoverAt(otherSpelling);
+        throw thrown;
+      });
+      return new Provider(config, trust, secret);
     });
   }
 
@@ -56,6 +59,7 @@ export class Provider {
       code_challenge_method: "S256",
       state,
       nonce,
+      ...this.#offlineParameters,
     });
     return { url: url.href, ticket: { kind: "browser", redirectUri, verifier, state, nonce } };
   }
@@ -65,7 +69,9 @@ export class Provider {
       const message = "the identity provider does not offer the device flow, which a login in the terminal needs";
       throw new QuorumError({ code: "precondition_failed", message });
     }
-    const answer = await translated(() => oidc.initiateDeviceAuthorization(this.#config, { scope: this.#scope }));
+    const answer = await translated(() =>
+      this.#secret.use(() => oidc.initiateDeviceAuthorization(this.#config, { scope: this.#scope })),
+    );
     return {
       url: answer.verification_uri_complete ?? answer.verification_uri,
       userCode: answer.user_code,
@@ -78,7 +84,7 @@ export class Provider {
   finish(ticket: Ticket, callbackQuery: string): Promise<Tokens | "authorization_pending" | "slow_down"> {
     return translated(async () => {
       try {
-        const tokens = await this.#grant(ticket, callbackQuery);
+        const tokens = await this.#secret.use(() => this.#grant(ticket, callbackQuery));
         const renewal = ticket.kind === "renewal" ? ticket : undefined;
         const claims = await this.#claimsOf(tokens, renewal?.subject);
         return { claims, refreshToken: tokens.refresh_token ?? renewal?.refreshToken };
@@ -118,6 +124,14 @@ export class Provider {
     return { ...(await oidc.fetchUserInfo(this.#config, tokens.access_token, subject)), ...claims };
   }
 
+  /** Google lacks the scope `offline_access`, and has a parameter instead. Other providers ignore that. */
+  get #offlineParameters(): Readonly<Record<string, string>> {
+    const { issuer, scopes_supported: scopes } = this.#config.serverMetadata();
+    if (scopes?.includes("offline_access")) return {};
+    // It gives a refresh token only when it has just asked for consent.
+    return { access_type: "offline", ...(issuer === "https://accounts.google.com" && { prompt: "consent" }) };
+  }
+
   get #scope(): string {
     const { scopes } = this.#trust;
     const supported = this.#config.serverMetadata().scopes_supported ?? usualScopes.slice(0, 2);
@@ -126,6 +140,53 @@ export class Provider {
     ].join(" ");
   }
 }
+
+/**
+ * Sends the client's secret in a header or in the body. Providers list both ways, and yet may take only one: Google
+ * cannot read the header as the standard encodes it, and others insist on the way that the client was registered with.
+ */
+class ClientSecret {
+  readonly #text: string;
+  #usesSecondWay = false;
+
+  /** @param text empty for a public client */
+  constructor(text: string) {
+    this.#text = text;
+  }
+
+  readonly authenticate: oidc.ClientAuth = (server, ...request) => {
+    if (this.#text === "") return oidc.None()(server, ...request);
+    const listed = server.token_endpoint_auth_methods_supported?.find((way) =>
+      /^client_secret_(basic|post)$/.test(way),
+    );
+    const isInBody = (listed === "client_secret_post") !== this.#usesSecondWay;
+    (isInBody ? oidc.ClientSecretPost : oidc.ClientSecretBasic)(this.#text)(server, ...request);
+  };
+
+  /** Tries the other way if the provider refuses the client. Such a refusal uses up no code or token. */
+  async use<Result>(call: () => Promise<Result>): Promise<Result> {
+    const usedSecondWay = this.#usesSecondWay;
+    try {
+      return await call();
+    } catch (thrown) {
+      const isClientRefused =
+        thrown instanceof oidc.WWWAuthenticateChallengeError ||
+        (thrown instanceof oidc.ResponseBodyError && (thrown.status === 401 || thrown.error === "invalid_client"));
+      if (!isClientRefused || this.#text === "") throw thrown;
+      this.#usesSecondWay = !usedSecondWay;
+      return call();
+    }
+  }
+}
+
+/** Google's device flow has `verification_url` where the standard has `verification_uri`. */
+const fetchFromProvider: oidc.CustomFetch = async (url, options) => {
+  const response = await fetchFromIssuer(url, options as RequestInit);
+  if (options.method !== "POST" || !response.ok) return response;
+  const answer: unknown = await response.clone().json().catch(noop);
+  if (!isRecord(answer) || !("verification_url" in answer)) return response;
+  return Response.json({ verification_uri: answer["verification_url"], ...answer });
+};
 
 async function translated<Result>(work: () => Promise<Result>): Promise<Result> {
   try {

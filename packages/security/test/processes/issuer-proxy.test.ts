@@ -1,0 +1,63 @@
+/** A provider that only a proxy can reach, from real processes with HTTPS_PROXY. */
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { type AddressInfo, connect } from "node:net";
+import { join } from "node:path";
+import { createServer as createTlsServer } from "node:tls";
+import { pipeline } from "node:stream";
+import { expect, test } from "@jest/globals";
+import { signOn } from "@quorumfs/client";
+import { noop } from "@quorumfs/core";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { startSecureCluster } from "../../../console/test/support/secure-cluster.js";
+import { client, startProvider } from "../support/provider.js";
+
+const host = "id.quorumfs.test";
+const portOf = (server) => (server.address() as AddressInfo).port;
+
+test("the provider's configuration, keys and endpoints are reached through HTTPS_PROXY", async () => {
+  const directory = await temporaryDirectory("quorumfs-proxy-");
+  const [key, cert] = ["key.pem", "cert.pem"].map((name) => join(directory.path, name));
+  const subject = ["-subj", `/CN=${host}`, "-addext", `subjectAltName=DNS:${host}`];
+  execFileSync("openssl", ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out", cert, ...subject], {
+    stdio: "ignore",
+  });
+  const issuer = `https://${host}`;
+  const middleware = async (context, next) => {
+    await next();
+    if (!context.body?.issuer) return;
+    context.body = { ...JSON.parse(JSON.stringify(context.body).replaceAll(`http://${host}`, issuer)), issuer };
+  };
+  await using provider = await startProvider([], { middleware });
+  const forward = (socket, port: number) => pipeline(socket, connect(port, "127.0.0.1"), socket, noop);
+  const front = createTlsServer({ key: readFileSync(key), cert: readFileSync(cert) }, (socket) =>
+    forward(socket, Number(new URL(provider.issuer).port)),
+  );
+  const tunnels = new Set<string>();
+  const proxy = createServer().on("connect", ({ url }, socket) => {
+    tunnels.add(url);
+    socket.write("HTTP/1.1 200 OK\r\n\r\n");
+    forward(socket, portOf(front));
+  });
+  await Promise.all([front, proxy].map((server) => once(server.listen(0, "127.0.0.1"), "listening")));
+  try {
+    const variables = {
+      HTTPS_PROXY: `127.0.0.1:${portOf(proxy)}`,
+      https_proxy: "",
+      no_proxy: "",
+      NO_PROXY: "",
+      NODE_EXTRA_CA_CERTS: cert,
+    };
+    await using cluster = await startSecureCluster([], [], variables);
+    await cluster.admin.keys.create("sso", { trust: { issuer, ...client, login: true }, allow: ["read:files"] });
+    const sso = signOn({ endpoints: [cluster.endpoint], authority: cluster.authority });
+    expect(await sso.finish(await sso.begin("sso"))).toBe("pending");
+    expect((await sso.exchange("sso", await provider.token({ iss: issuer, sub: "u1" }))).session.person).toBe("u1");
+    expect([...tunnels]).toEqual([`${host}:443`]);
+  } finally {
+    for (const server of [front, proxy]) server.close();
+    await directory.remove();
+  }
+}, 180_000);
