@@ -1,4 +1,12 @@
-import { type Clock, type Log, QuorumError, type Random } from "@quorumfs/core";
+import {
+  type Clock,
+  isAllowedInCluster,
+  type Log,
+  parseAccessRule,
+  QuorumError,
+  type Random,
+  type Sharer,
+} from "@quorumfs/core";
 import { Connection, type ConnectionOptions } from "./connection.js";
 import { NodeTrends } from "./health/node-trends.js";
 import { Hub } from "./live/hub.js";
@@ -60,16 +68,22 @@ export class Viewer {
     this.hub.publish("workload", this.workload.view);
   }
 
-  /** Whether the cluster accepts the login. @throws QuorumError `unavailable` if the cluster does not answer */
-  async isAccepted(): Promise<boolean> {
+  /**
+   * Asks the cluster whose login this is.
+   *
+   * @returns undefined if the cluster refuses it
+   * @throws QuorumError `unavailable` if the cluster does not answer
+   */
+  async identify(): Promise<Sharer | undefined> {
     const release = this.connection.acquire();
     try {
       // Every login may request the status, whatever its rights.
-      await (await this.connection.client()).status();
-      return true;
+      const { name = "", parent = name, allow = [] } = (await (await this.connection.client()).status()).key ?? {};
+      const isOperator = isAllowedInCluster(allow.map(parseAccessRule), "operate");
+      return { user: `user/${parent}`, isOperator: () => isOperator };
     } catch (thrown) {
       const error = QuorumError.from(thrown);
-      if (error.code === "permission_denied") return false;
+      if (error.code === "permission_denied") return undefined;
       throw error;
     } finally {
       release();

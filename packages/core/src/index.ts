@@ -78,6 +78,7 @@ export * from "./flow/pace.js";
 export * from "./flow/pause.js";
 export * from "./flow/rate-limiter.js";
 export * from "./flow/semaphore.js";
+export * from "./flow/shares.js";
 export * from "./flow/transient-map.js";
 export { mix32 } from "./layout/hash.js";
 export * from "./layout/layout.js";

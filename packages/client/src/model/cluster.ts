@@ -36,6 +36,8 @@ export interface ClusterStatus {
     readonly name: string;
     /** Its rules. With policies: the most that it may do, written as rules. */
     readonly allow: readonly string[];
+    /** Set for a service account: the user that it belongs to. */
+    readonly parent?: string;
     /** Set if the client has a session. */
     readonly session?: { readonly id: string; readonly person: string };
   };
@@ -69,6 +71,11 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
   };
 }
 
-function toOwnKey({ name, rules, session, person = "" }: NonNullable<GetStatusResponse["caller"]>) {
-  return { name, allow: rules, ...(session !== undefined && { session: { id: session, person } }) };
+function toOwnKey({ name, rules, parent, session, person = "" }: NonNullable<GetStatusResponse["caller"]>) {
+  return {
+    name,
+    allow: rules,
+    ...(parent && { parent }),
+    ...(session !== undefined && { session: { id: session, person } }),
+  };
 }

@@ -9,7 +9,7 @@ import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { QuorumFs, ReadResult } from "@quorumfs/client";
-import { invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
+import { invalidArgument, QuorumError, Shares } from "@quorumfs/core";
 import { piecesOf, Refusal } from "@quorumfs/service/http";
 import type { DeletedFile, StoredFile } from "../api/index.js";
 import { fileView, voteView } from "../views/file-view.js";
@@ -32,16 +32,16 @@ export function contentRoutes(): Routes {
   const uploads = transferLimit(uploadsMax);
   const downloads = transferLimit(downloadsMax);
   return {
-    "GET /api/files/content": (context) => downloads.run(() => download(context)),
-    "PUT /api/files/content": (context) => uploads.run(() => upload(context)),
+    "GET /api/files/content": (context) => downloads.run(context.sharer, () => download(context)),
+    "PUT /api/files/content": (context) => uploads.run(context.sharer, () => upload(context)),
     "DELETE /api/files/content": remove,
   };
 }
 
 /** Limits concurrent transfers. Extra ones are rejected rather than queued, since a waiting browser looks hung. */
-export function transferLimit(transfersMax: number): Semaphore {
+export function transferLimit(transfersMax: number): Shares {
   const message = `${transfersMax} transfers of this kind are already running; try again when one has ended`;
-  return new Semaphore({ unitsMax: transfersMax, waitingMax: 0, refusal: { message, details: { retryAfterMs } } });
+  return new Shares(transfersMax, { message, details: { retryAfterMs } });
 }
 
 async function download(context: RequestContext): Promise<undefined> {

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { QuorumFs } from "@quorumfs/client";
-import type { Clock } from "@quorumfs/core";
+import type { Clock, Sharer } from "@quorumfs/core";
 import type { Query } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
 
@@ -12,6 +12,7 @@ export interface RequestContext {
   readonly clock: Clock;
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
+  readonly sharer: Sharer;
   /** The logged-in user. @throws Refusal 401 if nobody is logged in */
   readonly viewer: () => Viewer;
   /** The viewer's own client, with the viewer's rights. @throws QuorumError `unavailable`; Refusal 401 */

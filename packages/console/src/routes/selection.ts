@@ -15,39 +15,42 @@ import type { RequestContext, Routes } from "./route.js";
 
 const changesMax = 1000;
 const archivesMax = 32;
-/** Tickets are used within a moment. Beyond this many, the oldest is dropped. */
+/** Tickets are used within a moment. Beyond this many for one login, the oldest is dropped. */
 const ticketsMax = 16;
 
 interface Ticket extends ArchiveTicket {
-  readonly viewer: Viewer;
   readonly selection: ArchiveRequest;
 }
 
 export function selectionRoutes(random: Random): Routes {
   const archives = transferLimit(archivesMax);
-  let tickets: readonly Ticket[] = [];
+  const tickets = new WeakMap<Viewer, readonly Ticket[]>();
+  const ticketsOf = ({ viewer }: RequestContext) => tickets.get(viewer()) ?? [];
   return {
     "POST /api/files/delete": deleteSelection,
     "POST /api/files/restore": restoreSelection,
     "POST /api/files/move": moveSelection,
     "POST /api/files/archive": (context) =>
-      archives.run(async (): Promise<ArchiveTicket> => {
+      archives.run(context.sharer, async (): Promise<ArchiveTicket> => {
         const selection = await readArchiveRequest(context);
         await checkArchive(await context.client(), selection, context.signal);
         const id = Buffer.from(random.bytes(16)).toString("base64url");
-        tickets = [...tickets, { id, viewer: context.viewer(), selection }].slice(-ticketsMax);
+        tickets.set(context.viewer(), [...ticketsOf(context), { id, selection }].slice(-ticketsMax));
         context.response.statusCode = 201;
         return { id };
       }),
     "GET /api/files/archive": (context) =>
-      archives.run(async () => {
+      archives.run(context.sharer, async () => {
         const { request, response, query, signal } = context;
-        const ticket = tickets.find(({ id, viewer }) => id === query.text("id") && viewer === context.viewer());
+        const ticket = ticketsOf(context).find(({ id }) => id === query.text("id"));
         if (!ticket) throw new Refusal(404, "not_found", "this download has expired; select the files again");
         response.setHeader("Content-Type", "application/zip");
         response.setHeader("Content-Disposition", attachmentHeader(archiveName(ticket.selection)));
         if (request.method === "HEAD") return void response.end();
-        tickets = tickets.filter((other) => other !== ticket);
+        tickets.set(
+          context.viewer(),
+          ticketsOf(context).filter((other) => other !== ticket),
+        );
         await pipeline(await openArchive(await context.client(), ticket.selection, signal), response);
       }),
   };

@@ -56,9 +56,9 @@ export function sessionRoutes(options: {
         ...(key && { key }),
       };
     },
-    "POST /api/login": async ({ request, response, clock }) => {
+    "POST /api/login": async ({ request, response, clock, signal }) => {
       const fields = new Fields(await readJson(request, clock), loginFields);
-      const cookie = await authentication.logIn(request, fields);
+      const cookie = await authentication.logIn(request, fields, signal);
       if (cookie !== undefined) response.setHeader("Set-Cookie", cookie);
       response.statusCode = 204;
     },

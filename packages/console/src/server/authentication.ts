@@ -1,10 +1,12 @@
 import type { IncomingMessage } from "node:http";
+import type { Sharer } from "@quorumfs/core";
 import type { Fields } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
 
 /** An authorised user's session. */
 export interface Session {
   readonly viewer: Viewer;
+  readonly sharer: Sharer;
   /** It comes from a single sign-on. */
   readonly isPerson?: boolean;
   /**
@@ -27,7 +29,7 @@ export interface Authentication {
    * @returns Set-Cookie; undefined if no login is needed
    * @throws QuorumError `permission_denied`, `resource_exhausted`
    */
-  logIn(request: IncomingMessage, fields: Fields): Promise<string | undefined>;
+  logIn(request: IncomingMessage, fields: Fields, signal?: AbortSignal): Promise<string | undefined>;
   logOut(request: IncomingMessage): void;
   /** Idempotent. */
   close(): Promise<void>;

@@ -16,6 +16,8 @@ import {
   plaintextSuffix,
   QuorumError,
   type Random,
+  Semaphore,
+  type Sharer,
 } from "@quorumfs/core";
 import { type Fields, isEncrypted, Refusal } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
@@ -24,8 +26,12 @@ import { newCookie, readCookie } from "./cookie.js";
 
 /** Covers a working day. */
 export const sessionMs = 12 * 60 * 60_000;
-/** Limited, because each key has its own connections to all nodes. */
+/** Limited, because each key has its own connections to all nodes. Operators have as many again. */
 export const keysMax = 50;
+/** Beyond this many keys of one user and its service accounts, the oldest is logged out. */
+export const keysPerUserMax = 5;
+/** Each check of a secret opens a connection. Further ones wait, and count among the console's requests. */
+const checksMax = 16;
 /** Counted apart, so that they cannot lock out the operators' keys. Most are idle, and then hold no connection. */
 export const signOnsMax = 2_000;
 /** Beyond this many sessions for one key or one person, the oldest is logged out. */
@@ -52,6 +58,7 @@ export class KeyAuthentication implements Authentication {
   readonly #signOns = new Set<ActiveLogin>();
   /** By the value of their cookie. */
   readonly #sessions = new Map<string, CookieSession>();
+  readonly #checks = new Semaphore({ unitsMax: checksMax });
 
   constructor(options: KeyAuthenticationOptions) {
     this.#options = options;
@@ -62,26 +69,29 @@ export class KeyAuthentication implements Authentication {
     return address === undefined ? undefined : this.#sessions.get(readCookie(request) ?? "")?.at(address);
   }
 
-  async logIn(request: IncomingMessage, fields: Fields): Promise<string> {
+  async logIn(request: IncomingMessage, fields: Fields, signal?: AbortSignal): Promise<string> {
     // Text that was pasted from a terminal often includes a space or a newline.
     const textOf = (name: string): string => (fields.text(name) ?? "").trim();
     const pair = checkKeyPair({ accessKey: textOf("accessKey"), secretKey: textOf("secretKey") });
-    const key = this.#keys.get(idOf(pair)) ?? this.#addKey(pair);
-    key.pendingLogins += 1;
-    try {
-      if (!(await key.viewerAt(addressOf(request) ?? "").isAccepted())) {
-        throw new Refusal(
-          403,
-          "permission_denied",
-          "the access key or its secret is wrong, or the key was disabled, revoked or has expired",
-        );
+    const address = addressOf(request) ?? "";
+    return this.#checks.run(async () => {
+      const key = this.#keys.get(idOf(pair)) ?? this.#addKey(pair);
+      key.pendingLogins += 1;
+      try {
+        const sharer = await key.viewerAt(address).identify();
+        if (!sharer) {
+          const message = "the access key or its secret is wrong, or the key was disabled, revoked or has expired";
+          throw new Refusal(403, "permission_denied", message);
+        }
+        if (key.sessions.size === 0) this.#makeRoom(sharer);
+        key.sharer = sharer;
+        this.#options.log.info("console.login", { accessKey: pair.accessKey });
+        return this.#openSession(request, key);
+      } finally {
+        key.pendingLogins -= 1;
+        key.closeIfUnused();
       }
-      this.#options.log.info("console.login", { accessKey: pair.accessKey });
-      return this.#openSession(request, key);
-    } finally {
-      key.pendingLogins -= 1;
-      key.closeIfUnused();
-    }
+    }, signal);
   }
 
   /**
@@ -114,11 +124,20 @@ export class KeyAuthentication implements Authentication {
     await Promise.all(logins.map((login) => login.close()));
   }
 
-  #addKey(pair: KeyPair): ActiveLogin {
-    if (this.#keys.size >= keysMax) {
+  /** Only keys that the cluster has accepted take room. @throws Refusal 429 */
+  #makeRoom({ user, isOperator }: Sharer): void {
+    const alike = [...this.#keys.values()].filter(
+      ({ sessions, sharer }) => sessions.size > 0 && sharer.isOperator() === isOperator(),
+    );
+    const own = alike.filter(({ sharer }) => sharer.user === user);
+    if (own.length >= keysPerUserMax) own[0]?.endAllSessions();
+    else if (alike.length >= keysMax) {
       const message = `${keysMax} access keys are already logged in to this console; try again later`;
       throw new Refusal(429, "resource_exhausted", message);
     }
+  }
+
+  #addKey(pair: KeyPair): ActiveLogin {
     const key = new ActiveLogin(this.#options.loginFor(pair), this.#options, () => this.#keys.delete(idOf(pair)));
     this.#keys.set(idOf(pair), key);
     return key;
@@ -149,6 +168,8 @@ class ActiveLogin {
   readonly sessions = new Set<CookieSession>();
   /** Undefined for an access key. */
   readonly person: string | undefined;
+  /** For an access key, known once the cluster has accepted it. */
+  sharer: Sharer;
   /** Logins that are being checked. */
   pendingLogins = 0;
   readonly #login: RenewedLogin;
@@ -165,6 +186,7 @@ class ActiveLogin {
         throw thrown;
       });
     this.person = login.session?.person;
+    this.sharer = { user: `role/${login.session?.role}/${this.person}`, isOperator: () => false };
     this.#login = new RenewedLogin(login, { update, clock, log });
     this.#viewerFor = viewerFor;
     this.#onClosed = onClosed;
@@ -214,10 +236,11 @@ class CookieSession {
     const viewer = this.#login.viewerAt(address);
     return {
       viewer,
+      sharer: this.#login.sharer,
       isPerson: this.#login.person !== undefined,
       recheck: async () => {
         // If the cluster does not answer, keep the session.
-        if (!this.#hasEnded && !(await viewer.isAccepted().catch(() => true))) this.#login.endAllSessions();
+        if (!this.#hasEnded && !(await viewer.identify().catch(() => true))) this.#login.endAllSessions();
         return !this.#hasEnded;
       },
       onEnd: (listener) => {

@@ -3,7 +3,7 @@
  * `serveHttp` has already rejected foreign hosts, foreign origins and oversized requests.
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
-import { type Clock, type Log, QuorumError } from "@quorumfs/core";
+import { type Clock, type Log, QuorumError, type Sharer, Shares, strangerAt } from "@quorumfs/core";
 import { type HttpHandler, Query, Refusal, sendError } from "@quorumfs/service/http";
 import type { RequestContext, Route, Routes } from "../routes/route.js";
 import type { Viewer } from "../viewer.js";
@@ -13,8 +13,6 @@ import { sendCompressed, setSecurityHeaders } from "./replies.js";
 
 /** Far more concurrent requests than people make. Transfers and event streams count for as long as they run. */
 const requestsMax = 400;
-/** The rest is left to access keys, so that a crowd from single sign-on cannot lock out the operators. */
-const peopleRequestsMax = 300;
 /** How long a browser that is still uploading gets to notice the response. */
 const lingerMs = 5_000;
 
@@ -35,21 +33,19 @@ export interface RequestHandlerOptions {
 }
 
 export function requestHandler(options: RequestHandlerOptions): HttpHandler {
-  let inFlight = 0;
+  const requests = new Shares(requestsMax);
   return async (request, response, url) => {
     setSecurityHeaders(response);
-    inFlight += 1;
+    const sharer = options.authentication.sessionOf(request)?.sharer ?? strangerAt(request.socket.remoteAddress);
+    const release = requests.tryTake(sharer);
     const disconnected = new AbortController();
     response.once("close", () => {
-      inFlight -= 1;
+      release?.();
       disconnected.abort();
     });
     try {
-      const isFull = inFlight > peopleRequestsMax && options.authentication.sessionOf(request)?.isPerson;
-      if (isFull || inFlight > requestsMax) {
-        throw new Refusal(429, "resource_exhausted", "too many requests at once; try again in a moment");
-      }
-      await dispatch({ ...options, request, response, url, signal: disconnected.signal });
+      if (!release) throw new Refusal(429, "resource_exhausted", "too many requests at once; try again in a moment");
+      await dispatch({ ...options, request, response, url, sharer, signal: disconnected.signal });
     } catch (thrown) {
       sendFailure(options, request, response, QuorumError.from(thrown));
     } finally {
@@ -62,11 +58,12 @@ interface IncomingRequest extends RequestHandlerOptions {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly url: URL;
+  readonly sharer: Sharer;
   readonly signal: AbortSignal;
 }
 
 async function dispatch(incoming: IncomingRequest): Promise<void> {
-  const { authentication, page, clock, request, response, url, signal } = incoming;
+  const { authentication, page, clock, request, response, url, sharer, signal } = incoming;
   const method = request.method ?? "";
   const { pathname } = url;
   const isApi = pathname.startsWith("/api/");
@@ -83,7 +80,7 @@ async function dispatch(incoming: IncomingRequest): Promise<void> {
     throw loginRequiredError(authentication);
   };
   const client = async () => viewer().connection.client();
-  const context: RequestContext = { request, response, query: new Query(url), clock, signal, viewer, client };
+  const context: RequestContext = { request, response, query: new Query(url), clock, signal, sharer, viewer, client };
   const body = await (session
     ? withinSession(session, { isOpen, response }, () => match.route(context))
     : match.route(context));

@@ -38,7 +38,8 @@ export class TokenAuthentication implements Authentication {
   constructor(token: string | undefined, viewer: Viewer) {
     this.#tokenDigest = token === undefined ? undefined : digest(token);
     this.#cookie = token === undefined ? undefined : cookieOf(token);
-    this.#session = { viewer, recheck: async () => true, onEnd: () => () => undefined };
+    const sharer = { user: "token", isOperator: () => true };
+    this.#session = { viewer, sharer, recheck: async () => true, onEnd: () => () => undefined };
   }
 
   get needs(): "nothing" | "token" {

@@ -2,7 +2,7 @@ import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
 import { beforeEach, describe, expect, test } from "@jest/globals";
 import type { RenewedLogin } from "@quorumfs/client";
-import { silentLog } from "@quorumfs/core";
+import { noop, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { Fields } from "@quorumfs/service/http";
 import { VirtualClock } from "../../../platform/test/virtual-clock.js";
@@ -25,8 +25,10 @@ class FakeViewer extends Viewer {
     super({ ...options, workloadSlot: { isTaken: false }, onRefused });
   }
 
-  override async isAccepted(): Promise<boolean> {
-    return good.has(this.connection.login?.key?.secretKey ?? "");
+  /** An access key `ann.1` is a service account of `ann`. */
+  override async identify() {
+    const { accessKey = "", secretKey = "" } = this.connection.login?.key ?? {};
+    return good.has(secretKey) ? { user: accessKey.split(".")[0], isOperator: () => accessKey === "root" } : undefined;
   }
 
   override async close(): Promise<void> {
@@ -121,6 +123,13 @@ describe("key login", () => {
     for (let key = 2; key <= keysMax; key += 1) await logIn("secret-2", `KEY${key}`);
     await expect(logIn("secret-2", "KEY-more")).rejects.toMatchObject({ status: 429 });
     await logIn("secret-1");
+    expect(authentication.sessionOf(await logIn("secret-1", "root"))).toBeDefined();
+  });
+
+  test("logins with a wrong secret take no room, however many are being checked", async () => {
+    const wrong = Array.from({ length: 2 * keysMax }, (_, index) => logIn("wrong-secret", `KEY${index}`).catch(noop));
+    expect(authentication.sessionOf(await logIn("secret-1"))).toBeDefined();
+    await Promise.all(wrong);
   });
 
   test("each address has its own Viewer, and the least recently used one is closed at the limit", async () => {

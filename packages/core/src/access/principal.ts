@@ -1,9 +1,10 @@
 /** The caller of the native protocol, and what it may do. */
 import { QuorumError } from "../errors.js";
 import { isInternalBucket } from "../file/bucket-name.js";
+import type { Sharer } from "../flow/shares.js";
 import { type Action, actionNeeds } from "../policy/actions.js";
 import { decide, type Decision, describeDecision, hasBusinessIn, noPolicy } from "../policy/decide.js";
-import type { ActionRequest, Identity, Origin, Policy } from "../policy/question.js";
+import { type ActionRequest, type Identity, type Origin, type Policy, principalsOf } from "../policy/question.js";
 import type { AccessRequest, ClusterRight, Right } from "./access-rule.js";
 
 /**
@@ -80,6 +81,15 @@ export function may(principal: Principal | undefined, request: ActionRequest): b
 /** Whether a caller may see or change the cluster itself. */
 export function mayInCluster(principal: Principal | undefined, right: ClusterRight): boolean {
   return may(principal, { action: right === "observe" ? "quorumfs:Observe" : "quorumfs:Operate" });
+}
+
+/** Each subject of a role has a share of its own. The holder of a key names its sessions itself, so those have none. */
+export function sharerOf(principal: Principal | undefined): Sharer {
+  const isOperator = () => mayInCluster(principal, "operate");
+  if (principal?.kind !== "key") return { user: principal?.kind ?? "", isOperator };
+  const [owner = ""] = principalsOf(principal);
+  const subject = principal.session?.claims?.["jwt:sub"];
+  return { user: subject === undefined ? owner : `${owner}/${subject}`, isOperator };
 }
 
 /** Whether a caller may know that the bucket exists. */

@@ -8,7 +8,7 @@
  */
 import { type CipherGCMTypes, createCipheriv, createDecipheriv, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
-import type { Random } from "@quorumfs/core";
+import type { Random, Sharer } from "@quorumfs/core";
 import { S3Error } from "../s3-error.js";
 import { argon2Key } from "./adapters/argon2.js";
 
@@ -19,6 +19,7 @@ const tagBytes = 16;
 
 export interface Sealer {
   readonly secretKey: string;
+  readonly sharer: Sharer;
   /** Ends the wait for the key. */
   readonly signal: AbortSignal;
 }
@@ -61,12 +62,12 @@ export async function unseal(body: Uint8Array, sealer: Sealer): Promise<Uint8Arr
   }
 }
 
-async function streamOf(head: Uint8Array, { secretKey, signal }: Sealer) {
+async function streamOf(head: Uint8Array, sealer: Sealer) {
   const suite = suites[head[saltBytes] ?? -1];
   if (!suite) throw unreadable();
   // Node.js has the same calls for both ciphers, under different types.
   const cipher = suite.cipher as CipherGCMTypes;
-  const key = await suite.keyOf(secretKey, head.subarray(0, saltBytes), signal);
+  const key = await suite.keyOf(sealer.secretKey, head.subarray(0, saltBytes), sealer);
   const nonceOf = (number: number): Buffer => {
     const nonce = Buffer.concat([head.subarray(saltBytes + 1)], 12);
     nonce.writeUInt32LE(number, 8);

@@ -1,6 +1,15 @@
 /** Handles one request: authenticates it, finds its operation, checks the permission, and reports the outcome. */
 import type { ServerResponse } from "node:http";
-import { type ActionRequest, assert, auditNameOf, ipAddressIn, type IpRange, parseIpRange } from "@quorumfs/core";
+import {
+  type ActionRequest,
+  assert,
+  auditNameOf,
+  ipAddressIn,
+  type IpRange,
+  parseIpRange,
+  sharerOf,
+  Shares,
+} from "@quorumfs/core";
 import type { RefusalAudit, TokenVerifier } from "@quorumfs/security";
 import { isEncrypted, allowsPlaintextDefault } from "@quorumfs/service/http";
 import { adminErrorAnswer, isAdminRequest, quotaAttemptOf } from "../admin/admin-request.js";
@@ -54,12 +63,14 @@ export class RequestHandler {
   readonly #running: RunningRequests;
   readonly #proxies: readonly IpRange[];
   readonly #proxyWarnings: ProxyWarnings;
-  #downloads = 0;
+  readonly #transfers: Readonly<Record<"uploads" | "downloads", Shares>>;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
     this.#failures = new FailureLog(options.context);
     this.#proxyWarnings = new ProxyWarnings(options.context);
+    const { transfersMax } = options.config;
+    this.#transfers = { uploads: new Shares(transfersMax), downloads: new Shares(transfersMax) };
     this.#running = new RunningRequests(options);
     this.#proxies = (options.config.trustedProxies ?? []).flatMap((range) => parseIpRange(range) ?? []);
   }
@@ -135,8 +146,9 @@ export class RequestHandler {
       else await writeAnswer(response, errorAnswer(failure, { resource: pathOf(request), requestId }), writeOptions);
     }
     if (sendsBody) inProgress.bodiesSent -= 1;
-    if (state.isReadingBody) inProgress.bodiesReceived -= 1;
-    if (state.isDownload) this.#downloads -= 1;
+    if (state.endUpload) inProgress.bodiesReceived -= 1;
+    state.endUpload?.();
+    state.endDownload?.();
     inProgress.requests -= 1;
     this.#running.delete(response);
     instruments.recordRequest({
@@ -212,17 +224,12 @@ export class RequestHandler {
     const onRefused = () => this.#audit(exchange, { ...attempt, reason: "AccessDenied", requestId });
     this.#running.add(response, { access, onRefused });
     const { clock } = context;
-    if (operation.name === "GetObject") {
-      this.#checkRoom("downloads", this.#downloads);
-      this.#downloads += 1;
-      state.isDownload = true;
-    }
+    if (operation.name === "GetObject") state.endDownload = this.#beginTransfer("downloads", access.identity);
     const beginReadingBody = (): void => {
-      if (!state.isReadingBody) {
-        this.#checkRoom("uploads", instruments.inProgress.bodiesReceived);
+      if (!state.endUpload) {
+        state.endUpload = this.#beginTransfer("uploads", access.identity);
         instruments.inProgress.bodiesReceived += 1;
       }
-      state.isReadingBody = true;
       if (exchange.expectsContinue && !state.hasSentContinue) response.writeContinue();
       state.hasSentContinue = true;
     };
@@ -306,12 +313,16 @@ export class RequestHandler {
     const { answerAdmin } = await import("../admin/admin-api.js");
     const caller = { accessKey, sessionToken, address, isEncrypted: isSecure, userAgent, referer };
     const { secretKey } = signer;
-    return answerAdmin({ context, credentials, head, caller, secretKey, readBody, signal: signalOf(response) });
+    const [sharer, signal] = [sharerOf(authentication.identity), signalOf(response)];
+    return answerAdmin({ context, credentials, head, caller, secretKey, sharer, readBody, signal });
   }
 
-  #checkRoom(kind: "uploads" | "downloads", running: number): void {
-    if (running < this.#options.config.transfersMax) return;
-    throw new S3Error("SlowDown", `This gateway is at its limit of ${running} ${kind}. Please try again.`, {
+  /** @returns the function that ends the transfer */
+  #beginTransfer(kind: "uploads" | "downloads", identity: Identity): () => void {
+    const end = this.#transfers[kind].tryTake(sharerOf(identity));
+    if (end) return end;
+    const { transfersMax } = this.#options.config;
+    throw new S3Error("SlowDown", `This gateway is at its limit of ${transfersMax} ${kind}. Please try again.`, {
       headers: { "Retry-After": 1 },
     });
   }
@@ -343,8 +354,8 @@ interface RequestState {
   /** Headers to add to any response. */
   readonly headers: AnswerHeaders;
   hasSentContinue?: boolean;
-  isReadingBody?: boolean;
-  isDownload?: boolean;
+  endUpload?: () => void;
+  endDownload?: () => void;
   isSts?: boolean;
   /** Logged if it is refused, since most administrative calls name no bucket whose audit log could have them. */
   adminCall?: { readonly call: string; key?: string };

@@ -20,11 +20,12 @@ import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
 import { systemFiles } from "../../src/minio/adapters/system-files.js";
+import { openIdRolesOf, setOpenIdRoles } from "../../src/minio/openid.js";
 import { rootUserOf, setRootUser } from "../../src/minio/root-user.js";
 import { Variables } from "../../src/minio/variables.js";
 
 const imageBin = `${clone}deploy/docker/bin`;
-const root = { accessKey: "admin", secretKey: "first password" };
+const root = { accessKey: "team/admin", secretKey: "first password" };
 const startMs = 180_000;
 /** A request to this machine's own outer address is treated like one from another container. */
 const outerHost =
@@ -82,6 +83,9 @@ async function connectAs(pair = root) {
   const login = await logIn(`127.0.0.1:${port}`, pair);
   return connect({ endpoints: login.endpoints, login });
 }
+
+const groupByClaim = { employees: "staff" };
+const roleIn = async ({ keys }) => (await keys.list()).find(({ name }) => name === "minio-openid");
 
 async function anonymous(method: string, path: string): Promise<number> {
   return (await fetch(`${s3Url()}/${path}`, { method, ...(method === "PUT" && { body: "x" }) })).status;
@@ -193,6 +197,39 @@ describeProgram("mc")("the real mc", () => {
     expect(events[0]?.request.headers.authorization).toBe("Bearer token");
     expect(events[0]?.body).toMatchObject({ Key: "closed/b", Records: [{ s3: { object: { key: "b" } } }] });
   }, 120_000);
+
+  test("a user without rights has only a share of the room for keys, and of the console's logins", async () => {
+    await using cluster = await connectAs();
+    const guest = { accessKey: "guest", secretKey: "guest-secret" };
+    await cluster.keys.create("guest", { pair: guest, groups: [] });
+    const Statement = [{ Sid: "x".repeat(19_000), Effect: "Allow", Action: "s3:*", Resource: "arn:aws:s3:::a/*" }];
+    const limit = JSON.stringify({ Version: "2012-10-17", Statement });
+    const accounts = [];
+    for (let count = 0; count < 6; count += 1)
+      accounts.push(await cluster.keys.create(`guest-${count}`, { parent: "guest", limit }));
+    await writeFile(`${directory}/long.json`, limit);
+    await mc("alias", "set", "g", s3Url(), guest.accessKey, guest.secretKey, "--api", "s3v4");
+    const addAccount = (...flags: string[]) => mc("admin", "user", "svcacct", "add", "g", "guest", ...flags);
+    await expect(addAccount("--policy", `${directory}/long.json`)).rejects.toThrow("can have 128");
+    await addAccount();
+
+    const api = `http://127.0.0.1:${port + 182}/api`;
+    const headers = { "x-quorumfs-console": "1", "content-type": "application/json" };
+    const cookies = [];
+    for (const { accessKey, secretKey } of [root, ...accounts]) {
+      const body = JSON.stringify({ accessKey, secretKey });
+      const login = await fetch(`${api}/login`, { method: "POST", headers, body });
+      cookies.push(login.headers.get("set-cookie")?.split(";")[0]);
+    }
+    const isLoggedIn = async (cookie) =>
+      (await (await fetch(`${api}/about`, { headers: { cookie } })).json()).authorised;
+    expect(await Promise.all(cookies.map(isLoggedIn))).toEqual([true, false, true, true, true, true, true]);
+
+    // With an operator's help, the room fills up to its reserve.
+    for (let count = 6; count < 152; count += 1) await cluster.keys.create(`guest-${count}`, { limit });
+    await expect(addAccount()).rejects.toThrow("kept for operators");
+    await mc("admin", "user", "add", "q", "newcomer", "newcomer-secret");
+  }, 180_000);
 });
 
 test(
@@ -201,6 +238,8 @@ test(
     {
       await using cluster = await connectAs();
       await cluster.buckets.setSettings("site", { policy: null });
+      await cluster.access.setGroup("staff", { policies: ["readonly"] });
+      await cluster.keys.set("minio-openid", { trust: { ...(await roleIn(cluster)).trust, groupByClaim } });
     }
     expect(await container.stop()).toBe(0);
     expect(container.output()).not.toContain("server.webhook-failed");
@@ -224,10 +263,24 @@ test(
     await using cluster = await connectAs(changed);
     const isReady = async () => /^ready /m.test(container.output());
     await waitUntil({ what: "the server is ready", condition: isReady, timeoutMs: startMs, clock: systemClock() });
-    expect((await cluster.keys.list()).map(({ name }) => name)).not.toContain("minio-openid");
+    expect(await roleIn(cluster)).toMatchObject({ enabled: false, trust: { groupByClaim } });
   },
   2 * startMs,
 );
+
+test("a role returns with its settings and keeps its map, unless an operator has disabled it", async () => {
+  await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+  const MINIO_IDENTITY_OPENID_CONFIG_URL = "https://127.0.0.1:1/realm/.well-known/openid-configuration";
+  const variables = { MINIO_IDENTITY_OPENID_CONFIG_URL, MINIO_IDENTITY_OPENID_CLIENT_ID: "storage" };
+  const withRole = { roles: openIdRolesOf(new Variables(variables, systemFiles)), keepsRoles: false };
+  const roleAfter = (settings) => setOpenIdRoles(cluster, settings, silentLog).then(() => roleIn(cluster));
+  const working = { enabled: true, trust: { login: true, groupByClaim } };
+  expect(await roleAfter(withRole)).toMatchObject(working);
+  expect(await roleAfter({ roles: [], keepsRoles: true })).toMatchObject(working);
+  await cluster.keys.disable("minio-openid");
+  await roleAfter({ roles: [], keepsRoles: false });
+  expect(await roleAfter(withRole)).toMatchObject({ enabled: false });
+});
 
 test("one machine of several that has no root user in its settings leaves the cluster's alone", async () => {
   await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);

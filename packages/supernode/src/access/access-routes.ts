@@ -157,7 +157,7 @@ export function accessRoutes({
       if (watcherId) confirmations.add(watcherId, call);
       const isShutOut = () => !knowsPolicies && state.storeFormat >= policiesFormat;
       const feed = { keys, clusterId, isDataNode, takesChanges: knowsPolicies, clock };
-      return watchers.track(watchKeys({ ...feed, isShutOut, signals: [call.signal, stopping] }));
+      return watchers.track(watchKeys({ ...feed, isShutOut, signals: [call.signal, stopping] }), call.principal);
     }),
   ];
 }

@@ -73,6 +73,10 @@ export class AccessState {
     this.changed.announce();
   }
 
+  freeBytes(kind: "keys" | "documents"): number {
+    return bytesMax - this.#bytes[kind];
+  }
+
   /** Call only while holding the `changes` lock. @throws QuorumError `resource_exhausted` */
   async commit(change: AccessChange<StoredKey>): Promise<void> {
     const { disk, commit = (writes) => disk.commit(writes), clock } = this.#options;
@@ -112,7 +116,7 @@ export function withoutClientSecret(key: AccessKey): AccessKey {
   return identity?.trust ? { ...key, identity: { ...identity, trust: { ...identity.trust, clientSecret: "" } } } : key;
 }
 
-function bytesOfKey(key: StoredKey | undefined): number {
+export function bytesOfKey(key: StoredKey | undefined): number {
   return key ? AccessKeySecrets.encode(key).finish().length : 0;
 }
 

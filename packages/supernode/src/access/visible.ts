@@ -25,7 +25,8 @@ export function visibleCluster(cluster: Cluster, principal: Principal | undefine
 export function callerKeyOf(principal: Principal | undefined, buckets: readonly Bucket[]): CallerKey | undefined {
   if (principal?.kind !== "key") return undefined;
   const { name, session, policies = [], limits = [], surroundings } = principal;
-  const caller = { name, session: session?.id, person: session?.person };
+  const [, owner = name] = principal.principals?.[0]?.split(/\/(.*)/s) ?? [];
+  const caller = { name, session: session?.id, person: session?.person, parent: owner === name ? undefined : owner };
   const ownRules = principal.rules.map(formatAccessRule);
   const inBuckets = buckets
     .filter(({ name: bucket }) => isUnderPolicies(principal, bucket))

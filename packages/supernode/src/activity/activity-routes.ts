@@ -19,7 +19,7 @@ export function activityRoutes(options: ActivityRoutesOptions): readonly Route[]
   return [
     serverStreamRoute(AdminServiceService.watchActivity, (request: WatchActivityRequest, call: CallContext) => {
       checkCallersCluster(call, clusterId);
-      return watchers.track(watchActivity(history, request, [call.signal, stopping]));
+      return watchers.track(watchActivity(history, request, [call.signal, stopping]), call.principal);
     }),
   ];
 }

@@ -47,7 +47,7 @@ export function eventRoutes(options: EventRoutesOptions): readonly Route[] {
     }),
     serverStreamRoute(AdminServiceService.watchEvents, (request: WatchEventsRequest, call: CallContext) => {
       checkCallersCluster(call, clusterId);
-      return watchers.track(watchEvents(events, request, [call.signal, stopping]));
+      return watchers.track(watchEvents(events, request, [call.signal, stopping]), call.principal);
     }),
   ];
 }

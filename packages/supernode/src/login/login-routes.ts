@@ -4,6 +4,7 @@
  */
 import {
   type AccessCredential,
+  type CallContext,
   type Clock,
   invalidArgument,
   type Log,
@@ -12,6 +13,8 @@ import {
   type RoleTrust,
   type Route,
   Semaphore,
+  Shares,
+  strangerAt,
   unaryRoute,
 } from "@quorumfs/core";
 import {
@@ -42,11 +45,8 @@ const sessionMs = 60 * 60 * 1000;
 /** How long a provider's configuration is used before it is fetched again. */
 const providerMs = 10 * 60 * 1000;
 /** Anybody can make these calls, and each may wait for a provider. */
-const limits = {
-  unitsMax: 32,
-  waitingMax: 256,
-  refusal: { message: "too many logins at once; try again in a moment" },
-};
+const runningMax = 32;
+const callsMax = 288;
 
 export interface LoginOptions {
   readonly keys: AccessKeys;
@@ -59,16 +59,24 @@ export interface LoginOptions {
 
 export function loginRoutes(options: LoginOptions): readonly Route[] {
   const logins = new Logins(options);
-  const running = new Semaphore(limits);
+  // Apart, since a made-up token can wait for the issuer's keys, and must not hold up the renewals of people.
+  const [ofPeople, ofTokens] = [newLimit(), newLimit()];
   const service = IdentityServiceService;
   return [
     unaryRoute(service.listLoginRoles, async () => ({ roles: logins.roles })),
-    unaryRoute(service.beginLogin, (request) => running.run(() => logins.begin(request))),
-    unaryRoute(service.finishLogin, (request) => running.run(() => logins.finish(request))),
-    unaryRoute(service.exchangeToken, (request) =>
-      running.run(async () => ({ session: await logins.exchange(request) })),
+    unaryRoute(service.beginLogin, (request, call) => ofPeople(call, () => logins.begin(request))),
+    unaryRoute(service.finishLogin, (request, call) => ofPeople(call, () => logins.finish(request))),
+    unaryRoute(service.exchangeToken, (request, call) =>
+      ofTokens(call, async () => ({ session: await logins.exchange(request) })),
     ),
   ];
+}
+
+function newLimit() {
+  const calls = new Shares(callsMax, { message: "too many logins at once; try again in a moment" });
+  const running = new Semaphore({ unitsMax: runningMax });
+  return <Result>({ peer, signal }: CallContext, task: () => Promise<Result>) =>
+    calls.run(strangerAt(peer.replace(/:\d+$/, "")), () => running.run(task, signal));
 }
 
 class Logins {

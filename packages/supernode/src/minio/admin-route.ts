@@ -13,6 +13,8 @@ import {
   requireAction,
   type Route,
   Semaphore,
+  sharerOf,
+  Shares,
   unaryRoute,
 } from "@quorumfs/core";
 import { AccessServiceService, type AdminCaller, AdministerResponse } from "@quorumfs/proto";
@@ -58,10 +60,9 @@ const tasks = new Map(Object.entries(tasksByName));
 export function administerRoute(options: AdminRouteOptions): Route {
   const { keys, settings, confirmations } = options;
   // A task reads, checks and then writes, often in several commits, so tasks take turns.
-  const turns = new Semaphore({
-    unitsMax: 1,
-    waitingMax,
-    refusal: { message: `${waitingMax} administrative calls are already waiting; try again later` },
+  const turns = new Semaphore({ unitsMax: 1 });
+  const calls = new Shares(waitingMax, {
+    message: `${waitingMax} administrative calls are already waiting; try again later`,
   });
   return unaryRoute(AccessServiceService.administer, async (request, context) => {
     checkCallersCluster(context, settings.state.clusterId);
@@ -71,8 +72,11 @@ export function administerRoute(options: AdminRouteOptions): Route {
       const caller = callerOf(request.caller, options);
       return task({ ...options, request, caller, by: describeCaller(context.principal, auditNameOf(caller)) });
     };
+    const sharer = sharerOf(callerOf(request.caller, options));
     // A quota is one write, which then waits for the DataNodes.
-    const outcome = await (request.task === "set-quota" ? run() : turns.run(run, context.signal));
+    const outcome = await calls.run(sharer, () =>
+      request.task === "set-quota" ? run() : turns.run(run, context.signal),
+    );
     const { revision } = keys;
     await confirmations.wait(revision);
     return {

@@ -21,12 +21,14 @@ import {
   requireMayTakeOver,
   type Task,
 } from "./admin-call.js";
+import { requireRoom } from "./room.js";
 
 export const policyTasks = {
   async "set-policy"(call) {
     const { name, policy } = call.request;
     requireAdmin(call, "admin:CreatePolicy");
     if (!policy) throw invalidArgument("the policy is empty");
+    if (policy.length > (findDocument(call, "policy", name)?.text.length ?? 0)) requireRoom(call, "documents");
     await save(call, { kind: "policy", name, text: policy });
     return {};
   },
@@ -74,6 +76,7 @@ export const policyTasks = {
     const { name } = call.request;
     requireAdmin(call, "admin:AddUserToGroup");
     requireMayTakeOver(call, { group: name });
+    requireRoom(call, findDocument(call, "group", name) ? "keys" : "documents");
     const users = namedUsers(call);
     if (!users) return "no-user";
     if (!findGroup(call, name)) await saveGroup(call, name, { rules: [], policies: [] });

@@ -17,6 +17,7 @@ import {
   requireMayTakeOver,
   type Task,
 } from "./admin-call.js";
+import { requireRoom, requireRoomForAccount } from "./room.js";
 
 /** How many service accounts a user can give itself. The room for keys is shared by the whole cluster. */
 const ownAccountsMax = 100;
@@ -52,7 +53,9 @@ export const userTasks = {
 
   "add-account": addAccount,
   "update-account": (call) =>
-    withAccount(call, "admin:UpdateServiceAccount", async ({ name }) => {
+    withAccount(call, "admin:UpdateServiceAccount", async (account, owner) => {
+      requireRoomForAccount(call, owner, account);
+      const { name } = account;
       const { secretKey, policy: limit, enabled, expiresAtMs, label, description } = call.request;
       const pair = secretKey ? { accessKey: call.request.name, secretKey } : {};
       const change = SetAccessKeyRequest.fromPartial({ name, ...pair, expiresAtMs, identity: { limit } });
@@ -108,6 +111,7 @@ async function addUser(call: AdminCall): Promise<Outcome> {
   if (existing) requireMayTakeOver(call, existing);
   // Without either, the keys would make up a pair.
   if (accessKey === "") throw invalidArgument("a user needs an access key");
+  if (!existing) requireRoom(call, "keys");
   const name = existing?.name ?? freeName(call, accessKey);
   if (existing) await keys.set(SetAccessKeyRequest.fromPartial({ name, accessKey, secretKey }), by);
   else await keys.create(CreateAccessKeyRequest.fromPartial({ name, accessKey, secretKey, identity: {} }), by);
@@ -126,6 +130,7 @@ async function addAccount(call: AdminCall): Promise<Outcome> {
   if (isOwn && keysWhere(call, ({ identity }) => identity?.parent === owner.name).length >= ownAccountsMax) {
     throw invalidArgument(`a user can give itself at most ${ownAccountsMax} service accounts`);
   }
+  requireRoomForAccount(call, owner);
   // A bucket's policy may name a key that does not exist yet, so a user must not choose the name of its own.
   const name = freeName(call, isOwn ? `${owner.name.slice(0, 40)}.${newKeyPair(random).accessKey}` : accessKey);
   const identity = KeyIdentityChange.fromPartial({ parent: owner.name, limit });

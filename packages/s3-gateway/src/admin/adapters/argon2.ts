@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
-import { assert, Semaphore } from "@quorumfs/core";
+import { assert, KeyedQueue, Semaphore, type Sharer, Shares } from "@quorumfs/core";
 
 // A text, because the gateway also runs from a bundle, beside which a file of its own would not be found.
 const script = `
@@ -16,20 +16,29 @@ const script = `
     .then((key) => parentPort.postMessage(key));`;
 
 /** About ten seconds of work. Clients repeat a call that is refused. */
-const turns = new Semaphore({ unitsMax: 1, waitingMax: 32, refusal: { message: "too many administrative calls" } });
+const calls = new Shares(32, { message: "too many administrative calls" });
+/** Users take turns, so that nobody waits for all the calls of another. */
+const turnsOfUser = new KeyedQueue();
+const turns = new Semaphore({ unitsMax: 1 });
 
 /** @throws QuorumError `resource_exhausted`; `cancelled` if the signal ends the wait for a turn */
-export function argon2Key(password: string, salt: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-  return turns.run(async () => {
-    const library = createRequire(import.meta.url).resolve("hash-wasm");
-    const workerData = { library, password, salt: Uint8Array.from(salt) };
-    const worker = new Worker(script, { eval: true, execArgv: [], workerData });
-    try {
-      const key: unknown = (await once(worker, "message"))[0];
-      assert(key instanceof Uint8Array, "the thread answers with the key");
-      return key;
-    } finally {
-      await worker.terminate();
-    }
-  }, signal);
+export function argon2Key(
+  password: string,
+  salt: Uint8Array,
+  { sharer, signal }: { readonly sharer: Sharer; readonly signal: AbortSignal },
+): Promise<Uint8Array> {
+  return calls.run(sharer, () => turnsOfUser.run(sharer.user, () => turns.run(() => compute(password, salt), signal)));
+}
+
+async function compute(password: string, salt: Uint8Array): Promise<Uint8Array> {
+  const library = createRequire(import.meta.url).resolve("hash-wasm");
+  const workerData = { library, password, salt: Uint8Array.from(salt) };
+  const worker = new Worker(script, { eval: true, execArgv: [], workerData });
+  try {
+    const key: unknown = (await once(worker, "message"))[0];
+    assert(key instanceof Uint8Array, "the thread answers with the key");
+    return key;
+  } finally {
+    await worker.terminate();
+  }
 }

@@ -426,7 +426,11 @@ export interface CallerKey {
   rules: string[];
   /** Set for a session: its id, and the person or program that has it. */
   session?: string | undefined;
-  person?: string | undefined;
+  person?:
+    | string
+    | undefined;
+  /** Set for a service account: the user that it belongs to. */
+  parent?: string | undefined;
 }
 
 /** The requested role change for one DataNode. */
@@ -4442,7 +4446,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
 };
 
 function createBaseCallerKey(): CallerKey {
-  return { name: "", rules: [], session: undefined, person: undefined };
+  return { name: "", rules: [], session: undefined, person: undefined, parent: undefined };
 }
 
 export const CallerKey: MessageFns<CallerKey> = {
@@ -4458,6 +4462,9 @@ export const CallerKey: MessageFns<CallerKey> = {
     }
     if (message.person !== undefined) {
       writer.uint32(34).string(message.person);
+    }
+    if (message.parent !== undefined) {
+      writer.uint32(42).string(message.parent);
     }
     return writer;
   },
@@ -4507,6 +4514,14 @@ export const CallerKey: MessageFns<CallerKey> = {
             message.person = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.parent = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4528,6 +4543,7 @@ export const CallerKey: MessageFns<CallerKey> = {
     message.rules = object.rules?.map((e) => e) || [];
     message.session = object.session ?? undefined;
     message.person = object.person ?? undefined;
+    message.parent = object.parent ?? undefined;
     return message;
   },
 };
