@@ -1178,6 +1178,8 @@ interface BucketSettings {
   readonly lifecycle?: readonly LifecycleRule[];
   /** 1 to 100 rules. Setting them turns the bucket's change feed on. */
   readonly notifications?: readonly NotificationRule[];
+  /** Gateways take the key `/a/b` for `a/b`, as MinIO does. An import from MinIO sets it. */
+  readonly leadingSlash?: "drop";
 }
 /** Each document that is named is replaced as a whole; `null` removes it. */
 type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
@@ -3298,7 +3300,8 @@ interface ClusterStatus {
   /** This client's own access key. Absent without TLS, and if the SuperNode runs an earlier release. */
   readonly key?: {
     readonly name: string /** Its rules. With policies: the most that it may do, written as rules. */;
-    readonly allow: readonly string[] /** Set if the client has a session. */;
+    readonly allow: readonly string[] /** Set for a service account: the user that it belongs to. */;
+    readonly parent?: string /** Set if the client has a session. */;
     readonly session?: {
       readonly id: string;
       readonly person: string;

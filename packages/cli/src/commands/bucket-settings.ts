@@ -53,6 +53,11 @@ export const set = command({
       array: true,
       describe: "Origin of web pages that may use the bucket, or default; repeatable",
     },
+    "leading-slash": {
+      choices: ["drop", "keep"] as const,
+      describe: "drop: gateways take the key /a/b for a/b, as MinIO does",
+      requiresArg: true,
+    },
     tag: { ...text, array: true, describe: "Set a tag, as KEY=VALUE; repeatable" },
     untag: { ...text, array: true, describe: "Remove the tag with this key; repeatable" },
   },
@@ -93,6 +98,7 @@ export const set = command({
       change.publicAccessBlock = { ...base, ignorePublicAcls: !honors, ...(honors && { blockPublicAcls: false }) };
     }
     if (origins) change.cors = origins.includes("default") ? null : [corsRuleFor(origins)];
+    if (values["leading-slash"]) change.leadingSlash = values["leading-slash"] === "drop" ? "drop" : null;
     if (tag.length + untag.length > 0) change.tags = changedTags(settings.tags, { tag, untag });
     const hasSettings = Object.keys(change).length > 0;
     if (!hasSettings && !store) throw invalidArgument("name a setting to change, such as --public read");
@@ -189,6 +195,7 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     ["lifecycle", info.settings.lifecycle ? [`see \`quorumfs lifecycle list ${name}\``] : []],
     ["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []],
   ];
+  if (info.settings.leadingSlash) facts.push(["leading slash", ["dropped from the keys of S3 requests"]]);
   const lines = facts.flatMap(([label, values]) =>
     (values.length > 0 ? values : ["none"]).map(
       (value, index) => `  ${(index === 0 ? label : "").padEnd(13)} ${printable(value)}`,

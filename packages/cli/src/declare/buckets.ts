@@ -37,6 +37,7 @@ const documentSettings = [
   "tags",
   "lifecycle",
   "notifications",
+  "leadingSlash",
 ] as const;
 /** Settings that cannot change once the bucket exists. */
 const fixedSettings = ["readQuorum", "writeQuorum", "durability"] as const;

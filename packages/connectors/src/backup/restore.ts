@@ -488,7 +488,7 @@ function attributesOf(entry: Entry): Entry["attributes"] {
 
 /** The settings that are restored before the files. */
 function gatewaySettings(documents: SettingsDocuments): SettingsDocuments {
-  const { policy, acl, publicAccessBlock: block, cors, encryption, tags } = documents;
+  const { policy, acl, publicAccessBlock: block, cors, encryption, tags, leadingSlash } = documents;
   return {
     ...(policy && { policy }),
     ...(acl && { acl }),
@@ -496,6 +496,7 @@ function gatewaySettings(documents: SettingsDocuments): SettingsDocuments {
     ...(cors && { cors }),
     ...(encryption && { encryption }),
     ...(tags && { tags }),
+    ...(leadingSlash && { leadingSlash }),
   };
 }
 

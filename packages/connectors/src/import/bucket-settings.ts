@@ -102,7 +102,10 @@ export async function admit(
   const id = `bucket/${present.info.id}`;
   if (ledger.has(id)) return;
   const hasFiles = await holdsFiles(destination, source.name);
-  const obstacle = (await anonymousRuleFor(destination, source.name)) ?? obstacleIn(present, source, hasFiles);
+  const hidesFiles = hasFiles && source.final.leadingSlash && (await holdsFiles(destination, source.name, "/"));
+  const obstacle = hidesFiles
+    ? "it has paths that begin with a slash, which S3 clients could no longer reach"
+    : ((await anonymousRuleFor(destination, source.name)) ?? obstacleIn(present, source, hasFiles));
   if (obstacle) {
     const message = `bucket ${source.name} exists here, and ${obstacle}; change that, or leave the bucket out of the import`;
     throw new QuorumError({ code: "precondition_failed", message });
@@ -153,8 +156,8 @@ async function anonymousRuleFor({ cluster, call }: Destination, bucket: string):
   return rule && `the key ${anonymousName} has the rule ${rule}`;
 }
 
-export async function holdsFiles({ cluster, call }: Destination, bucket: string): Promise<boolean> {
-  for await (const _ of cluster.versions(bucket, { ...call, pageSize: 1 })) return true;
+export async function holdsFiles({ cluster, call }: Destination, bucket: string, prefix = ""): Promise<boolean> {
+  for await (const _ of cluster.versions(bucket, { ...call, prefix, pageSize: 1 })) return true;
   return false;
 }
 

@@ -13,5 +13,7 @@ export const passedMessage =
 
 // Remarks follow a number of versions.
 export const newIdRemark = "with a new id, because the cluster cannot keep the source's";
+export const longRetentionRemark =
+  "retained for 100 years from the import, which is the most here, and longer in the source";
 export const unencryptedRemark =
   "encrypted in the source, but not in this cluster, whose DataNodes lack --encrypt-with";

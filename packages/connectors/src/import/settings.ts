@@ -91,7 +91,8 @@ export class SettingsImport {
         await admit({ ...this.#options, ledger }, bucket, present);
         sayKept(itemsOf(ledger, present, final), sayTo(remarks, `bucket ${name}`));
       }
-      const { versioning, objectLock, ...others } = final;
+      // Every bucket from MinIO drops leading slashes, so that is not worth a mention.
+      const { versioning, objectLock, leadingSlash: _, ...others } = final;
       const settings = Object.entries(others).flatMap(([kind, value]) => (value ? kindTitles[kind as Kind] : []));
       buckets.push({ name, exists: !!present, ...(versioning && { versioning }), objectLock: !!objectLock, settings });
     }
@@ -192,8 +193,10 @@ export class SettingsImport {
       found.push({ bucket, present });
       if (!present) continue;
       await admit({ ...this.#options, ledger }, bucket, present);
+      // MinIO cannot lose this one, so it must not make its losses look smaller.
+      const { leadingSlash: _, ...stored } = bucket.final;
       // A setting that is only postponed or stands in for the final one is not the source's doing.
-      const items = itemsOf(ledger, present, bucket.final).filter(({ verdict }) => verdict !== "keep");
+      const items = itemsOf(ledger, present, stored).filter(({ verdict }) => verdict !== "keep");
       settings.push(
         ...items.filter((item) => item.verdict === "same" || !isSame(item.present, bucket.interim[item.kind])),
       );

@@ -25,6 +25,8 @@ type VersionName = Pick<SourceVersion, "key" | "id">;
 const pageSize = 1000;
 // Most keys have few versions, and the rest of the page is other keys that begin alike.
 const lookUpPageSize = 50;
+/** Each takes a request for every bucket. */
+const uploadLookUpsMax = 100;
 /** The answers that say that a version has no tags or no lock, or that the store has no such thing at all. */
 const absentCodes =
   /^(NoSuchObjectLockConfiguration|ObjectLockConfigurationNotFoundError|NoSuchTagSet|NotImplemented)$/;
@@ -91,9 +93,17 @@ export class SourceBucket {
 
   /** @returns the key of one multipart upload that has not been completed */
   async unfinishedUpload(): Promise<string | undefined> {
-    const call = () => this.#connection.call({ method: "GET", query: { uploads: "", "max-uploads": "1" } });
-    const [upload] = childrenOf((await this.#retries.retryThroughOutage(call)).document, "Upload");
-    return upload && textOf(upload, "Key");
+    const keysWith = async (query: Readonly<Record<string, string>>) => {
+      const request = { method: "GET", query: { uploads: "", "max-uploads": "1", ...query } } as const;
+      const { document } = await this.#retries.retryThroughOutage(() => this.#connection.call(request));
+      return [...new Set(childrenOf(document, "Upload").map((upload) => textOf(upload, "Key")))];
+    };
+    const keys = await keysWith({});
+    if (!this.isMinio) return keys[0];
+    // Without a prefix, some releases of MinIO list the uploads of all buckets.
+    for (const prefix of keys.slice(0, uploadLookUpsMax)) if ((await keysWith({ prefix })).length > 0) return prefix;
+    if (keys.length <= uploadLookUpsMax) return undefined;
+    throw invalidArgument(`the source has ${keys.length} of them, and does not say in which buckets`);
   }
 
   close(): void {

@@ -11,9 +11,10 @@ import {
 import { type Checksum, checksumAlgorithms, parseObjectHeaders } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { childrenOf, S3Refusal, type S3Stream, textOf } from "../s3/adapters/s3-connection.js";
+import { longRetentionRemark } from "./messages.js";
 import type { SourceBucket } from "./source-bucket.js";
 import { lockOf, unquoted } from "./source-listing.js";
-import { sortedTags, type SourceVersion } from "./version.js";
+import { isRetainedTooLong, sortedTags, type SourceVersion } from "./version.js";
 
 export interface Description {
   /** All but the one with the ETag, which depends on the content. */
@@ -107,6 +108,7 @@ async function describe(source: SourceBucket, version: SourceVersion, headers: H
   const partSizes = partsCount > 0 ? await partSizesOf(source, version, partsCount) : undefined;
   if (partsCount > 1 && !partSizes) losses.push("without the sizes of the parts, which the source does not tell");
   const lock = await retentionAndHoldOf(source, version, headers);
+  if (isRetainedTooLong(lock)) losses.push(longRetentionRemark);
   return { attributes, lock, checksum: checksumOf(headers), partSizes, losses };
 }
 

@@ -57,9 +57,12 @@ export const kindTitles: Readonly<Record<Kind, string>> = {
   tags: "tags",
   lifecycle: "lifecycle",
   notifications: "notifications",
+  leadingSlash: "dropping of leading slashes",
 };
 
-const translations: { readonly [Name in Exclude<Kind, "quotaBytes">]: Translation<BucketSettings[Name]> } = {
+const translations: {
+  readonly [Name in Exclude<Kind, "quotaBytes" | "leadingSlash">]: Translation<BucketSettings[Name]>;
+} = {
   versioning: { resource: "versioning", translate: versioningOf },
   objectLock: {
     resource: "object-lock",
@@ -138,7 +141,7 @@ export async function readSourceSettings(reading: BucketReading): Promise<Source
     const answer = await store.setting(bucket, resource);
     if (answer.outcome === "found" && isOn(answer.document)) say(message);
   }
-  return { ...settings, ...(await quotaOf(reading)) };
+  return { ...settings, ...(await quotaOf(reading)), ...(store.isMinio && { leadingSlash: "drop" }) };
 }
 
 async function quotaOf({ store, bucket, say }: BucketReading): Promise<SourceSettings> {

@@ -1,8 +1,15 @@
 /** Tells from the listings alone what an import would do with a bucket's objects. */
 import { type BucketPass, forEachKey } from "./bucket-pass.js";
 import type { Losses } from "./losses.js";
-import { clientKeyMessage, conflictMessage, newIdRemark, passedMessage, unencryptedRemark } from "./messages.js";
-import { hasForeignVersions, keepsId, matchesOf } from "./version.js";
+import {
+  clientKeyMessage,
+  conflictMessage,
+  longRetentionRemark,
+  newIdRemark,
+  passedMessage,
+  unencryptedRemark,
+} from "./messages.js";
+import { hasForeignVersions, isRetainedTooLong, keepsId, matchesOf } from "./version.js";
 
 export interface Survey {
   /** What the source has. `versions` leaves out the markers. */
@@ -42,6 +49,7 @@ export async function surveyBucket(
       survey.missing += 1;
       survey.missingBytes += version.size;
       if (!keepsId(version)) pass.remark(newIdRemark);
+      if (version.extras && isRetainedTooLong(version.extras.lock)) pass.remark(longRetentionRemark);
       if (version.extras?.encryption === "by the store" && !isEncrypted) pass.remark(unencryptedRemark);
     }
   });

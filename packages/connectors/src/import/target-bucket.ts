@@ -19,7 +19,7 @@ import {
 import { attributeOfFacts, type ContentFacts } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { type History, historyOf } from "./history.js";
-import { type Copy, isSameRetention, keepsId, type SourceVersion } from "./version.js";
+import { type Copy, isSameRetention, keepsId, latestRetentionEndMs, type SourceVersion } from "./version.js";
 
 const markAttribute = "s3:import";
 
@@ -206,7 +206,7 @@ function isGoverned({ lock }: Copy): boolean {
 }
 
 function retentionOf({ mode, untilMs }: Retention): FileRetention {
-  return { mode, until: dateOf(untilMs) };
+  return { mode, until: dateOf(Math.min(untilMs, latestRetentionEndMs())) };
 }
 
 function fileLockOf({ retention, legalHold }: VersionLock): FileLock {

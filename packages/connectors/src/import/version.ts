@@ -1,5 +1,6 @@
 /** A version as each side lists it, and how the two histories of a key line up. */
-import { canKeepVersionId, parseS3Tags, type VersionLock } from "@quorumfs/core";
+import { canKeepVersionId, parseS3Tags, retentionMsMax, type VersionLock } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
 import type { History } from "./history.js";
 
 interface Version {
@@ -102,8 +103,23 @@ export function sortedTags(text: string | undefined): string {
   return tags.toString();
 }
 
+/** How far the clocks of the DataNodes may be behind ours. */
+const clockLeewayMs = 3_600_000;
+const yearMs = retentionMsMax / 100;
+
+/** The latest end of a retention that the cluster accepts. A later one, which stands for "forever", gets this end. */
+export function latestRetentionEndMs(): number {
+  return systemClock().wallMs() + retentionMsMax - clockLeewayMs;
+}
+
+export function isRetainedTooLong({ retention }: VersionLock): boolean {
+  return retention !== undefined && retention.untilMs > latestRetentionEndMs();
+}
+
+/** A retention that had to be shortened counts as the same for a year, so that not every pass extends it. */
 export function isSameRetention({ retention: a }: VersionLock, { retention: b }: VersionLock): boolean {
-  return a?.mode === b?.mode && a?.untilMs === b?.untilMs;
+  if (!a || !b || a.mode !== b.mode) return a === b;
+  return a.untilMs === b.untilMs || Math.min(a.untilMs, b.untilMs) > latestRetentionEndMs() - yearMs;
 }
 
 export function isSameLock(a: VersionLock, b: VersionLock): boolean {

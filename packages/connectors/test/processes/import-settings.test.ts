@@ -47,6 +47,7 @@ function importFrom(url: string, { accessKey, secretKey }: KeyPair, cluster = fs
 
 const linesOf = (remarks: readonly Remark[]) =>
   remarks.map(({ subject, message }) => `${subject}: ${message}`).join("\n");
+const ofMinio = { leadingSlash: "drop" };
 const settingsOf = async (bucket: string) => (await fs.buckets.settings(bucket)).settings;
 const policyOf = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-17", Statement });
 const isAllowed = async (who: string, action: string, resource: string) =>
@@ -91,9 +92,9 @@ describeProgram("minio")("from MinIO", () => {
     });
     await expect(fromMinio(interrupted).prepare(settingsBuckets)).rejects.toThrow("interrupted");
     expect(linesOf(await fromMinio().prepare(settingsBuckets))).not.toContain("set in this cluster");
-    expect(await settingsOf("reports")).toEqual({ versioning: "enabled", tags: { team: "finance" } });
-    expect(await settingsOf("sealed")).toEqual({ versioning: "enabled", objectLock: {} });
-    expect(await settingsOf("paused")).toEqual({ versioning: "enabled" });
+    expect(await settingsOf("reports")).toEqual({ ...ofMinio, versioning: "enabled", tags: { team: "finance" } });
+    expect(await settingsOf("sealed")).toEqual({ ...ofMinio, versioning: "enabled", objectLock: {} });
+    expect(await settingsOf("paused")).toEqual({ ...ofMinio, versioning: "enabled" });
     expect(linesOf(await fromMinio().verify(settingsBuckets))).toContain("bucket reports: lifecycle missing here");
 
     await fromMinio().finish(settingsBuckets);
@@ -102,7 +103,7 @@ describeProgram("minio")("from MinIO", () => {
       lifecycle: [{ prefix: "old/", expireDays: 3000, expireOlderDays: 2000 }],
     });
     expect((await settingsOf("sealed")).objectLock).toEqual({ defaultRetention: { mode: "governance", days: 30 } });
-    expect(await settingsOf("paused")).toEqual({ versioning: "suspended" });
+    expect(await settingsOf("paused")).toEqual({ ...ofMinio, versioning: "suspended" });
     expect(await fromMinio().verify(settingsBuckets)).toEqual([]);
   });
 
@@ -134,7 +135,7 @@ describeProgram("minio")("from MinIO", () => {
     const lines = linesOf(await fromMinio().finish(settingsBuckets));
     expect(lines).toContain("bucket reports: what was set in this cluster stays, and differs from the source: tags");
     expect((await settingsOf("reports")).tags).toEqual({ team: "ours" });
-    expect(await settingsOf("site")).toEqual({});
+    expect(await settingsOf("site")).toEqual(ofMinio);
     const keys = new Map((await fs.keys.export()).map((key) => [key.name, key]));
     expect(keys.get("alice").pairs).toMatchObject([{ secretKey: "another-secret" }]);
     expect(keys.get("alice-reader").enabled).toBe(false);
@@ -154,7 +155,7 @@ describeProgram("minio")("from MinIO", () => {
     await run("admin policy create m not-by-tag", [deny]);
     await run("admin policy create m home", [statement("Allow", "GetObject", "site/${aws:username}/*")]);
     await run("admin user add m writer writer-secret");
-    await run("admin user add m a/b slash-secret");
+    await run("admin user add m a/ö slash-secret");
     await run("admin policy attach m by-tag --user writer");
     await run("admin policy attach m not-by-tag --user alice");
     await run("admin policy attach m home --user admin");
@@ -168,7 +169,7 @@ describeProgram("minio")("from MinIO", () => {
     expect(lines).toMatch(/^policy by-tag: the Allow of \["s3:GetObject"\] is left out.*ExistingObjectTag/m);
     expect(lines).toMatch(/^policy not-by-tag: whoever has this policy is refused everything/m);
     expect(lines).toMatch(/^bucket site: it gets no policy/m);
-    expect(lines).toMatch(/^user a\/b: it is not carried over/m);
+    expect(lines).toMatch(/^user a\/ö: it is not carried over/m);
     expect(lines).toContain("user admin: it is disabled, because its policies depend on its name");
     expect(await isAllowed("writer", "PutObject", "site/a")).toBe(true);
     expect(await isAllowed("writer", "GetObject", "site/a")).toBe(false);

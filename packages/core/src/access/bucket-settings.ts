@@ -76,6 +76,8 @@ export interface BucketSettings {
   readonly lifecycle?: readonly LifecycleRule[];
   /** 1 to 100 rules. Setting them turns the bucket's change feed on. */
   readonly notifications?: readonly NotificationRule[];
+  /** Gateways take the key `/a/b` for `a/b`, as MinIO does. An import from MinIO sets it. */
+  readonly leadingSlash?: "drop";
 }
 
 /** Each document that is named is replaced as a whole; `null` removes it. */
@@ -115,6 +117,7 @@ const checks: Readonly<Record<keyof BucketSettings, (document: unknown, bucket: 
   tags: (tags) => checkTags(tags, { countMax: 50, owner: "a bucket" }),
   lifecycle: checkLifecycleRules,
   notifications: checkNotificationRules,
+  leadingSlash: (handling) => ensure(handling === "drop", "leadingSlash must be drop"),
 };
 
 function checkCorsRule(rule: unknown): void {

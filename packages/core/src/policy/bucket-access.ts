@@ -58,6 +58,7 @@ const settingActions: { readonly [Kind in keyof BucketSettings]-?: readonly [rea
   tags: ["s3:GetBucketTagging", "s3:PutBucketTagging"],
   lifecycle: ["s3:GetLifecycleConfiguration", "s3:PutLifecycleConfiguration"],
   notifications: ["s3:GetBucketNotification", "s3:PutBucketNotification"],
+  leadingSlash: ["s3:GetBucketLocation", "quorumfs:ConfigureBucket"],
 };
 
 function kindsIn(documents: BucketSettingsChange): (keyof BucketSettings)[] {

@@ -119,13 +119,17 @@ function actionsOf(rule: XmlElement) {
 /** Like Ceph, this also accepts several conditions without `And`; all of them must match. */
 function filterOf(rule: XmlElement) {
   const [legacyPrefix, filter] = [singleChild(rule, "Prefix"), singleChild(rule, "Filter")];
-  if (legacyPrefix?.value && filter) throw malformed();
   // `s3Form` records how the client wrote the filter, so that it reads back the same.
-  if (!filter) return { prefix: legacyPrefix?.value ?? "", s3Form: "prefix" as const };
+  // Until 2024, MinIO stored an empty filter beside the prefix of a rule that had none.
+  if (!filter || (legacyPrefix?.value && filter.nonEmptyChildNames.length === 0))
+    return { prefix: legacyPrefix?.value ?? "", s3Form: "prefix" as const };
   const and = singleChild(requireOnlyChildren(filter, [...filterElements, "And"]), "And");
   const groups = and ? [filter, requireOnlyChildren(and, filterElements)] : [filter];
   const all = (name: string) => groups.flatMap((group) => group.all(name));
-  const prefixes = all("Prefix").map(({ value }) => value);
+  const filterPrefixes = all("Prefix").map(({ value }) => value);
+  // MinIO takes a prefix beside a filter that has only other conditions.
+  if (legacyPrefix?.value && filterPrefixes.some(Boolean)) throw malformed();
+  const prefixes = legacyPrefix?.value ? [legacyPrefix.value] : filterPrefixes;
   // A key can match several prefixes only if the longest starts with all the others; that one is then enough.
   const prefix = prefixes.find((longest) => prefixes.every((other) => longest.startsWith(other)));
   if (prefix === undefined && prefixes.length > 0) throw malformed();

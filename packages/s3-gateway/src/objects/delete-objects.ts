@@ -9,6 +9,7 @@ import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import type { Call, RepeatableMutation } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { removeObject } from "./delete-object.js";
+import { storedKey } from "./leading-slash.js";
 
 const objectsMax = 1000;
 const knownElements = ["Key", "VersionId", "ETag", "Size", "LastModifiedTime"];
@@ -22,18 +23,21 @@ export async function deleteObjects(call: Call): Promise<Answer> {
   const objects = request.all("Object");
   if (objects.length === 0 || objects.length > objectsMax) throw malformed();
   const isQuiet = request.text("Quiet")?.trim() === "true";
+  const paths = await Promise.all(objects.map((one) => storedKey(call.context, call.bucket, one.text("Key") ?? "")));
   // Versions of one key are deleted one at a time. Clients list them newest first, so go in reverse order: then no
   // older version briefly becomes current. Across keys, the cluster client limits concurrency itself.
   const queueByKey = new KeyedQueue();
   const results = [...objects.entries()]
     .reverse()
     .map(([index, object]) => {
-      const key = object.text("Key") ?? "";
+      const key = paths[index] ?? "";
       const mutation = call.mutation(index, key, object.text("VersionId"));
       // Without an SDK invocation id, all entries share one request id. A key applies each id only once, so further
       // entries for the same key need their own.
       const requestId = queueByKey.isTaken(key) ? hash("md5", `${mutation.requestId} ${index}`) : mutation.requestId;
-      return queueByKey.run(key, () => resultOf(call, object, { mutation: { ...mutation, requestId }, isQuiet }));
+      return queueByKey.run(key, () =>
+        resultOf(call, object, { path: key, mutation: { ...mutation, requestId }, isQuiet }),
+      );
     })
     .reverse();
   return slowAnswer(call, async () => ({ body: xmlDocument("DeleteResult", ...(await Promise.all(results))) }));
@@ -42,19 +46,23 @@ export async function deleteObjects(call: Call): Promise<Answer> {
 async function resultOf(
   call: Call,
   object: XmlElement,
-  { mutation, isQuiet }: { readonly mutation: RepeatableMutation; readonly isQuiet: boolean },
+  {
+    path,
+    mutation,
+    isQuiet,
+  }: { readonly path: string; readonly mutation: RepeatableMutation; readonly isQuiet: boolean },
 ): Promise<string> {
   const key = object.text("Key") ?? "";
   const versionId = object.text("VersionId");
   try {
     if (checkKey(key) === "") throw malformed();
     // A version is checked when it is resolved.
-    if (!versionId) await call.access.require({ action: "s3:DeleteObject", bucket: call.bucket, path: key });
+    if (!versionId) await call.access.require({ action: "s3:DeleteObject", bucket: call.bucket, path });
     // An unknown element may be a condition, so it cannot be ignored.
     const unknown = object.nonEmptyChildNames.find((name) => !knownElements.includes(name));
     if (unknown !== undefined) throw new S3Error("NotImplemented", `The element ${unknown} is not supported.`);
     const removed = await removeObject(call, {
-      key,
+      key: path,
       versionId,
       ifMatch: object.text("ETag"),
       size: object.text("Size"),

@@ -8,6 +8,7 @@ import { element, text } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { checkHeaders, withoutEmptyHeaders } from "../operations/request-headers.js";
 import { S3Error } from "../s3-error.js";
+import { storedKey } from "./leading-slash.js";
 import { checksumHeaders } from "./object-headers.js";
 import { storeObject, requestedChecksum } from "./store-object.js";
 import { tagsOfXml, tagsToHeader } from "./tags.js";
@@ -18,7 +19,7 @@ export async function postObject(call: Call): Promise<Answer> {
   try {
     const { fields } = form;
     const { identity, sizeRange } = call.checkPolicy(fields);
-    const key = checkKey(fields.get("key") ?? "");
+    const key = await storedKey(call.context, bucket, checkKey(fields.get("key") ?? ""));
     if (key === "") throw new S3Error("InvalidArgument", "User key must have a length greater than 0.");
     const tagging = fields.get("tagging");
     const headers = withoutEmptyHeaders({

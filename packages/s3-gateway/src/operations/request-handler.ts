@@ -33,6 +33,7 @@ import { type Answer, type AnswerHeaders, errorAnswer, writeAnswer } from "../ht
 import { bucketCorsHeaders, corsHeaders, exposeByName } from "../http/cors.js";
 import { type RequestHead, requestHeadOf } from "../http/request-head.js";
 import type { GatewayInstruments } from "../metrics.js";
+import { hasLeadingSlash, withStoredKeys } from "../objects/leading-slash.js";
 import { S3Error } from "../s3-error.js";
 import { answerSts, isStsRequest, stsErrorAnswer, stsBodyBytesMax } from "../sts/sts.js";
 import { Call, type GatewayContext } from "./call.js";
@@ -188,7 +189,7 @@ export class RequestHandler {
       if (cors) return { status: 200 };
       throw new S3Error("AccessDenied", "CORSResponse: This CORS request is not allowed.");
     }
-    const address = addressOf(head, config.domains);
+    let address = addressOf(head, config.domains);
     if (address.bucket === undefined && isStsRequest(head)) return this.#answerSts(exchange, head, requestId, state);
     if (isAdminRequest(head, address, context.buckets)) return this.#answerAdmin(exchange, head, state);
     const { bucket = "", isBucketInHost } = address;
@@ -199,7 +200,11 @@ export class RequestHandler {
     const nowMs = context.clock.wallMs();
     const hostBucket = isBucketInHost ? bucket : undefined;
     const authentication = authenticate(head, { credentials, nowMs, domains: config.domains, hostBucket });
-    const headers = withoutEmptyHeaders(authentication.headers);
+    let headers = withoutEmptyHeaders(authentication.headers);
+    if (hasLeadingSlash({ address, headers })) {
+      ({ address, headers } = await withStoredKeys(context, { address, headers }));
+      attempt.path = address.key ?? attempt.path;
+    }
     const operation = chosenOperation(head, address, headers);
     state.operation = operation.name;
     checkOperationIsSigned(head, operation);

@@ -88,6 +88,64 @@ describeProgram("minio")("quorumfs import", () => {
     expect([...proxy.methods].filter((method) => method !== "HEAD")).toEqual(["GET"]);
   });
 
+  test("an unfinished upload is reported only for its own bucket", async () => {
+    await newBucket("plain");
+    await source.createMultipartUpload({ Bucket, Key: "elsewhere" });
+    await newBucket("plain");
+    await put("elsewhere");
+    expect(JSON.stringify((await run("--dry-run")).events)).not.toContain("unfinished");
+  });
+
+  test("a retention until 2999 gets 100 years, and a lifecycle rule in the form of 2023 arrives", async () => {
+    await newBucket("locked");
+    const lock = { ObjectLockMode: "COMPLIANCE", ObjectLockRetainUntilDate: new Date("2999-01-01") } as const;
+    await source.putObject({ Bucket, Key: "a", Body: "old", ...lock });
+    await put("a", "new");
+    const rule = { ID: "old", Status: "Enabled", Prefix: "logs/", Filter: {}, Expiration: { Days: 7 } } as const;
+    await source.putBucketLifecycleConfiguration({ Bucket, LifecycleConfiguration: { Rules: [rule] } });
+    const remark = expect.objectContaining({ message: expect.stringMatching(/^1 version retained for 100 years/) });
+
+    expect((await run("--dry-run")).events).toContainEqual(remark);
+    expect(await run()).toMatchObject({ ...succeeds, last: { copied: 2 } });
+    const { Versions = [] } = await target.listObjectVersions({ Bucket });
+    const { Retention } = await target.getObjectRetention({ Bucket, Key: "a", VersionId: Versions[1]?.VersionId });
+    expect(Retention?.RetainUntilDate?.getTime()).toBeGreaterThan(Date.now() + 99.9 * 365.25 * 86_400_000);
+    expect((await cluster.fs.buckets.settings(Bucket)).settings.lifecycle).toMatchObject([
+      { prefix: "logs/", expireDays: 7 },
+    ]);
+    expect(await run()).toMatchObject({ ...succeeds, last: { updated: 0 } });
+    expect(await run("--verify")).toMatchObject(succeeds);
+  });
+
+  test("keys with a leading slash mean the same as in MinIO, but only in imported buckets", async () => {
+    await newBucket("plain");
+    await put("/avatars/1.png", "picture");
+    expect(await run()).toMatchObject(succeeds);
+    const keysIn = async (s3: S3) => (await s3.listObjectsV2({ Bucket })).Contents?.map(({ Key }) => Key);
+    for (const s3 of [source, target]) {
+      expect(await (await s3.getObject({ Bucket, Key: "/avatars/1.png" })).Body?.transformToString()).toBe("picture");
+      for (const key of ["//new//a", "/gone", "/also-gone"]) await put(key, key, s3);
+      await s3.copyObject({ Bucket, Key: "/copy", CopySource: `${Bucket}//avatars/1.png` });
+      await s3.deleteObject({ Bucket, Key: "/gone" });
+      await s3.deleteObjects({ Bucket, Delete: { Objects: [{ Key: "/also-gone" }] } });
+      expect(await keysIn(s3)).toEqual(["avatars/1.png", "copy", "new/a"]);
+    }
+    const Statement = {
+      Effect: "Deny",
+      Principal: "*",
+      Action: "s3:GetObject",
+      Resource: `arn:aws:s3:::${Bucket}/copy`,
+    };
+    await target.putBucketPolicy({ Bucket, Policy: JSON.stringify({ Statement }) });
+    await expect(textOf("/copy")).rejects.toMatchObject({ name: "AccessDenied" });
+    const copying = target.copyObject({ Bucket, Key: "b", CopySource: `${Bucket}/%2Fcopy` });
+    await expect(copying).rejects.toMatchObject({ name: "AccessDenied" });
+
+    await newBucket("plain", target);
+    await put("/a", "", target);
+    expect(await keysIn(target)).toEqual(["/a"]);
+  });
+
   test("a history that is too long for memory arrives in order, and follows purges", async () => {
     await newBucket("versioned");
     const ids = [];
