@@ -144,6 +144,8 @@ class PolicyStatement implements Statement {
   readonly #spelledForMinio: readonly Action[] | undefined;
   /** What follows the name of a bucket when the bucket itself is matched. */
   readonly #bucketSuffix: string;
+  /** The resources that can name an object. */
+  readonly #objectResources: readonly Resource[];
   readonly #principals: Selection<string> | undefined;
   readonly #actions: ReadonlySet<Action>;
   readonly #resources: Selection<Resource>;
@@ -195,6 +197,9 @@ class PolicyStatement implements Statement {
     if (!named.isNegated && this.#actions.size === 0 && named.items.some((action) => scopeOf(action) === "cluster")) {
       throw place.error('is about the cluster, which needs the Resource "*"');
     }
+    // The twin of `*-prod/*` names the buckets `*-prod`, and not every object whose name ends so.
+    const isTwin = isOfMinio && sidOf(place) === twinSid && !areExcepted;
+    this.#objectResources = isTwin ? resources.filter(({ path }) => path) : resources;
     this.#bucketSuffix = isOfMinio && bucket === undefined ? "/" : "";
     if (isOfMinio) {
       const items = (fields.get("Action") ?? fields.get("NotAction"))?.items() ?? [];
@@ -263,8 +268,10 @@ class PolicyStatement implements Statement {
 
   #coversResource({ identity, request: { action, bucket, path } }: Question): boolean {
     if (bucket === undefined) return true;
-    const name = scopeOf(action) === "object" ? `${bucket}/${path ?? ""}` : bucket + this.#bucketSuffix;
-    const { items, isNegated } = this.#resources;
+    const isObject = scopeOf(action) === "object";
+    const name = isObject ? `${bucket}/${path ?? ""}` : bucket + this.#bucketSuffix;
+    const { isNegated } = this.#resources;
+    const items = isObject ? this.#objectResources : this.#resources.items;
     const variables: Variables = (variable) => variableOf(identity, variable);
     // An exception whose variable has no value must not turn into a grant of everything.
     const ifUnknown = isNegated && this.effect === "Allow";

@@ -68,3 +68,9 @@ test("a statement's own Sid and the policy's ID are kept", () => {
   const Statement = [{ Sid: "Mine", ...allow("s3:GetObject", arn("box/*")) }];
   expect(toMinioPolicy(fromMinioPolicy(JSON.stringify({ Statement, ID: "one" })))).toEqual({ Id: "one", Statement });
 });
+
+test("a Deny of all in some buckets leaves alone an object that is named like them", () => {
+  const owner = userWith(textOf(allow("s3:*", "*"), deny("s3:*", arn("*-prod/*"))));
+  expect(ask(owner, "s3:GetObject", "box/not-prod").outcome).toBe("allowed");
+  expect(ask(owner, "s3:ListBucket", "logs-prod").outcome).toBe("denied");
+});
