@@ -164,7 +164,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     onDiskFailure,
     files: options.content,
     dataVolume,
-    opened: { storeId: local.identity.storeId, commits: commitsAtStart },
+    // An old copy may lack the row of any chunk, also of one that was written before its last commit.
+    opened: { storeId: local.identity.storeId, commits: local.identity.isForgiven ? 0 : commitsAtStart },
     runs: local.identity,
     storeMeter: options.storeMeter,
     self: () => local.self.id,

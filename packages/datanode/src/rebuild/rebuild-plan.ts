@@ -57,7 +57,9 @@ export function planRebuild(store: DamagedStore, identityCopy: IdentityCopy | un
   const cluster = clusterRow && Cluster.decode(clusterRow);
   const view = cluster && ClusterView.of(cluster);
   const isOnlyCopy = view !== undefined && assignmentsOf(view.layout).every(({ nodes }) => nodes.length <= 1);
-  const { lostKeys, ranges } = lostRecordsOf(store);
+  const { lostKeys, ranges: inTables } = lostRecordsOf(store);
+  // Lost commits may have been to any file, and only replicas would know which.
+  const ranges = isOnlyCopy && store.isJournalDamaged ? [everyKey] : inTables;
   // If the list of lost ranges is damaged itself, any record may be lost.
   const rangeWrites = new LostRanges(disk).add(hasLost(lostTable) ? [everyKey] : ranges, view?.buckets.keys());
   const isCeilingGuessed = !Ceiling.isStoredIn(disk) && ["records", "promises", "floors"].some(hasLost);

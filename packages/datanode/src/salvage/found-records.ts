@@ -144,6 +144,11 @@ export class FoundRecords {
     return { record: found.record, doubt, isFromCurrentStore: false };
   }
 
+  /** Whether a current store lacks its last changes, which may have been to any file. */
+  get areCommitsLost(): boolean {
+    return this.#current.some(({ tables }) => tables.areCommitsLost);
+  }
+
   /** Whether a current store can tell that there is no such record. */
   isKnownAbsent(key: Buffer): boolean {
     return this.#holdersOf(key).some((source) => isSure(source, key));

@@ -203,7 +203,8 @@ export class Salvager {
       const found = records.newest(key);
       // A store knows nothing of what another one has written, or what it wrote itself before it went back.
       const isOwn = stores.some((store) => originOf(file.name, store) === "earlier");
-      if (found ? found.isFromCurrentStore : isOwn && records.isKnownAbsent(key)) continue;
+      const isUnneeded = found ? found.isFromCurrentStore : isOwn && records.isKnownAbsent(key);
+      if (isUnneeded && !records.areCommitsLost) continue;
       const name = uploadKeyBytes(owner, upload).toString("latin1");
       const files = uploads.get(name) ?? [];
       uploads.set(name, files);

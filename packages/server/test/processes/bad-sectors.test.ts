@@ -105,7 +105,7 @@ async function s3(method: string, path: string, { accessKey, secretKey } = app) 
   return { status: body ? response.status : 500, body: body && Buffer.from(body) };
 }
 
-/** 400 objects and versions, of which 10 are stored in chunks, and 20 deleted files. */
+/** 400 objects and versions, of which 11 are stored in chunks, and 20 deleted files. */
 async function fill(admin: QuorumFs): Promise<Stored[]> {
   await admin.buckets.create("plain");
   await admin.buckets.create("history", { versioning: "enabled" });
@@ -130,7 +130,9 @@ async function fill(admin: QuorumFs): Promise<Stored[]> {
     const name = `history/object-${index}`;
     return [await put(name, index === 0 ? 200_000 : 500), { name, content: (await put(name, 3000)).content }];
   });
-  return (await Promise.all([...plain, ...history])).flat();
+  const all = (await Promise.all([...plain, ...history])).flat();
+  // If the server is killed now, only the journal has this record.
+  return [...all, { name: "plain/last", content: (await put("plain/last", 200_000)).content }];
 }
 
 function covers({ name: from, range: names }: FileLoss, name: string): boolean {
@@ -162,6 +164,10 @@ async function lossesOf(stored: readonly Stored[], flags: readonly string[]): Pr
   const report: FileLoss[] = [];
   for await (const loss of machine.admin.recovery.report()) report.push(loss);
   expect(failed.map(({ name }) => name).filter((name) => !report.some((loss) => covers(loss, name)))).toEqual([]);
+
+  // Chunks tell the name of a large file, even if its record is gone.
+  const large = failed.filter(({ content }) => mayBeOld && content?.length === 200_000).map(({ name }) => name);
+  expect(large.filter((name) => !report.some((loss) => loss.name === name && !loss.range))).toEqual([]);
 
   // A listing is whole, or fails because of a loss that is reported.
   const listing = await s3("GET", "plain?list-type=2");
@@ -256,7 +262,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
     "reports the writes that may have been in its journal, if that is gone",
     async () => {
       restore();
-      rmSync(inVolume("datanode/records/journal-0"));
+      for (const name of ["journal-0", "journal-1"]) rmSync(inVolume(`datanode/records/${name}`));
       await lossesAfter("without the journal");
     },
     timeoutMs,

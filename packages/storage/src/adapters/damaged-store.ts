@@ -51,6 +51,8 @@ export interface DamagedStore extends Disposable {
   table(name: string): SalvagedTable;
   /** Whether the last commits may be missing, so that any row may be older than one that was acknowledged. */
   readonly areCommitsLost: boolean;
+  /** Whether that is certain, because the journal has lost a file or frames. A copy of a running store has not. */
+  readonly isJournalDamaged?: boolean;
   /** The number of the last commit that was found. */
   readonly commits: number;
   /** What was found wrong, for people. Much of it costs no row. */
@@ -129,11 +131,12 @@ function bestReading(
     const all = new Map([...names].map((name) => [name, withJournal(name)]));
     const tableNames = [...names].filter((name) => name !== journalTable && name !== moveTable);
     const lostRanges = tables ? tableNames.reduce((sum, name) => sum + (all.get(name)?.lost.length ?? 0), 0) : Infinity;
-    const { areCommitsLost, applied } = journal;
+    const { areCommitsLost, isJournalDamaged, applied } = journal;
     return {
       tableNames,
       table: (name: string) => all.get(name) ?? empty,
       areCommitsLost,
+      isJournalDamaged,
       commits: applied,
       lostRanges,
     };

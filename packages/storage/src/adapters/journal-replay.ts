@@ -56,7 +56,7 @@ export function replay(
   const segments = readSegments(directory);
   const id = meta.get(rows.id) ?? randomBytes(idBytes);
   const hasLabels = areLabelled(segments, id);
-  const areCommitsLost = lacksSegment(meta, hasLabels, segments);
+  const areCommitsLost = lacksSegment(meta, segments);
   const { layer, applied } = missingWrites(meta, { segments, keys, stopsAtGap: areCommitsLost });
   const salt = randomBytes(saltBytes);
   const writes = [...writesOf(layer), appliedWrite(meta, applied), metaWrite(meta, rows.salt, salt)];
@@ -96,6 +96,7 @@ export function salvageJournal(
   readonly changes: ReadonlyMap<string, ReadonlyMap<string, Buffer | undefined>>;
   readonly applied: number;
   readonly areCommitsLost: boolean;
+  readonly isJournalDamaged: boolean;
 } {
   const { keys, isNewest } = options;
   const meta: Meta = { get: (key) => unsealed(key, table.get(key) ?? new Uint8Array()) };
@@ -122,14 +123,15 @@ export function salvageJournal(
   const hasLabels = id !== undefined && areLabelled(options.segments, id);
   // A later commit may have begun another run, whose salt is unknown.
   const mayLackRun = !isNewest && (!hasLabels || segments.some((segment) => highestFrameNumber(segment) > applied));
+  const isJournalDamaged = lacksSegment(meta, options.segments) || hasHole(frames, segments);
   const areCommitsLost =
     table.lost.length > 0 ||
     (later.at(-1)?.number ?? 0) > inTables ||
     meta.get(lostCommitsKey) !== undefined ||
     applied !== inTables + frames.length ||
-    lacksSegment(meta, hasLabels, options.segments) ||
+    isJournalDamaged ||
     mayLackRun;
-  return { changes, applied, areCommitsLost };
+  return { changes, applied, areCommitsLost, isJournalDamaged };
 }
 
 /** In order. The row that names their key may be lost, but a frame can be decrypted only with its own. */
@@ -156,9 +158,24 @@ function areLabelled(segments: readonly (Buffer | undefined)[], id: Uint8Array):
 }
 
 /** Whether a segment is missing or foreign, and may have held frames that the tables lack. */
-function lacksSegment(meta: Meta, hasLabels: boolean, segments: readonly (Buffer | undefined)[]): boolean {
-  const isComplete = namesLastRun(meta, rows.labelled) ? hasLabels : !segments.includes(undefined);
-  return !isComplete && meta.get(rows.salt) !== undefined && !namesLastRun(meta, rows.drained);
+function lacksSegment(meta: Meta, segments: readonly (Buffer | undefined)[]): boolean {
+  const [id, salt] = [meta.get(rows.id), meta.get(rows.salt)];
+  if (!salt || namesLastRun(meta, rows.drained)) return false;
+  if (!namesLastRun(meta, rows.labelled)) return segments.includes(undefined);
+  // A bad sector may have destroyed the label. The salt of a first frame proves as much.
+  const isOwn = (segment: Buffer): boolean =>
+    (id !== undefined && isLabelled(segment, id)) || segment.subarray(frameAlign, frameAlign + saltBytes).equals(salt);
+  return !segments.every((segment) => segment && isOwn(segment));
+}
+
+/**
+ * Whether frames are missing in the middle of a segment, which takes damage. A copy of a running store has gaps too, but
+ * only before the first frame of a segment.
+ */
+function hasHole(frames: readonly Frame[], segments: readonly Buffer[]): boolean {
+  const firsts = segments.map((segment) => frameNumberAt(segment, frameAlign)).filter((number) => number > 0);
+  const numbers = frames.map(({ number }) => number).filter((number) => number >= Math.min(...firsts));
+  return numbers.some((number, index) => index > 0 && numbers[index - 1] !== number - 1 && !firsts.includes(number));
 }
 
 function lastRunOf(meta: Meta, keys: DataKeys | undefined) {

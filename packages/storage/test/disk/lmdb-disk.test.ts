@@ -2,6 +2,7 @@ import { cp, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, test } from "@jest/globals";
 import type { Disk } from "@quorumfs/core";
+import { readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { segmentBytes } from "../../src/adapters/journal-file.js";
 import { type CommittedGroup, openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { hasLostCommits } from "../../src/journal/lost-commits.js";
@@ -161,6 +162,19 @@ describe.each([
     for (const one of [directory, other.directory, image, intact]) await one.remove();
   });
 
+  test("a journal whose label is destroyed is still the store's own", async () => {
+    const { directory, disk, put } = await started();
+    await put("k");
+    const image = await crashImage(directory);
+    await disk.close();
+    const path = join(image.path, "journal-0");
+    await writeFile(path, (await readFile(path)).fill(0, 0, 4096));
+    const reopened = openLmdbDisk({ directory: image.path, keys });
+    expect([hasLostCommits(reopened), holds(reopened, "k")]).toEqual([false, true]);
+    await reopened.close();
+    for (const one of [directory, image]) await one.remove();
+  });
+
   test("a journal truncated anywhere recovers a prefix of the commits", async () => {
     const { directory, disk, put } = await started();
     for (let index = 0; index < 12; index += 1) await put(`k${index}`);
@@ -196,6 +210,8 @@ describe.each([
     journal[2 * 4096 + 200] = (journal[2 * 4096 + 200] ?? 0) ^ 4;
     await writeFile(path, journal);
     expect(() => openLmdbDisk({ directory: image.path, keys })).toThrow(expect.objectContaining({ code: "corrupt" }));
+    using damaged = readDamagedStore({ directory: image.path, keys });
+    expect(damaged.isJournalDamaged).toBe(true);
     for (const one of [directory, image, copy]) await one.remove();
   });
 

@@ -33,6 +33,7 @@ export interface LostRecordsOptions
   readonly integrity: Pick<DataIntegrity, "ledger" | "onRecordDamage" | "repairRecords">;
 }
 
+const chunksAtOnce = 4096;
 const noSurvivor = { kind: LossKind.LOSS_KIND_MISSING, size: 0, modifiedAtMs: 0, lostBytes: 0 } as const;
 
 export class LostRecords {
@@ -80,6 +81,10 @@ export class LostRecords {
       last = key.owner;
       if (replica.repair.isInLostRange(last)) yield* this.#lossOf(last);
     }
+    for await (const batch of chunks.quarantine.inspect(chunksAtOnce, signal)) {
+      for (const { piece, isLeftover } of batch)
+        if (piece && !isLeftover && replica.repair.isInLostRange(piece.key.owner)) yield* this.#lossOf(piece.key.owner);
+    }
   }
 
   /**
@@ -102,14 +107,11 @@ export class LostRecords {
     await replica.repair.forgetLostRanges();
     await integrity.repairRecords();
     this.#options.cluster.sendHeartbeatNow();
-    // Nothing was given up: the other replicas have what lay in the ranges.
-    if (!replica.repair.hasOnlyCopies) return;
     const fields = { files: files.length, ranges, by: describePrincipal(by) };
-    events.notice(
-      "loss.accepted",
-      `lost files: ${files.length}, and ranges of names: ${ranges}, were given up`,
-      fields,
-    );
+    const message = replica.repair.hasOnlyCopies
+      ? `lost files: ${files.length}, and ranges of names: ${ranges}, were given up`
+      : `lost ranges of names: ${ranges}; they now hold what the other replicas have`;
+    events.notice("loss.accepted", message, fields);
   }
 
   async *#damagedFiles(signal: CancelSignal): AsyncGenerator<DamagedFile> {

@@ -255,7 +255,11 @@ export class Coordinator {
     return new Mutation({
       voters: isTransfer ? transferVoters(place.voters) : voters,
       self: self.proposer,
-      intent: intent.kind === "identity" ? { ...intent, transfer: isTransfer } : intent,
+      intent:
+        intent.kind === "identity"
+          ? // If the one other replica has no record, it may have lost that too, and a tombstone would hide the loss.
+            { ...intent, transfer: isTransfer, orTombstone: intent.orTombstone === true && voters === place.voters }
+          : intent,
       // A lost file counts as one that exists, so that it can be deleted.
       condition: attempt.isLost ? { kind: "none" } : condition,
       replacesLost: attempt.isLost || request.replacesLost,

@@ -51,15 +51,19 @@ function countsAsOld(replicas: number, table: string, check: (isOld: boolean) =>
   });
 }
 
-/** Two replicas, of which the second has a damaged record of `box/a`. The first has not been told of it if W = 1. */
-function pairAfterDamage(writeQuorum: number, check: (content: string) => void): Promise<void> {
+/** Two replicas, of which the second has a damaged record of `box/a`, and the first may have an old one or none. */
+function pairAfterDamage({ writeQuorum = 2, first = "newest" }, check: (content: string) => void): Promise<void> {
   return play({ nodes: 2, replicas: 2, partitions: 1, dataNode }, async (disaster) => {
     const { id } = await disaster.fs.buckets.create("box", { readQuorum: 2, writeQuorum });
+    const { bytes } = recordKey(id, "a");
+    const key = Buffer.from(bytes).toString("latin1");
+    await disaster.fs.put("box/a", "old");
+    await disaster.world.sleep(2000);
+    const rows = { old: Buffer.from(disaster.node(1).volume.rows("records").get(bytes)), none: undefined };
     await disaster.fs.put("box/a", "a");
     await disaster.world.sleep(2000);
-    const key = Buffer.from(recordKey(id, "a").bytes).toString("latin1");
     for (const node of [1, 2]) await disaster.node(node).stop();
-    if (writeQuorum === 1) disaster.node(1).volume.rows("records").set(key, undefined);
+    if (first in rows) disaster.node(1).volume.rows("records").set(key, rows[first]);
     disaster.node(2).volume.rows("records").set(key, Buffer.alloc(0));
     await Promise.all([1, 2].map((node) => disaster.restart(node)));
     await disaster.read("box/a");
@@ -70,10 +74,13 @@ function pairAfterDamage(writeQuorum: number, check: (content: string) => void):
 
 export const stories = {
   "one of two replicas gets a damaged record back from the other": () =>
-    pairAfterDamage(2, (content) => assert.equal(content, "a", "it is refused")),
+    pairAfterDamage({}, (content) => assert.equal(content, "a", "it is refused")),
 
   "one of two replicas is not trusted where the other may have voted alone": () =>
-    pairAfterDamage(1, (content) => assert.notEqual(content, "not_found", "it reads as absent")),
+    pairAfterDamage({ writeQuorum: 1, first: "old" }, (content) => assert.notEqual(content, "old", "it is old again")),
+
+  "a file that both of two replicas have lost is not reported as absent": () =>
+    pairAfterDamage({ first: "none" }, (content) => assert.notEqual(content, "not_found", "it reads as absent")),
 
   "a lost file is not reported as absent": () =>
     afterLoss(async ({ disaster }) => {

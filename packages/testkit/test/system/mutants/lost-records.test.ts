@@ -12,6 +12,11 @@ const inRange = [`${records}/file-table.ts`, "!bytes && this.lost.has(key.bytes)
 const mutants: Record<keyof typeof stories, readonly [file: string, find: string, replace: string]> = {
   "one of two replicas gets a damaged record back from the other": [electorate, ", promise: 0", ""],
   "one of two replicas is not trusted where the other may have voted alone": [electorate, " || pair.write !== 2", ""],
+  "a file that both of two replicas have lost is not reported as absent": [
+    "datanode/src/vote/coordinator/coordinator.ts",
+    " && voters === place.voters",
+    "",
+  ],
   "a lost file is not reported as absent": inRange,
   "the chunks of a lost file stay": inRange,
   "a listing does not pass over a lost file": [`${records}/range-reader.ts`, "request.skipsLost !== true", "false"],
