@@ -808,6 +808,9 @@ importers:
       '@quorumfs/client':
         specifier: workspace:*
         version: link:../client
+      '@quorumfs/connectors':
+        specifier: workspace:*
+        version: link:../connectors
       '@quorumfs/core':
         specifier: workspace:*
         version: link:../core

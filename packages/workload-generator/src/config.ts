@@ -16,6 +16,8 @@ export type ProgressForm = (typeof progressForms)[number];
 export interface WorkloadConfig {
   /** SuperNodes, `host:port`. */
   readonly endpoints: readonly string[];
+  /** The URLs of an S3 store, which takes the place of the cluster. */
+  readonly s3?: readonly string[];
   readonly bucket: string;
   readonly mode: Mode;
   /** The fraction of operations that are reads; 1 for state queries. */
@@ -85,6 +87,11 @@ export const settings = {
     default: ["127.0.0.1:7000"],
     describe: "Address of the SuperNode, HOST:PORT; several are tried in turn",
   },
+  s3: {
+    type: "string",
+    describe:
+      "URL of any S3 store to use instead, or several with commas; the key is in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+  },
   timeout: { type: "string", default: "30s", describe: "Time limit for each operation, including retries" },
   "stop-grace": {
     type: "string",
@@ -136,6 +143,7 @@ export interface SettingValues {
   readonly bucket: string;
   readonly processes: number;
   readonly endpoint: readonly string[];
+  readonly s3?: string | undefined;
   readonly timeout: string;
   readonly "stop-grace": string;
   readonly "pin-writes": boolean;
@@ -170,6 +178,8 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
   if (mode === "state-query" && verify) {
     throw invalidArgument("--verify cannot be used with --mode state-query, which reads no files");
   }
+  if (mode === "state-query" && values.s3 !== undefined)
+    throw invalidArgument("--s3 cannot be used with --mode state-query, which asks about DataNodes");
   if (ratio !== undefined && !(ratio >= 0 && ratio <= 1)) throw invalidArgument("--read-ratio must be from 0 to 1");
   const processes = requireInteger("--processes", values.processes, processesMax);
   const concurrency = requireInteger("--concurrency", values.concurrency, concurrencyMax);
@@ -180,6 +190,7 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
   const operationsLimit = verify ? verifiedOperationsMax : operationsMax;
   return {
     endpoints: values.endpoint.flatMap((text) => text.split(",")).map((text) => text.trim()),
+    ...(values.s3 !== undefined && { s3: values.s3.split(",").map(requireStoreUrl) }),
     bucket: checkBucketName(values.bucket),
     mode,
     readRatio: ratio ?? (mode === "state-query" ? 1 : readRatioOf(mode)),
@@ -205,6 +216,11 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
     report: values.report,
     metrics: metricsAddressOf(values),
   };
+}
+
+function requireStoreUrl(url: string): string {
+  if (/^https?:\/\/[^/@?#]+\/?$/.test(url) && URL.canParse(url)) return url;
+  throw invalidArgument("--s3 takes URLs without a path, such as http://127.0.0.1:9000; name the bucket with --bucket");
 }
 
 function checkSize(size: SizeRange, verify: boolean): SizeRange {

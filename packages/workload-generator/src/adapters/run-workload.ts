@@ -1,5 +1,4 @@
 import { once } from "node:events";
-import { connect } from "@quorumfs/client";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { healthRoute, type HttpServing, metricsRoute, serveHttp } from "@quorumfs/service/http";
@@ -14,6 +13,7 @@ import { cleanUp } from "../run/clean-up.js";
 import { FileSpace } from "../run/file-space.js";
 import type { Share } from "../run/share.js";
 import { Workload } from "../run/workload.js";
+import { connectTarget } from "./connect-target.js";
 import { ForkedSession } from "./forked-session.js";
 import { localSession } from "./local-session.js";
 import { machineClock } from "./machine-clock.js";
@@ -120,14 +120,15 @@ function requireLinearizable({ verification, config, runId }: Report): void {
 
 /** A user who stops a run does not want to wait for thousands of deletes, and the measurements do not need them. */
 async function cleanUpUnlessStopped(config: WorkloadConfig, files: FileSpace, stopped: boolean): Promise<void> {
-  const advice = `to delete them: quorumfs rm -r ${files.bucket}/${files.prefix}\n`;
+  const place = `${files.bucket}/${files.prefix}`;
+  const advice = config.s3 ? `they are under ${place}\n` : `to delete them: quorumfs rm -r ${place}\n`;
   const keptNotice = `the files were kept; ${advice}`;
   if (config.keep || stopped) {
     process.stderr.write(keptNotice);
     return;
   }
   try {
-    await using target = await connect({ endpoints: config.endpoints });
+    await using target = await connectTarget(config);
     const undeletedCount = await cleanUp({ target, files, timeoutMs: config.timeoutMs, clock: machineClock() });
     if (undeletedCount > 0) process.stderr.write(`${undeletedCount} of the files could not be deleted; ${advice}`);
   } catch (thrown) {

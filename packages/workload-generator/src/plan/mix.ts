@@ -65,6 +65,18 @@ export function fileMix(options: { readRatio: number; conditional: boolean }): M
   ];
 }
 
+/** For verifying an S3 store. Its conditional writes are the point, and it has no version numbers. */
+export function conditionalS3Mix(readRatio: number): Mix {
+  const writes = 1 - readRatio;
+  return [
+    ...mixEntry("get", readRatio),
+    ...mixEntry("put", writes * 0.35),
+    ...mixEntry("put if absent", writes * 0.2),
+    ...mixEntry("put if match", writes * 0.3),
+    ...mixEntry("delete", writes * 0.15),
+  ];
+}
+
 function mixEntry(kind: OperationKind, weight: number): Mix {
   return weight > 0 ? [[kind, weight]] : [];
 }

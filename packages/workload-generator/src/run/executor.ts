@@ -1,12 +1,11 @@
-import type { FileInfo } from "@quorumfs/client";
-import { type Clock, QuorumError } from "@quorumfs/core";
+import { assert, type Clock, QuorumError } from "@quorumfs/core";
 import type { UniqueContent } from "../content/unique-content.js";
 import type { Ending, Sample } from "../measure/measurements.js";
 import type { OperationKind } from "../plan/mix.js";
 import type { PlannedOperation } from "../plan/plan.js";
 import type { FileSpace } from "./file-space.js";
 import type { Attempt, Recorder } from "./recorder.js";
-import type { Target } from "./target.js";
+import type { StoredFile, Target } from "./target.js";
 
 /** Entries that a `list` of a state-query run asks for. */
 const listEntriesMax = 100;
@@ -15,7 +14,7 @@ const listEntriesMax = 100;
 interface KnownFile {
   /** The content's stamp: the unique text at its start, which identifies the write. */
   readonly value: string;
-  readonly version: number;
+  readonly version: number | undefined;
   readonly etag: string;
 }
 
@@ -110,7 +109,7 @@ export class Executor {
         ? [undefined, baseOptions]
         : kind === "put if absent" || lastSeen === undefined
           ? [{ kind: "absent" } as const, { ...baseOptions, ifAbsent: true }]
-          : kind === "put if version"
+          : kind === "put if version" && lastSeen.version !== undefined
             ? [{ kind: "version", version: lastSeen.version } as const, { ...baseOptions, ifVersion: lastSeen.version }]
             : [{ kind: "value", value: lastSeen.value } as const, { ...baseOptions, ifMatch: lastSeen.etag }];
     const request = { kind: "write", file: files.name(file), value } as const;
@@ -127,14 +126,15 @@ export class Executor {
     }
   }
 
-  #recordWrite(file: number, attempt: Attempt, value: string, { version, etag }: FileInfo): void {
+  #recordWrite(file: number, attempt: Attempt, value: string, { version, etag }: StoredFile): void {
     this.#options.recorder?.done(attempt, version);
     this.#options.knownFiles.remember(file, { value, version, etag });
   }
 
   async #delete(file: number, startedAt: number): Promise<{ ending: Ending; bytes: number }> {
     const { target, files, knownFiles, recorder, timeoutMs } = this.#options;
-    const attempt = recorder?.begin({ kind: "delete", file: files.name(file) }, startedAt);
+    const request = { kind: "delete", file: files.name(file) } as const;
+    const attempt = recorder?.begin(target.deletesMissing ? { ...request, missingOk: true } : request, startedAt);
     try {
       const { version } = await target.delete(files.name(file), { timeoutMs });
       if (attempt) recorder?.done(attempt, version);
@@ -169,6 +169,7 @@ export class Executor {
 
   async #sendQuery(kind: QueryKind, file: number, randomFraction: number): Promise<void> {
     const { target, files, nodes, timeoutMs } = this.#options;
+    assert("nodes" in target, "only a cluster is sent queries");
     const options = { timeoutMs };
     const prefix = files.directory(file);
     switch (kind) {
@@ -221,10 +222,10 @@ export class KnownFiles {
     return this.#files.get(file);
   }
 
-  /** Replies can arrive out of version order, so keep the highest version. */
+  /** Replies can arrive out of version order, so keep the highest version. Without versions, keep the last. */
   remember(file: number, state: KnownFile): void {
     const lastSeen = this.#files.get(file);
-    if (!lastSeen || lastSeen.version < state.version) this.#files.set(file, state);
+    if ((lastSeen?.version ?? -1) < (state.version ?? Infinity)) this.#files.set(file, state);
   }
 
   forget(file: number): void {

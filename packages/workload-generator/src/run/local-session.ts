@@ -1,9 +1,10 @@
 import { type Clock, inlineBytesMax, QuorumError } from "@quorumfs/core";
+import type { WorkloadConfig } from "../config.js";
 import { UniqueContent } from "../content/unique-content.js";
 import { LiveCounts, type LiveSnapshot } from "../measure/live-counts.js";
 import { type Ending, Measurements } from "../measure/measurements.js";
 import { fileChooser } from "../plan/distribution.js";
-import { fileMix, stateQueryMix } from "../plan/mix.js";
+import { conditionalS3Mix, fileMix, type Mix, stateQueryMix } from "../plan/mix.js";
 import { Plan } from "../plan/plan.js";
 import { seededDraw } from "../plan/seeded-random.js";
 import { chooseSize } from "../plan/size-range.js";
@@ -52,7 +53,8 @@ export class LocalSession implements Session {
     const { share, connect, clock } = this.#options;
     const { config, runId, process } = share;
     this.#target = await connect();
-    const nodes = config.mode === "state-query" ? await this.#target.nodes({ timeoutMs: config.timeoutMs }) : [];
+    const queries = config.mode === "state-query" && "nodes" in this.#target ? this.#target : undefined;
+    const nodes = (await queries?.nodes({ timeoutMs: config.timeoutMs })) ?? [];
     this.#executor = new Executor({
       target: this.#target,
       files: this.#files,
@@ -105,12 +107,8 @@ export class LocalSession implements Session {
     const { config } = share;
     const executor = this.#executor;
     if (!executor) throw new QuorumError({ code: "internal", message: "a session must be prepared before it runs" });
-    const mix =
-      config.mode === "state-query"
-        ? stateQueryMix
-        : fileMix({ readRatio: config.readRatio, conditional: config.verify });
     const plan = new Plan({
-      mix,
+      mix: mixOf(config),
       chooseFile: fileChooser(config.distribution, config.files),
       size: config.size,
       draw: seededDraw(config.seed + 2 ** 32 * (share.process + 1)),
@@ -164,4 +162,9 @@ export class LocalSession implements Session {
     this.stop();
     await this.#target?.[Symbol.asyncDispose]();
   }
+}
+
+function mixOf({ mode, readRatio, verify, s3 }: WorkloadConfig): Mix {
+  if (mode === "state-query") return stateQueryMix;
+  return s3 && verify ? conditionalS3Mix(readRatio) : fileMix({ readRatio, conditional: verify });
 }

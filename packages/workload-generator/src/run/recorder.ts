@@ -5,7 +5,7 @@ import type { Operation, OperationCondition } from "../history/operation.js";
 export type Request =
   | { readonly kind: "read"; readonly file: string }
   | { readonly kind: "write"; readonly file: string; readonly value: string; readonly condition?: OperationCondition }
-  | { readonly kind: "delete"; readonly file: string };
+  | { readonly kind: "delete"; readonly file: string; readonly missingOk?: boolean };
 
 /** An operation in flight. */
 export interface Attempt {
@@ -35,14 +35,16 @@ export class Recorder {
     return attempt;
   }
 
-  found(attempt: Attempt, outcome: { value: string; version: number }): void {
+  found(attempt: Attempt, { value, version }: { value: string; version: number | undefined }): void {
     const { request } = attempt;
+    const outcome = version === undefined ? { value } : { value, version };
     if (request.kind === "read") this.#add(attempt, { kind: "read", outcome: { kind: "found", ...outcome } });
   }
 
-  done(attempt: Attempt, version: number): void {
+  done(attempt: Attempt, version: number | undefined): void {
     const { request } = attempt;
-    if (request.kind !== "read") this.#add(attempt, { ...request, outcome: { kind: "done", version } });
+    const outcome = { kind: "done", ...(version !== undefined && { version }) } as const;
+    if (request.kind !== "read") this.#add(attempt, { ...request, outcome });
   }
 
   failed(attempt: Attempt, error: QuorumError): void {

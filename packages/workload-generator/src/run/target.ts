@@ -1,4 +1,29 @@
 import type { QuorumFs } from "@quorumfs/client";
 
-/** The part of the SDK that a run uses. */
-export type Target = Pick<QuorumFs, "put" | "get" | "stat" | "delete" | "list" | "state" | "nodes">;
+interface Call {
+  readonly timeoutMs: number;
+}
+
+export interface StoredFile {
+  /** Absent in an S3 store. */
+  readonly version?: number;
+  readonly etag: string;
+}
+
+/** A store of files. Its errors are QuorumErrors, whose codes promise what they do in the SDK. */
+export interface FileStore {
+  /** Whether deleting a file that does not exist succeeds, as in S3. */
+  readonly deletesMissing?: boolean;
+  get(name: string, call: Call): Promise<{ readonly content: Uint8Array; readonly file: StoredFile }>;
+  put(
+    name: string,
+    content: Uint8Array,
+    call: Call & { readonly ifAbsent?: boolean; readonly ifVersion?: number; readonly ifMatch?: string },
+  ): Promise<{ readonly file: StoredFile }>;
+  delete(name: string, call: Call): Promise<{ readonly version?: number }>;
+}
+
+export type Queries = Pick<QuorumFs, "stat" | "list" | "state" | "nodes">;
+
+/** What a run uses. Only a cluster answers queries. */
+export type Target = FileStore | (FileStore & Queries);

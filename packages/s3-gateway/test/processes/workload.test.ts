@@ -1,0 +1,49 @@
+/** `quorumfs-workload --s3 --verify`, on our gateway and on a store that ignores conditions. */
+import { expect, test } from "@jest/globals";
+import { startOtherStore } from "../../../connectors/test/support/other-stores.js";
+import { buildOnce, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+
+async function verify(url: string, bucket: string, environment) {
+  const flags = `--s3 ${url} --bucket ${bucket} --verify --files 4 --concurrency 8 --ops 600 --seed 1 -o json`;
+  const path = `${clone}packages/workload-generator/bin/quorumfs-workload.js`;
+  await using program = new Program(path, flags.split(" "), environment);
+  const { code } = await program.ended;
+  return { code, said: program.stderr, ...(program.stdout && JSON.parse(program.stdout)) };
+}
+
+test(
+  "conditional writes through our gateway are linearizable, and the run removes its files",
+  async () => {
+    await using cluster = await S3Cluster.start({ nodes: 1 });
+    const { url } = cluster;
+    const environment = { AWS_ACCESS_KEY_ID: cluster.key.accessKey, AWS_SECRET_ACCESS_KEY: cluster.key.secretKey };
+    const { code, verification, kinds } = await verify(url, "files", environment);
+    expect({ code, verification }).toMatchObject({ code: 0, verification: { linearizable: true, operations: 604 } });
+    for (const name of ["put if absent", "put if match"]) {
+      const { missed, latency } = kinds.find((kind) => kind.name === name);
+      expect([name, missed > 0, missed < latency.count]).toEqual([name, true, true]);
+    }
+    for await (const { path } of cluster.fs.list("files")) throw new Error(`${path} is left`);
+
+    expect(await verify(url, "missing", environment)).toEqual({
+      code: 2,
+      said: expect.stringContaining("NoSuchBucket"),
+    });
+    const withoutKey = await verify(url, "files", { AWS_ACCESS_KEY_ID: "" });
+    expect(withoutKey).toEqual({ code: 2, said: expect.stringContaining("needs AWS_ACCESS_KEY_ID") });
+  },
+  startTimeoutMs,
+);
+
+test(
+  "a store that ignores the conditions of writes is found out",
+  async () => {
+    buildOnce();
+    await using garage = await startOtherStore("garage");
+    const result = await verify(garage.url, garage.bucket, garage.environment);
+    expect(result).toMatchObject({ code: 1, verification: { linearizable: false } });
+  },
+  startTimeoutMs,
+);
