@@ -659,6 +659,8 @@ interface Identity {
    * with the key's name.
    */
   readonly principals?: readonly string[] | undefined;
+  /** Its `aws:username`, if its user has a name that no key can have. */
+  readonly userName?: string | undefined;
   readonly session?: SessionFacts | undefined;
 }
 interface SessionFacts {
@@ -679,6 +681,8 @@ interface ActionRequest {
    * condition on a fact that is missing then neither denies, nor keeps a statement from allowing.
    */
   readonly isPartial?: boolean | undefined;
+  /** This is S3's call that reads or sets the ACL of an object, and not a request that merely includes an ACL. */
+  readonly isAclCall?: boolean | undefined;
   /** A right that rules must grant besides that of the action. */
   readonly furtherRight?: Right | undefined;
 }
@@ -726,6 +730,8 @@ interface Statement {
   readonly text: string;
   /** It allows anybody, with no condition that only certain callers can meet. */
   readonly isPublic?: boolean;
+  /** It allows `quorumfs:Operate`, if its conditions hold. */
+  readonly makesOperator?: boolean;
   applies(question: Question): boolean;
   /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
   reach(identity: Identity, bucket: string): Reach | undefined;
