@@ -18,7 +18,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   mount: ["client", "core", "platform"],
   cli: ["client", "connectors", "core", "datanode", "diagnostics", "mount", "platform", "security", "service"],
   datanode: ["core", "platform", "proto", "rpc", "security", "service", "storage"],
-  "workload-generator": ["client", "core", "platform", "service"],
+  "workload-generator": ["client", "connectors", "core", "platform", "service"],
   catalog: ["client", "core", "platform", "service"],
   "s3-gateway": ["client", "core", "platform", "rpc", "security", "service"],
   console: ["client", "core", "diagnostics", "platform", "service"],
