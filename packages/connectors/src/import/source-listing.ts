@@ -94,7 +94,7 @@ function versionOf(element: XmlElement, decoded: (text: string) => string): Sour
 
 function extrasOf(element: XmlElement): SourceVersion["extras"] {
   const [metadata] = childrenOf(element, "UserMetadata");
-  if (!metadata) return undefined;
+  if (!metadata || textOf(element, "Store") === "QuorumFS") return undefined;
   const entries = metadata.children.filter((child) => child instanceof XmlElement);
   const value = (name: string): string => entries.find((entry) => entry.name.toLowerCase() === name)?.text ?? "";
   const byStore = value("x-amz-server-side-encryption") === "" ? "none" : "by the store";

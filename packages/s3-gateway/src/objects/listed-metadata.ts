@@ -1,10 +1,11 @@
 /** MinIO's `metadata=true`: a listing also has each object's metadata and tags, by which `mc find` selects. */
 import type { FileInfo } from "@quorumfs/client";
-import { metaPrefix, reservedPrefix, standardHeaderSet } from "@quorumfs/platform";
+import { encodeWord, metaPrefix, reservedPrefix, standardHeaderSet } from "@quorumfs/platform";
 import { onVersionId } from "../auth/authorize.js";
 import { element, text } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { contentTypeDefault } from "./metadata.js";
+import { lockHeaders } from "./object-lock.js";
 import { encryptionHeaders } from "./object-options.js";
 import { tagsOf, tagsToHeader } from "./tags.js";
 
@@ -40,7 +41,7 @@ async function elementsOf(call: Call, file: Listed): Promise<string> {
 function metadataXml(call: Call, file: FileInfo): string {
   const headers = new Map<string, unknown>([
     ["content-type", contentTypeDefault],
-    ...Object.entries(encryptionHeaders(call, file) ?? {}),
+    ...Object.entries({ ...encryptionHeaders(call, file), ...lockHeaders(file) }).filter(([, value]) => value),
   ]);
   for (const [attribute, value] of Object.entries(file.attributes)) {
     const name = attribute.toLowerCase();
@@ -50,5 +51,12 @@ function metadataXml(call: Call, file: FileInfo): string {
   const spelled = (name: string) =>
     standardHeaderSet.has(name) ? name : name.replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase());
   const named = [...headers].filter(([name]) => elementName.test(name));
-  return element("UserMetadata", ...named.map(([name, value]) => text(spelled(name), String(value))));
+  const elements = named.map(([name, value]) => text(spelled(name), inXml(String(value))));
+  // An import takes this element for a sign of MinIO, whose objects have no ACL, unless it is told otherwise.
+  return element("UserMetadata", ...elements) + text("Store", "QuorumFS");
+}
+
+/** XML 1.0 cannot carry control characters, and a client would refuse the whole page. */
+function inXml(value: string): string {
+  return /[\p{Cc}\ufffe\uffff]/u.test(value) ? encodeWord(value) : value;
 }

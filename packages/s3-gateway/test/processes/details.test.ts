@@ -416,7 +416,7 @@ describeProgram("mc")("mc", () => {
 
   test("find selects by tags and metadata, which only a caller who may read them gets", async () => {
     await put("find/kept", "a", { Tagging: "keep=a%20b", Metadata: { "made-by": "ann", "a+b": "c" } });
-    await put("find/other", "a");
+    await put("find/other", "a", { Metadata: { control: "=?UTF-8?B?YQFi?=" } });
     const found = async (by: S3Program, ...args: string[]) =>
       (await by.run("find", `q/${Bucket}/find/`, ...args)).match(/\w+$/gm);
     expect(await found(mc, "--tags", "keep=")).toEqual(["other"]);
