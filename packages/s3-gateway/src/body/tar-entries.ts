@@ -15,6 +15,9 @@ export interface TarEntry {
   readonly content: AsyncIterable<Uint8Array>;
 }
 
+/** The parser copies an archive's global headers into each entry, so a small archive could keep it busy for hours. */
+const recordsMax = 256;
+
 /** The first bytes of each format, in hex. */
 const gzipStart = "1f8b08";
 const otherStarts = {
@@ -47,6 +50,7 @@ export async function* tarEntries(archive: AsyncIterable<Uint8Array>, bytesMax: 
     for await (const entry of parser) {
       const { name, type, size, pax } = entry.header;
       const records = new Map(Object.entries(isRecord(pax) ? pax : {}).map(([key, value]) => [key, String(value)]));
+      if (records.size > recordsMax) throw new S3Error("InvalidArgument", "A file has too many extended headers.");
       const isSparse = [...records.keys()].some((key) => key.startsWith("GNU.sparse."));
       const pieces = (entry as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
       // Without `return`, a reader that stops early does not end the whole archive.

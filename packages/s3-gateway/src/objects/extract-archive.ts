@@ -50,7 +50,7 @@ export async function extractArchive(call: Call): Promise<Answer> {
     const objects = async function* () {
       yield* allowedObjects(call, tarEntries((await fs.read(name, { signal })).body, archiveBytesMax));
     };
-    for await (const _checked of objects()) signal.throwIfAborted();
+    for await (const _checked of objects());
     await inParallel(writesOf(call, objects()), smallFilesAtOnce, (write) => write());
     return { status: 200, headers: { ETag: `"${etag}"`, ...checksumHeaders(checksum) } };
   });
@@ -78,6 +78,7 @@ async function* allowedObjects(call: Call, entries: AsyncIterable<TarEntry>): As
   const prefix = prefixOf(call);
   const inherited = Object.entries(call.headers).filter(([name]) => inheritedHeaders.test(name));
   for await (const entry of entries) {
+    call.signal.throwIfAborted();
     if (entry.kind === "special" || (entry.kind === "directory" && isOn(call, "ignore-dirs"))) continue;
     let object: ArchivedObject;
     try {

@@ -234,6 +234,7 @@ describe("a Snowball upload", () => {
       ["InvalidArgument", tar("-cz", "one", "tree/large").subarray(0, 1_000_000)],
       ["InvalidArgument", Buffer.alloc(2000, "no archive")],
       ["InvalidArgument", await archiveOf(["a", "a"], ["../b", "b"])],
+      ["InvalidArgument", await archiveOf(["a", "a", { ...Array(300).fill("header") }])],
       ["InvalidRequest", good, { ObjectLockLegalHoldStatus: "ON" }],
       ["NotImplemented", tar("-c", "one", "two")],
       ["NotImplemented", Buffer.from("28b52ffd00", "hex")],
