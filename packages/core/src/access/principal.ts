@@ -89,7 +89,9 @@ export function sharerOf(principal: Principal | undefined): Sharer {
   if (principal?.kind !== "key") return { user: principal?.kind ?? "", isOperator };
   const [owner = ""] = principalsOf(principal);
   const subject = principal.session?.claims?.["jwt:sub"];
-  return { user: subject === undefined ? owner : `${owner}/${subject}`, isOperator };
+  // Applications on an operator's limited service accounts must not use up the operator's own reserve.
+  const part = subject ?? (principal.limits?.length ? "limited" : undefined);
+  return { user: part === undefined ? owner : `${owner}/${part}`, isOperator };
 }
 
 /** Whether a caller may know that the bucket exists. */

@@ -3,7 +3,7 @@ import { TransientMap } from "./transient-map.js";
 
 /** Whom a unit of a shared limit counts for. */
 export interface Sharer {
-  /** The same for a user, its service accounts and its sessions. */
+  /** The same for a user, its service accounts and its sessions. Those that a policy limits share a second one. */
   readonly user: string;
   /** Asked only when the limit has been reached. */
   readonly isOperator: () => boolean;

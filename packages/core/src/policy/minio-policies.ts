@@ -1,8 +1,9 @@
 /** Policies as MinIO's users write them. They are in the same language as ours, but some words mean other things. */
 import { isRecord } from "../access/document-checks.js";
+import { invalidArgument } from "../errors/invalid-argument.js";
 import { type Action, actionOnVersion, actions, scopeOf } from "./actions.js";
 import { minioSid, twinSid } from "./minio-meaning.js";
-import { compilePolicy } from "./policy.js";
+import { compilePolicy, policyLengthMax } from "./policy.js";
 
 type Statement = Readonly<Record<string, unknown>>;
 
@@ -42,7 +43,15 @@ export function fromMinioPolicy(given: string, bucket?: string): string {
   }));
   // Release 0.3.0 knows this element only as `Id`.
   const { ID, ...others } = document;
-  return JSON.stringify({ Id: ID, ...others, Statement: [...marked, ...marked.flatMap(twinsOf)] });
+  const textWith = (twins: readonly Statement[]) =>
+    JSON.stringify({ Id: ID, ...others, Statement: [...marked, ...twins] });
+  const twins = marked.flatMap(twinsOf);
+  // Without the twins that allow, 0.3.0 only refuses more.
+  const text = [twins, twins.filter(({ Effect }) => Effect === "Deny")]
+    .map(textWith)
+    .find(({ length }) => length <= policyLengthMax);
+  if (text !== undefined) return text;
+  throw invalidArgument(`with MinIO's meaning, the policy is longer than ${policyLengthMax} characters; split it`);
 }
 
 /** Undoes {@link fromMinioPolicy}, for MinIO's clients, which also insist on a list of statements. */

@@ -27,7 +27,7 @@ import { Place } from "./place.js";
 import { type Identity, type Policy, principalsOf, type Question, type Reach, type Statement } from "./question.js";
 
 /** S3's limit for a bucket's policy. */
-const policyLengthMax = 20 * 1024;
+export const policyLengthMax = 20 * 1024;
 /** A policy needs six levels. Some thousands, which fit into a Sid, overflow the stack of JSON.stringify. */
 const depthMax = 100;
 const resourcePrefix = "arn:aws:s3:::";

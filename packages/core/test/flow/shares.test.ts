@@ -24,3 +24,11 @@ test("service accounts and sessions count for their user, and each subject of a 
   const [first, second] = ["1", "2"].map((sub) => userOf("sso", ["role/sso"], { claims: { "jwt:sub": sub } }));
   expect(first).not.toBe(second);
 });
+
+test("a limited service account of an operator does not keep the operator out", () => {
+  const shares = new Shares(2);
+  const root = { kind: "key", name: "root", rules: [{ rights: ["operate"], bucket: "*", prefix: "" }] };
+  const account = sharerOf({ ...root, name: "app", principals: ["user/root"], limits: [[]] });
+  while (shares.tryTake(account));
+  expect(shares.tryTake(sharerOf(root))).toBeDefined();
+});

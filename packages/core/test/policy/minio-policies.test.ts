@@ -74,3 +74,12 @@ test("a Deny of all in some buckets leaves alone an object that is named like th
   expect(ask(owner, "s3:GetObject", "box/not-prod").outcome).toBe("allowed");
   expect(ask(owner, "s3:ListBucket", "logs-prod").outcome).toBe("denied");
 });
+
+test("a long policy does without the statements for 0.3.0 that allow, or is refused", () => {
+  const textWith = (statement) =>
+    textOf(
+      ...Array.from({ length: 110 }, (_, index) => statement(["s3:GetObject", "s3:ListBucket"], arn(`b${index}/*`))),
+    );
+  expect(ask(userWith(textWith(allow)), "s3:GetObjectVersion", "b109/a").outcome).toBe("allowed");
+  expect(() => fromMinioPolicy(textWith(deny))).toThrow("split it");
+});
