@@ -134,6 +134,10 @@ export async function planBucket(
   const change = settingsChange(declared, before, prune);
   // Fails now if the SuperNode is going to refuse the change.
   changeSettings(before, change, name);
+  if (bucket && change.leadingSlash) {
+    const { requireNoLeadingSlash } = await import("@quorumfs/connectors");
+    await requireNoLeadingSlash({ cluster: fs, call: options }, name);
+  }
   const store = declared.store && storeChange(declared.store, bucket?.store);
   // Called only for its errors, which are those that `setStore` would throw.
   if (store) await fs.buckets.planStore(name, store, { ...options, ...creation });

@@ -87,3 +87,13 @@ test("with --encrypt, an upload may demand server-side encryption", async () => 
   await send(s3, "PutObject", { ...object, Body: "x", ServerSideEncryption: "AES256" });
   expect(await send(s3, "HeadObject", object)).toMatchObject({ ServerSideEncryption: "AES256" });
 });
+
+test("a bucket drops leading slashes only once it has no path that begins with one", async () => {
+  await send(s3, "PutObject", { Bucket, Key: "/slashed", Body: "x" });
+  await expect(bucket("set", "--leading-slash", "drop")).resolves.toMatchObject({
+    stderr: expect.stringContaining("paths that begin with a slash"),
+  });
+  await send(s3, "DeleteObject", { Bucket, Key: "/slashed" });
+  await bucket("set", "--leading-slash", "drop");
+  expect((await bucket("settings")).stdout).toContain("leading slash");
+});

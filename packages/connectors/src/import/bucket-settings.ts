@@ -2,7 +2,7 @@
  * Gives a cluster's buckets the settings of the source's. While objects are copied, a bucket lacks those that would
  * refuse, lock, expire or announce them, and a bucket whose policy has a Deny is closed to all but the import.
  */
-import type { BucketInfo } from "@quorumfs/client";
+import type { BucketInfo, OperationOptions } from "@quorumfs/client";
 import {
   anonymousName,
   type BucketSettings,
@@ -102,10 +102,8 @@ export async function admit(
   const id = `bucket/${present.info.id}`;
   if (ledger.has(id)) return;
   const hasFiles = await holdsFiles(destination, source.name);
-  const hidesFiles = hasFiles && source.final.leadingSlash && (await holdsFiles(destination, source.name, "/"));
-  const obstacle = hidesFiles
-    ? "it has paths that begin with a slash, which S3 clients could no longer reach"
-    : ((await anonymousRuleFor(destination, source.name)) ?? obstacleIn(present, source, hasFiles));
+  if (hasFiles && source.final.leadingSlash) await requireNoLeadingSlash(destination, source.name);
+  const obstacle = (await anonymousRuleFor(destination, source.name)) ?? obstacleIn(present, source, hasFiles);
   if (obstacle) {
     const message = `bucket ${source.name} exists here, and ${obstacle}; change that, or leave the bucket out of the import`;
     throw new QuorumError({ code: "precondition_failed", message });
@@ -156,9 +154,22 @@ async function anonymousRuleFor({ cluster, call }: Destination, bucket: string):
   return rule && `the key ${anonymousName} has the rule ${rule}`;
 }
 
-export async function holdsFiles({ cluster, call }: Destination, bucket: string, prefix = ""): Promise<boolean> {
+type ClusterCall = Pick<Destination, "cluster"> & { readonly call: OperationOptions };
+
+export async function holdsFiles({ cluster, call }: ClusterCall, bucket: string, prefix = ""): Promise<boolean> {
   for await (const _ of cluster.versions(bucket, { ...call, prefix, pageSize: 1 })) return true;
   return false;
+}
+
+/**
+ * Call it before a bucket begins to drop leading slashes. A request for its file `/a` would then reach `a`.
+ *
+ * @throws QuorumError `precondition_failed`
+ */
+export async function requireNoLeadingSlash(destination: ClusterCall, bucket: string): Promise<void> {
+  if (!(await holdsFiles(destination, bucket, "/"))) return;
+  const message = `bucket ${bucket} has paths that begin with a slash, which S3 clients could no longer reach; move or delete those first`;
+  throw new QuorumError({ code: "precondition_failed", message });
 }
 
 export function sayKept(items: readonly SettingItem[], say: Say): void {
@@ -175,6 +186,7 @@ export async function writeSettings(
   const writes = items.filter(({ verdict }) => verdict === "write");
   if (writes.length === 0) return;
   const change: BucketSettingsChange = Object.fromEntries(writes.map(({ kind, wanted }) => [kind, wanted ?? null]));
+  if (change.leadingSlash) await requireNoLeadingSlash({ cluster, call }, name);
   for (const { target } of change.notifications ?? []) await cluster.notificationTargets.add(target, call);
   const block = change.publicAccessBlock === undefined ? settings.publicAccessBlock : change.publicAccessBlock;
   const isBlockKept = items.some(({ kind, verdict }) => kind === "publicAccessBlock" && verdict === "keep");
