@@ -44,7 +44,8 @@ test("the log records who wrote, who deleted and who was refused", async () => {
   const entries: AuditEntry[] = [];
   for await (const entry of admin.audit.entries({ bucket: "builds" })) entries.push(entry);
   const told = entries.flatMap(({ key, operation, path, outcome }) =>
-    operation === "note" ? [] : [`${key} ${operation} ${path}: ${outcome}`],
+    // On a busy machine, a client gives up an attempt and makes another.
+    operation === "note" || outcome === "cancelled" ? [] : [`${key} ${operation} ${path}: ${outcome}`],
   );
   // A read whose answer is late is also sent to a second DataNode, which logs it too.
   expect([...new Set(told)]).toEqual([

@@ -58,7 +58,10 @@ async function start(): Promise<Program> {
 }
 
 async function admin() {
-  const login = await logIn(`127.0.0.1:${port}`, ClusterSecret.read(pathOf("data/secret")).key);
+  const logInOnce = () => logIn(`127.0.0.1:${port}`, ClusterSecret.read(pathOf("data/secret")).key);
+  // A SuperNode that has met the full volume is restarted.
+  await until("the SuperNode answers", succeeds(logInOnce));
+  const login = await logInOnce();
   return connect({ endpoints: login.endpoints, login });
 }
 

@@ -68,8 +68,8 @@ export const shortRing: Patch = {
 const promiseByR: readonly Patch[] = [
   {
     file: "core/src/quorum/electorate.ts",
-    find: "return Math.max(group.read, Math.floor(group.members.length / 2) + 1);",
-    replace: "return group.read;",
+    find: "Math.max(group.read, Math.floor(group.members.length / 2) + 1)",
+    replace: "group.read",
   },
 ];
 
