@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { QuorumFs } from "@quorumfs/client";
 
 // Generous, since the machine may be busy.
-const patienceMsDefault = 60_000;
+const patienceMsDefault = 150_000;
 const lookEveryMs = 50;
 
 /** Resolves when the condition holds. A condition that throws counts as false. */

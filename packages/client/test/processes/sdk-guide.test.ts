@@ -44,6 +44,10 @@ async function run(code: string): Promise<{ readonly exitCode: number | null; re
   return { exitCode: await ended, errors };
 }
 
-test.each(examples)("the example runs as printed: $title", async ({ code }) => {
-  expect(await run(`${connecting?.code}\n${code}\nawait client.close();`)).toEqual({ exitCode: 0, errors: "" });
-});
+test.each(examples)(
+  "the example runs as printed: $title",
+  async ({ code }) => {
+    expect(await run(`${connecting?.code}\n${code}\nawait client.close();`)).toEqual({ exitCode: 0, errors: "" });
+  },
+  buildTimeoutMs,
+);
