@@ -141,13 +141,13 @@ function covers({ name: from, range: names }: FileLoss, name: string): boolean {
 }
 
 /** Starts the server, and checks every promise. @returns the objects that cannot be read */
-async function lossesOf(stored: readonly Stored[], flags: readonly string[]): Promise<Stored[]> {
+async function lossesOf(stored: readonly Stored[], flags: readonly string[], isKilled: boolean): Promise<Stored[]> {
   await using machine = await start(flags);
   const failed: Stored[] = [];
   const wrong: string[] = [];
   const left = stored.values();
-  // Without the journal of a killed server, the last changes are undone, and nothing can tell which.
-  const mayBeOld = machine.server.stderr.includes("store.journal-lost");
+  // If a killed server has lost its journal or its tables, the last changes are undone, and nothing can tell which.
+  const mayBeOld = isKilled && /store\.journal-lost|records\.missing/.test(machine.server.stderr);
   const isOld = ({ name }: Stored, body: Buffer) => mayBeOld && written.get(name).some((one) => one.equals(body));
   const reader = async () => {
     for (const one of left) {
@@ -224,12 +224,14 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
 
   /** A failure names the damage. */
   const lossesAfter = (damage: string) =>
-    lossesOf(stored, flags()).catch((error: Error) => {
+    lossesOf(stored, flags(), isKilled).catch((error: Error) => {
       throw Object.assign(error, { message: `SEED=${seed}, ${damage}\n${error.message}` });
     });
 
   beforeAll(async () => {
     rmSync(volume(), { recursive: true, force: true });
+    // In a store's first seconds, only its journal says which node it is. Without that, it can only be salvaged.
+    if (isKilled) await (await start(flags()))[Symbol.asyncDispose]();
     {
       await using machine = await start(flags());
       stored = await fill(machine.admin);
