@@ -260,15 +260,18 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
     timeoutMs,
   );
 
-  (isKilled ? test : test.skip)(
-    "reports the writes that may have been in its journal, if that is gone",
-    async () => {
-      restore();
-      for (const name of ["journal-0", "journal-1"]) rmSync(inVolume(`datanode/records/${name}`));
-      await lossesAfter("without the journal");
-    },
-    timeoutMs,
-  );
+  // After a clean stop, the journal holds nothing that the tables lack.
+  if (isKilled) {
+    test(
+      "reports the writes that may have been in its journal, if that is gone",
+      async () => {
+        restore();
+        for (const name of ["journal-0", "journal-1"]) rmSync(inVolume(`datanode/records/${name}`));
+        await lossesAfter("without the journal");
+      },
+      timeoutMs,
+    );
+  }
 
   // CI removes the small files and the records in `only-copy.test.ts` and `lost-records.test.ts`.
   if (!isSoak || isEncrypted !== isKilled) return;
