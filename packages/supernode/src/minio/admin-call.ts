@@ -74,8 +74,8 @@ export function isOperator({ rules }: AccessKey): boolean {
 }
 
 /**
- * Whoever gets a secret of this user, or a place in this group, gets its rights. If those include operating, by
- * whatever way and under whatever condition, a single `admin:` action must not be enough.
+ * A caller that gets a secret of this user, or a place in this group, gets its rights. If those include operating, in
+ * any way and under any condition, a single `admin:` action must not be enough.
  *
  * @throws QuorumError `permission_denied`
  */
