@@ -22,16 +22,16 @@ function watchedLoop() {
   return { delays, wakeUpsIn };
 }
 
-test("an idle process is woken twice a second, and after half a second of work 50 times", async () => {
+test("an idle process is woken 2.5 times a second, and after half a second of work 50 times", async () => {
   const { wakeUpsIn } = watchedLoop();
   await wakeUpsIn(1000);
-  expect(await wakeUpsIn(10_000, { utilization: 0.01 })).toBe(20);
+  expect(await wakeUpsIn(10_000, { utilization: 0.01 })).toBeCloseTo(25, -0.5);
 
   await wakeUpsIn(500, { utilization: 0.5 });
   expect(await wakeUpsIn(2000, { utilization: 0.5 })).toBe(100);
 
   await wakeUpsIn(1000);
-  expect(await wakeUpsIn(10_000)).toBe(20);
+  expect(await wakeUpsIn(10_000)).toBeCloseTo(25, -0.5);
 });
 
 test("a process that has no work but is starved of CPU time reports its delay", async () => {
@@ -44,3 +44,25 @@ test("a process that has no work but is starved of CPU time reports its delay", 
   delays.reset();
   expect(delays.percentileMs(99)).toBe(0);
 });
+
+test.each([0, 100, 200, 300, 400, 500, 600, 700, 800, 900])(
+  "an idle process that stalls for 350 ms of every second, from %d ms on, keeps noticing it",
+  async (fromMs) => {
+    const clock = new VirtualClock();
+    let stallsFromMs = Infinity;
+    const after = (delayMs: number, run: () => void) => {
+      const stalledForMs = clock.nowMs() + delayMs - stallsFromMs;
+      return clock.after(delayMs + (stalledForMs < 0 ? 0 : Math.max(0, 350 - (stalledForMs % 1000))), run);
+    };
+    const delays = new EventLoopDelays({ clock: { nowMs: () => clock.nowMs(), after }, activeMs: () => 0 });
+    await clock.advance(2000);
+    stallsFromMs = clock.nowMs() + fromMs;
+    let secondsNoticed = 0;
+    for (let second = 0; second < 30; second++) {
+      await clock.advance(1000);
+      if (delays.percentileMs(99) >= 100) secondsNoticed += 1;
+      delays.reset();
+    }
+    expect(secondsNoticed).toBeGreaterThanOrEqual(10);
+  },
+);

@@ -1,6 +1,6 @@
 /**
  * Measures how late the event loop runs. `monitorEventLoopDelay` would wake an idle process 50 times a second. This samples
- * as often while the process has work, and twice a second while it has none. So it may miss a single short stall of an
+ * as often while the process has work, and about twice a second while it has none. So it may miss a single short stall of an
  * idle process. A process that rests takes no samples.
  */
 import { createHistogram, performance, type RecordableHistogram } from "node:perf_hooks";
@@ -11,6 +11,10 @@ import { processClock } from "@quorumfs/platform";
 const busyEveryMs = 20;
 /** Each heartbeat of a DataNode still gets a sample. */
 const idleEveryMs = 500;
+/** Up to this much is taken off, or a stall that comes every second could always fall between two samples. */
+const idleSpreadMs = 200;
+/** Its multiples spread evenly, and never repeat. */
+const goldenRatio = (1 + Math.sqrt(5)) / 2;
 /** A process is idle below this utilization. Sampling at the finer interval stays well below it. */
 const busyUtilizationMin = 0.05;
 
@@ -26,6 +30,7 @@ export class EventLoopDelays {
   readonly #microseconds: RecordableHistogram = createHistogram();
   #window: { readonly sinceMs: number; readonly activeMs: number };
   #cancelTimer: CancelTimer;
+  #idleSamples = 0;
 
   constructor(loop: EventLoop = { clock: processClock(), activeMs: () => performance.eventLoopUtilization().active }) {
     this.#loop = loop;
@@ -51,8 +56,10 @@ export class EventLoopDelays {
     if (intervalMs === idleEveryMs && clock.pace?.isResting) {
       return clock.pace.after(0, () => (this.#cancelTimer = this.#sampleAfter(intervalMs)));
     }
-    const dueMs = clock.nowMs() + intervalMs;
-    return clock.after(intervalMs, () => {
+    const earlierMs = intervalMs === idleEveryMs ? idleSpreadMs * ((this.#idleSamples++ * goldenRatio) % 1) : 0;
+    const waitMs = intervalMs - Math.round(earlierMs);
+    const dueMs = clock.nowMs() + waitMs;
+    return clock.after(waitMs, () => {
       const delayMs = Math.max(0, clock.nowMs() - dueMs);
       this.#microseconds.record(1 + Math.round(1000 * delayMs));
       const mayRest = intervalMs === idleEveryMs || clock.nowMs() - this.#window.sinceMs >= idleEveryMs;
