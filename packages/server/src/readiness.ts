@@ -43,7 +43,11 @@ export async function readinessObstacle(
     .flatMap((node) => obstacleOf(node)?.what ?? []);
   if (obstacles.length > 0) return `its DataNodes: ${obstacles.join("; ")}`;
   const displacedNode = countedNodes.find(isDisplaced);
-  if (displacedNode) return `the files of DataNode ${displacedNode.id}, whose store was lost, to be rebuilt`;
+  if (displacedNode) {
+    // The rebuild may need an operator.
+    const what = `the files of DataNode ${displacedNode.id}, whose store was lost, to be rebuilt`;
+    return [what, ...(status.change?.obstacles ?? [])].join("; ");
+  }
   // While another machine is down, its shards are missing whatever this one does.
   return countedNodes.every(({ state }) => state === "up") ? shardObstacle(status) : undefined;
 }

@@ -33,6 +33,10 @@ test.each([
   ["DataNode 1 is comparing", { nodes: [up(1, { ...inSync, sync: { state: "comparing" } })] }],
   ["DataNode 1 is catching up", { nodes: [up(1, lacksChunks)], replicas: 3 }],
   ["DataNode 4, whose store was lost", { nodes: [up(1), down(4, "node-4.invalid:1")] }],
+  [
+    "node remove 4 --lost",
+    { nodes: [up(1), down(4, "node-4.invalid:1")], change: { obstacles: ["node remove 4 --lost"] } },
+  ],
   ["shards to be repaired", { nodes: [up(1), up(2)], coding: degraded(0) }],
   ["to check their shards", { nodes: [up(1)], coding: { scanning: true, degraded: [] } }],
 ])("a machine waits with the reason %j", async (reason, status) => {

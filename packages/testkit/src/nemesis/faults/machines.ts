@@ -66,35 +66,46 @@ export const noVolume: FaultKind = {
   weight: 1,
   isExclusive: true,
   plan: (tools, targets) => {
-    const { bed, random, timeScale } = tools;
+    const { bed, health, random, timeScale } = tools;
     const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
     const { address, member } = bed.node(node);
+    let oldIds: readonly number[] = [];
     let isDetached = false;
     return {
       ...{ name: "no-volume", what: `DataNode ${node} boots without its volume`, impairs: [node], mayExit: [node] },
       holdMs: timeScale * random.between(2_000, 8_000),
       inject: async () => {
+        oldIds = await health.idsAt(address);
         await bed.stop(node);
         await bed.detachVolume(node);
         isDetached = true;
-        // A machine may also refuse to start like this.
-        await bed.start(node).catch(noop);
+        // A machine may refuse to start like this. A server joins, but is not ready while a bucket with R = 1 needs
+        // an operator's word that the old store is lost, and here it is not.
+        let hasStarted = false;
+        void bed
+          .start(node)
+          .catch(noop)
+          .then(() => (hasStarted = true));
+        const hasJoined = async () => (await health.idsAt(address)).some((id) => !oldIds.includes(id));
+        await health.until(`DataNode ${node} has joined with an empty store`, async () => hasStarted || hasJoined());
       },
       heal: async () => {
         await bed.stop(node);
         if (isDetached) await emptyDirectory(member.directory);
         await bed.attachVolume(node);
-        await bed.start(node);
-        await removeStandIns(tools, address);
+        // A server may not be ready before its stand-in is removed.
+        await Promise.all([bed.start(node), removeStandIns(tools, address, oldIds)]);
       },
     };
   },
 };
 
 /** As RECOVERY.md says, an operator removes the nodes whose stores are gone. */
-async function removeStandIns({ bed, health }: FaultTools, address: string): Promise<void> {
-  await health.idWhenUp(address);
+async function removeStandIns({ bed, health }: FaultTools, address: string, oldIds: readonly number[]): Promise<void> {
+  await health.until(`the old store is back at ${address}`, async () =>
+    (await health.nodes()).some((node) => node.address === address && node.state === "up" && oldIds.includes(node.id)),
+  );
   const addresses = bed.dataNodes.map((party) => bed.node(party).address);
   const standIns = (await health.nodes()).filter((node) => !addresses.includes(node.address));
   if (standIns.length > 0)
