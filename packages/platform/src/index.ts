@@ -18,12 +18,14 @@ export {
   type CommandName,
   commandScript,
   consolePageDirectory,
+  frugalRuntime,
   installedVersion,
   serverRuntime,
   versionOf,
 } from "./adapters/installation.js";
 export { readKey } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
+export { isMemoryScarce, withinMemoryLimit } from "./adapters/memory-limit.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { exposureWarning } from "./adapters/exposure.js";

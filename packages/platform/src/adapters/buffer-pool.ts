@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { withinMemoryLimit } from "./memory-limit.js";
 
 /** Direct I/O needs addresses, positions and lengths that are multiples of this. */
 export const pageBytes = 4096;
@@ -7,7 +8,7 @@ export const pageBytes = 4096;
 const capacities = [64, 256, 1024, 2048].map((kib) => kib * 1024 + 2 * pageBytes);
 /** Smaller buffers are cheap to allocate, and would waste most of a pooled one. */
 const pooledBytesMin = 16 * 1024;
-const idleBytesMax = 32 * 1024 * 1024;
+const idleBytesMax = withinMemoryLimit(32 * 1024 * 1024);
 /** Buffers that were not needed for this long are left to the garbage collector. */
 const trimEveryMs = 5000;
 

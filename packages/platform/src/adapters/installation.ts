@@ -55,6 +55,17 @@ export const serverRuntime = {
   },
 } as const;
 
+/** What the processes that we start get instead under a small memory limit. They are slower, and half the size. */
+export const frugalRuntime = {
+  nodeOptions: ["--max-semi-space-size=1", "--optimize-for-size", "--disable-wasm-trap-handler"],
+  environment: {
+    ...serverRuntime.environment,
+    MALLOC_ARENA_MAX: "1",
+    // glibc would raise this threshold as it goes, and then keep the memory of freed buffers.
+    MALLOC_MMAP_THRESHOLD_: "65536",
+  },
+} as const;
+
 /** The directory with the console's built page. */
 export function consolePageDirectory(): string {
   return fileURLToPath(new URL("packages/console/web/dist", installationRoot));

@@ -10,14 +10,15 @@
  * hedged, and delay the client's votes until they time out.
  */
 import { blockBytes, bulkPieceBytesMax, chunkBytesMax, type Clock, pieceBytesMax, Semaphore } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 
 /** The limit for one download. More would be no faster while round trips take less than 20 ms. */
-export const downloadBytesMax = 3 * chunkBytesMax;
-export const readAheadBytesMax = 16 * chunkBytesMax;
+export const downloadBytesMax = withinMemoryLimit(3) * chunkBytesMax;
+export const readAheadBytesMax = withinMemoryLimit(16) * chunkBytesMax;
 /** What a download may request when the budget is used up. Beyond `overdraftBytesMax`, it gets only one block. */
 export const readBytesMin = bulkPieceBytesMax;
 const overdraftBytesMax = readAheadBytesMax / 2;
-const crowdedBytes = 8 * chunkBytesMax;
+const crowdedBytes = withinMemoryLimit(8) * chunkBytesMax;
 /** A reader that has not asked for more for this long may lose its read-ahead. */
 const awayMs = 250;
 const turnsMax = 32;

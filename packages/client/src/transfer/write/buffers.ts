@@ -1,15 +1,15 @@
 /**
- * The buffer pool for all uploads of one client, six chunks in size. A buffer is taken for a complete chunk, and
+ * The buffer pool for all uploads of one client, up to six chunks in size. A buffer is taken for a complete chunk, and
  * returned when the last replica is done with it. A *straggler* is a chunk that is durable on a quorum but still being
  * sent to a slow replica. Stragglers may hold half of the memory, so that a slow replica gets what it can without
  * slowing the others.
  */
 import { assert, type CancelTimer, chunkBytesMax, type Clock } from "@quorumfs/core";
-import { crc32c } from "@quorumfs/platform";
+import { crc32c, withinMemoryLimit } from "@quorumfs/platform";
 import type { Lifetime } from "../lifetime.js";
 
 /** Enough to overlap reading, hashing and sending to three replicas; with the transport's buffers, under 64 MiB. */
-export const uploadBytesMax = 6 * chunkBytesMax;
+export const uploadBytesMax = withinMemoryLimit(6) * chunkBytesMax;
 export const stragglingBytesMax = uploadBytesMax / 2;
 // Small files get small buffers, so that more of them can be in flight.
 const capacities = [16, 8, 4, 2, 1].map((share) => chunkBytesMax / share);

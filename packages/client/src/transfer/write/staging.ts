@@ -9,6 +9,7 @@
  * Sending short chunks would need no disk. But a repeated or resumed upload must cut its content at the same places.
  */
 import { type CancelTimer, chunkBytesMax, type Clock, type Log, QuorumError, noop } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 import type { TransferScope } from "../context.js";
 
 /** A temporary file. One call at a time. */
@@ -42,10 +43,10 @@ interface Waiter {
 
 export const pageBytes = 16 * 1024;
 /** Above this, only leaders get pages. */
-const stagedBytesMax = 12 * chunkBytesMax;
+const stagedBytesMax = withinMemoryLimit(12) * chunkBytesMax;
 /** Spilling starts early, so that a fast upload among slow ones finds room at once. */
-const spillAboveBytes = 8 * chunkBytesMax;
-const leadersMax = 4;
+const spillAboveBytes = withinMemoryLimit(8) * chunkBytesMax;
+const leadersMax = withinMemoryLimit(4);
 /** A source is slow if a chunk has waited for it this long. */
 const slowMs = 500;
 /**

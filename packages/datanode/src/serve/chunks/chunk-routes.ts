@@ -17,6 +17,7 @@ import {
   type ServedDuplex,
   unaryRoute,
 } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 import {
   type AbortUploadRequest,
   type AbortUploadResponse,
@@ -76,7 +77,7 @@ import { ChunkExchange } from "./chunk-exchange.js";
 /**
  * Limit on concurrent reads. Each buffers up to 768 KiB (3 MiB for the first sixteen): 60 MiB in total.
  */
-const readsMax = 32;
+const readsMax = withinMemoryLimit(32);
 
 /** Beyond this many clients, a longer queue would not serve any of them faster. */
 const readsWaitingMax = 4096;

@@ -5,9 +5,10 @@
  * admitting more of them would not help.
  */
 import type { Clock } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 
 export const slowAfterMs = 500;
-export const slowBytesMax = 256 * 1024 * 1024;
+export const slowBytesMax = withinMemoryLimit(256 * 1024 * 1024);
 
 interface Call {
   /** The most memory that it holds while it waits for its caller. */

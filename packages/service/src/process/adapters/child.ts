@@ -8,7 +8,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { type ErrorCode, errorCodes, exitCodeOf, QuorumError } from "@quorumfs/core";
-import { serverRuntime } from "@quorumfs/platform";
+import { frugalRuntime, isMemoryScarce, serverRuntime } from "@quorumfs/platform";
 import { exitWithParentVariable, waitForParentVariable } from "./parent.js";
 
 export interface Exit {
@@ -56,11 +56,12 @@ function killAll(): void {
 }
 
 export function startChild(script: string, args: readonly string[], options: ChildOptions = {}): Child {
-  const child = spawn(process.execPath, [...serverRuntime.nodeOptions, script, ...args], {
+  const runtime = isMemoryScarce ? frugalRuntime : serverRuntime;
+  const child = spawn(process.execPath, [...runtime.nodeOptions, script, ...args], {
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
     env: {
-      ...serverRuntime.environment,
+      ...runtime.environment,
       ...inheritedEnvironment(),
       ...options.environment,
       [exitWithParentVariable]: "1",

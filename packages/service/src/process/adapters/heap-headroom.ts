@@ -5,7 +5,7 @@
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { routineOf } from "@quorumfs/core";
-import { processClock } from "@quorumfs/platform";
+import { isMemoryScarce, processClock } from "@quorumfs/platform";
 
 /** Above this heap size, V8's default growth leaves enough headroom. */
 const smallHeapBytes = 64 * 1024 * 1024;
@@ -17,6 +17,7 @@ const checkEveryMs = 1000;
 
 /** Lets a small heap grow generously between full collections, for the rest of the process's life. */
 export function keepHeapHeadroom(): void {
+  if (isMemoryScarce) return;
   let wasSmall = false;
   const routine = routineOf(processClock());
   const check = (): void => {

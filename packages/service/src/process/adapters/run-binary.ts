@@ -1,8 +1,10 @@
 import { exitCodeOf, QuorumError } from "@quorumfs/core";
+import { isMemoryScarce } from "@quorumfs/platform";
 import type { InferredOptionTypes } from "yargs";
 import { type ParseOptions, parseSettings } from "../../settings/adapters/parse-settings.js";
 import { type Settings, settingsFromEnvironment } from "../../settings/settings.js";
 import { followParent, hasParent } from "./parent.js";
+import { collectPromptly } from "./prompt-collection.js";
 
 /** A handle to the service that a binary has started. */
 export interface Running {
@@ -41,6 +43,7 @@ const closeTimeoutMsDefault = 15_000;
 export async function runBinary<S extends Settings, Config>(binary: Binary<S, Config>): Promise<void> {
   // The reader of our output may have gone, which is no reason to stop serving.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
+  if (isMemoryScarce) collectPromptly();
   try {
     const parent = followParent();
     const given = { args: process.argv.slice(2), environment: process.env };

@@ -10,6 +10,7 @@ import {
   Semaphore,
   sizeOfShard,
 } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 import { type ChunkDamage, logFieldsOf } from "../chunk-damage.js";
 import { blocksIn, footerBytes } from "../chunk-file.js";
 import type { ChunkIndex } from "../chunk-index.js";
@@ -29,7 +30,7 @@ import { prefixRange } from "../row-range.js";
 /**
  * Limit on incoming bytes: eight chunks, enough to keep a disk busy, and half of the node's memory budget for content.
  */
-const incomingBytesMax = 32 * 1024 * 1024;
+const incomingBytesMax = withinMemoryLimit(32 * 1024 * 1024);
 
 /** Limit on writers waiting for buffer space: far more than our clients send at once. */
 const waitingMax = 4096;
