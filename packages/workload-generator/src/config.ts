@@ -42,6 +42,8 @@ export interface WorkloadConfig {
   readonly stopGraceMs: number;
   readonly pinWrites: boolean;
   readonly verify: boolean;
+  /** Set if a verified run has no conditional writes. */
+  readonly unconditional?: true;
   readonly keep: boolean;
   readonly output: Output;
   readonly progress: ProgressForm;
@@ -108,6 +110,11 @@ export const settings = {
     default: false,
     describe: "Record the results and check them for linearizability; a violation is shown, with exit code 1",
   },
+  conditions: {
+    type: "boolean",
+    default: true,
+    describe: "With --s3 and --verify, make conditional writes; turn off for a store that has none",
+  },
   keep: {
     type: "boolean",
     default: false,
@@ -144,6 +151,7 @@ export interface SettingValues {
   readonly processes: number;
   readonly endpoint: readonly string[];
   readonly s3?: string | undefined;
+  readonly conditions?: boolean | undefined;
   readonly timeout: string;
   readonly "stop-grace": string;
   readonly "pin-writes": boolean;
@@ -184,6 +192,8 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
   const processes = requireInteger("--processes", values.processes, processesMax);
   const concurrency = requireInteger("--concurrency", values.concurrency, concurrencyMax);
   if (concurrency < processes) throw invalidArgument("--concurrency must be at least --processes");
+  if (values.conditions === false && !(verify && values.s3 !== undefined))
+    throw invalidArgument("--no-conditions needs --s3 and --verify");
   // With --verify, even a timed run has a limit on operations, because its history must fit in memory.
   const operations =
     values.ops ?? (values.duration === undefined ? operationsDefault : verify ? verifiedOperationsMax : undefined);
@@ -210,6 +220,7 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
     stopGraceMs: requireDuration("--stop-grace", values["stop-grace"]),
     pinWrites: values["pin-writes"],
     verify,
+    ...(values.conditions === false && { unconditional: true }),
     keep: values.keep,
     output: values.output,
     progress: values.progress,

@@ -5,10 +5,10 @@ import { buildOnce, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
 
-async function verify(url: string, bucket: string, environment) {
+async function verify(url: string, bucket: string, environment, ...more: string[]) {
   const flags = `--s3 ${url} --bucket ${bucket} --verify --files 4 --concurrency 8 --ops 600 --seed 1 -o json`;
   const path = `${clone}packages/workload-generator/bin/quorumfs-workload.js`;
-  await using program = new Program(path, flags.split(" "), environment);
+  await using program = new Program(path, [...flags.split(" "), ...more], environment);
   const { code } = await program.ended;
   return { code, said: program.stderr, ...(program.stdout && JSON.parse(program.stdout)) };
 }
@@ -44,6 +44,8 @@ test(
     await using garage = await startOtherStore("garage");
     const result = await verify(garage.url, garage.bucket, garage.environment);
     expect(result).toMatchObject({ code: 1, verification: { linearizable: false } });
+    const { kinds } = await verify(garage.url, garage.bucket, garage.environment, "--no-conditions");
+    expect(kinds.map(({ name }) => name)).toEqual(["get", "put", "delete"]);
   },
   startTimeoutMs,
 );

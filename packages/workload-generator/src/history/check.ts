@@ -30,7 +30,8 @@ export type Verdict =
  */
 export function checkLinearizable(history: readonly Operation[]): Verdict {
   for (const [file, operations] of groupByFile(history)) {
-    if (!isLinearizable(operations, memoryMax)) return { ok: false, file, minimal: shrink(operations, findsViolation) };
+    if (!isLinearizable(operations, memoryMax))
+      return { ok: false, file, minimal: shrink(operations, violationFinder()) };
   }
   return { ok: true };
 }
@@ -42,20 +43,26 @@ const memoryMax = 200_000_000;
 // The memory limit for each check during shrinking. It is lower because shrinking runs thousands of checks, and a case
 // that needs more would be too complex to serve as an explanation.
 const trialMemoryMax = 20_000_000;
+// Each such trial takes seconds.
+const undecidedTrialsMax = 5;
 
 function isLinearizable(operations: readonly Operation[], limit: number): boolean {
   const problem = makeProblem(operations);
   return problem !== undefined && hasLinearization(problem, limit);
 }
 
-/** Whether a violation is found within the trial limit. */
-function findsViolation(operations: readonly Operation[]): boolean {
-  try {
-    return !isLinearizable(operations, trialMemoryMax);
-  } catch (error) {
-    if (QuorumError.from(error).code === "resource_exhausted") return false;
-    throw error;
-  }
+/** Tells whether a violation is found within the trial limit. It finds none once several trials have exceeded that. */
+function violationFinder(): (operations: readonly Operation[]) => boolean {
+  let undecided = 0;
+  return (operations) => {
+    try {
+      return undecided < undecidedTrialsMax && !isLinearizable(operations, trialMemoryMax);
+    } catch (error) {
+      if (QuorumError.from(error).code !== "resource_exhausted") throw error;
+      undecided += 1;
+      return false;
+    }
+  };
 }
 
 function groupByFile(history: readonly Operation[]): Map<string, Operation[]> {

@@ -66,13 +66,14 @@ export function fileMix(options: { readRatio: number; conditional: boolean }): M
 }
 
 /** For verifying an S3 store. Its conditional writes are the point, and it has no version numbers. */
-export function conditionalS3Mix(readRatio: number): Mix {
+export function s3Mix({ readRatio, conditional }: { readRatio: number; conditional: boolean }): Mix {
   const writes = 1 - readRatio;
+  const conditionalWrites = conditional ? writes * 0.5 : 0;
   return [
     ...mixEntry("get", readRatio),
-    ...mixEntry("put", writes * 0.35),
-    ...mixEntry("put if absent", writes * 0.2),
-    ...mixEntry("put if match", writes * 0.3),
+    ...mixEntry("put", writes * 0.85 - conditionalWrites),
+    ...mixEntry("put if absent", conditionalWrites * 0.4),
+    ...mixEntry("put if match", conditionalWrites * 0.6),
     ...mixEntry("delete", writes * 0.15),
   ];
 }

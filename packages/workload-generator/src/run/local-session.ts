@@ -4,7 +4,7 @@ import { UniqueContent } from "../content/unique-content.js";
 import { LiveCounts, type LiveSnapshot } from "../measure/live-counts.js";
 import { type Ending, Measurements } from "../measure/measurements.js";
 import { fileChooser } from "../plan/distribution.js";
-import { conditionalS3Mix, fileMix, type Mix, stateQueryMix } from "../plan/mix.js";
+import { fileMix, type Mix, s3Mix, stateQueryMix } from "../plan/mix.js";
 import { Plan } from "../plan/plan.js";
 import { seededDraw } from "../plan/seeded-random.js";
 import { chooseSize } from "../plan/size-range.js";
@@ -164,7 +164,7 @@ export class LocalSession implements Session {
   }
 }
 
-function mixOf({ mode, readRatio, verify, s3 }: WorkloadConfig): Mix {
+function mixOf({ mode, readRatio, verify, s3, unconditional }: WorkloadConfig): Mix {
   if (mode === "state-query") return stateQueryMix;
-  return s3 && verify ? conditionalS3Mix(readRatio) : fileMix({ readRatio, conditional: verify });
+  return s3 && verify ? s3Mix({ readRatio, conditional: !unconditional }) : fileMix({ readRatio, conditional: verify });
 }
