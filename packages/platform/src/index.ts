@@ -29,6 +29,7 @@ export { isMemoryScarce, withinMemoryLimit } from "./adapters/memory-limit.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { exposureWarning } from "./adapters/exposure.js";
+export { shareConnections } from "./adapters/share-connections.js";
 export { readSmallFile, readSmallFileSync, readSmallStream, smallFileBytesMax } from "./adapters/small-file.js";
 export { processClock, systemClock } from "./adapters/system-clock.js";
 export { systemRandom } from "./adapters/system-random.js";

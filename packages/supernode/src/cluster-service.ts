@@ -9,6 +9,7 @@ import {
   type Route,
   serverStreamRoute,
   unaryRoute,
+  sharerOf,
 } from "@quorumfs/core";
 import {
   ClusterServiceService,
@@ -110,11 +111,11 @@ class ClusterService {
 
   state(request: GetFileSystemStateRequest, call: CallContext): AsyncIterable<GetFileSystemStateResponse> {
     checkCallersCluster(call, this.#options.state.clusterId);
-    return this.#options.queries.run(queryOf(request), call.signal);
+    return this.#options.queries.run(queryOf(request), sharerOf(call.principal), call.signal);
   }
 
   filesOnNode(request: ListFilesOnNodeRequest, call: CallContext): AsyncIterable<ListFilesOnNodeResponse> {
     checkCallersCluster(call, this.#options.state.clusterId);
-    return this.#options.queries.run(nodeQueryOf(request), call.signal);
+    return this.#options.queries.run(nodeQueryOf(request), sharerOf(call.principal), call.signal);
   }
 }

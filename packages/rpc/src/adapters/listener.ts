@@ -2,7 +2,7 @@ import { createServer, type Server as NetServer, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { addressOf, type Listener, type ListenOptions, type Log, noop, type TlsSource } from "@quorumfs/core";
-import { type LocalSockets, onFirstByte, TlsPort } from "@quorumfs/platform";
+import { type LocalSockets, onFirstByte, shareConnections, TlsPort } from "@quorumfs/platform";
 import { bindError } from "./bind-error.js";
 import { BulkServer } from "./bulk/bulk-server.js";
 import { bulkProtocol } from "./bulk/bulk-stream.js";
@@ -105,7 +105,7 @@ class Acceptor {
       if (this.#tlsPort) this.#tlsPort.take(socket);
       else onPlaintext(socket);
     });
-    this.#net.maxConnections = connectionsMax;
+    shareConnections(this.#net, connectionsMax);
   }
 
   listen({ host, port }: ListenOptions): Promise<string> {

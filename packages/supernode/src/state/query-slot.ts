@@ -1,7 +1,42 @@
-import { type CancelSignal, type CancelTimer, type Clock, QuorumError } from "@quorumfs/core";
+import { type CancelSignal, type CancelTimer, type Clock, QuorumError, Semaphore, type Sharer } from "@quorumfs/core";
+
+// Each query occupies every DataNode's disk; more at a time would only make all of them slower.
+const queriesMax = 4;
+const waitingMax = 256;
 
 /** A caller that takes no message for this long has stopped reading, and loses its slot. */
 const readTimeoutMs = 30_000;
+
+/** A slow reader keeps its slot for long, so one user gets only half of them, and the last is kept for operators. */
+export class QuerySlots {
+  readonly #all = queueOf(queriesMax);
+  readonly #ofNonOperators = queueOf(queriesMax - 1);
+  readonly #byUser = new Map<string, Semaphore>();
+
+  /** @returns the function that releases the slot. @throws QuorumError `resource_exhausted`, `cancelled` */
+  async acquire({ user, isOperator }: Sharer, signal: CancelSignal): Promise<() => void> {
+    if (isOperator()) return this.#all.acquire(1, signal);
+    const own = this.#byUser.get(user) ?? queueOf(queriesMax / 2);
+    this.#byUser.set(user, own);
+    const releases: (() => void)[] = [];
+    const release = () => {
+      for (const one of releases) one();
+      if (own.taken === 0 && this.#byUser.get(user) === own) this.#byUser.delete(user);
+    };
+    try {
+      for (const queue of [own, this.#ofNonOperators, this.#all]) releases.push(await queue.acquire(1, signal));
+      return release;
+    } catch (thrown) {
+      release();
+      throw thrown;
+    }
+  }
+}
+
+function queueOf(unitsMax: number): Semaphore {
+  const message = `${waitingMax} requests are already waiting; try again later`;
+  return new Semaphore({ unitsMax, waitingMax, refusal: { message, details: { retryAfterMs: 1000 } } });
+}
 
 /**
  * A state query's slot among the running queries, and its open calls to the DataNodes. Both are released when the

@@ -16,7 +16,7 @@ import {
   isInternalBucket,
   type NodeId,
   QuorumError,
-  Semaphore,
+  type Sharer,
   twinBucketId,
 } from "@quorumfs/core";
 import type { Bucket, FilePage, FileState, GetFileSystemStateResponse, StateSummary } from "@quorumfs/proto";
@@ -26,16 +26,12 @@ import type { SuperNodeInstruments } from "../metrics.js";
 import { type BucketSize, countBuckets } from "./bucket-counts.js";
 import type { DataNodes } from "./data-nodes.js";
 import { rowsOf } from "./file-rows.js";
-import { QuerySlot } from "./query-slot.js";
+import { QuerySlot, QuerySlots } from "./query-slot.js";
 import type { StateQuery } from "./state-query.js";
 import { wholeBucket } from "./whole-bucket.js";
 import { countWindow, type PageOptions, pagesOf, Totals } from "./window-pages.js";
 import { WindowSize } from "./window-size.js";
 import { type ComparedWindow, Windows, type WindowsOptions } from "./windows.js";
-
-// Each query occupies every DataNode's disk; more at a time would only make all of them slower.
-const queriesMax = 4;
-const waitingMax = 256;
 
 /** How often a query for totals reports its progress. */
 const progressEveryMs = 500;
@@ -74,14 +70,7 @@ interface QueryRun {
 
 export class StateQueries {
   readonly #options: StateQueriesOptions;
-  readonly #slots = new Semaphore({
-    unitsMax: queriesMax,
-    waitingMax,
-    refusal: {
-      message: `${waitingMax} requests are already waiting; try again later`,
-      details: { retryAfterMs: 1000 },
-    },
-  });
+  readonly #slots = new QuerySlots();
   #queries = 0;
 
   constructor(options: StateQueriesOptions) {
@@ -91,7 +80,7 @@ export class StateQueries {
   /**
    * @throws QuorumError `invalid_argument`, `not_found`, `unavailable` while the cluster forms, `resource_exhausted`
    */
-  async *run(query: StateQuery, signal: CancelSignal): AsyncGenerator<GetFileSystemStateResponse> {
+  async *run(query: StateQuery, caller: Sharer, signal: CancelSignal): AsyncGenerator<GetFileSystemStateResponse> {
     const { state, initialNodes, instruments, clock } = this.#options;
     requireLayout(state, initialNodes);
     const buckets = this.#bucketsOf(query);
@@ -99,7 +88,7 @@ export class StateQueries {
       if (node === undefined || state.member(node)) continue;
       throw new QuorumError({ code: "not_found", message: `there is no DataNode ${node}` });
     }
-    const slot = new QuerySlot({ clock, caller: signal, release: await this.#slots.acquire(1, signal) });
+    const slot = new QuerySlot({ clock, caller: signal, release: await this.#slots.acquire(caller, signal) });
     const run = this.#begin(query, slot.signal);
     const startedMs = clock.nowMs();
     // The outcome if the reader stops early, in which case only the `finally` block runs.

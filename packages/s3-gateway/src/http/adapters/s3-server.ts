@@ -2,6 +2,7 @@ import { addressOf, type Log, noop, QuorumError, type TlsSource } from "@quorumf
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { shareConnections } from "@quorumfs/platform";
 import { type SortedConnections, sortConnections } from "@quorumfs/service/http";
 import { S3Error } from "../../s3-error.js";
 import { errorDocument } from "../answer.js";
@@ -74,14 +75,13 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
   // S3 ignores other `Expect` values, whereas Node.js would reject them.
   server.on("checkExpectation", (request, response) => answer(request, response, false));
   server.on("clientError", refuseUnparsed);
-  server.maxConnections = connectionsMax;
   server.timeout = idleTimeoutMs;
   const connections = new OpenConnections();
   server.on("connection", (socket) => connections.add(socket));
   // Tells TLS connections from plaintext ones, so that one port serves both.
   const tlsConnections = tls && sortConnections(server, tls, log);
   let connectionsRefused = 0;
-  server.on("drop", () => (connectionsRefused += 1));
+  shareConnections(server, connectionsMax, () => (connectionsRefused += 1));
   await listen(server, { host, port });
   server.on("error", (error) => log.warn("http.not-accepted", { error: QuorumError.from(error) }));
   const boundAddress = server.address();

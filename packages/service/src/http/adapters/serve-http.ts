@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { addressOf, type Log, QuorumError, type TlsSource } from "@quorumfs/core";
+import { shareConnections } from "@quorumfs/platform";
 import { foreignRequestReason, isLoopback } from "../own-host.js";
 import { allowsPlaintextDefault, isEncrypted, type PlaintextRequest, refusePlaintext } from "../plaintext.js";
 import { sendError } from "../replies.js";
@@ -99,11 +100,11 @@ export async function serveHttp(options: ServeHttpOptions): Promise<HttpServing>
     },
     (request, response) => void handleRequest(request, response, options, limits),
   );
-  server.maxConnections = limits.connectionsMax;
   server.timeout = limits.idleTimeoutMs;
   const port = await listenOnFreePort(server, options);
   // This runs in the same event loop turn in which listening began, so no connection has arrived yet.
   const tlsDispatch = options.tls && sortConnections(server, options.tls, log);
+  shareConnections(server, limits.connectionsMax);
   // From here on, errors come from accepting a connection (too many open files, say), and the next may succeed.
   server.on("error", (error) => log.warn("http.not-accepted", { error: QuorumError.from(error) }));
   let closing: Promise<void> | undefined;
