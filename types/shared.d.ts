@@ -683,9 +683,22 @@ interface ActionRequest {
   readonly isPartial?: boolean | undefined;
   /** This is S3's call that reads or sets the ACL of an object, and not a request that merely includes an ACL. */
   readonly isAclCall?: boolean | undefined;
+  /** This is S3's HeadBucket, which MinIO decides as a listing without a prefix. */
+  readonly isHeadBucket?: boolean | undefined;
+  /** Statements with MinIO's meaning are asked about this in place of `action`. */
+  readonly partInMinio?: PartOfRead | undefined;
   /** A right that rules must grant besides that of the action. */
   readonly furtherRight?: Right | undefined;
 }
+/** To read an object includes these here. MinIO asks for each by its own name. */
+declare const partsOfRead: readonly [
+  "s3:GetObjectAttributes",
+  "s3:GetObjectVersionAttributes",
+  "s3:GetObjectVersion",
+  "s3:GetObjectRetention",
+  "s3:GetObjectLegalHold",
+];
+type PartOfRead = (typeof partsOfRead)[number];
 /** What conditions can know about a request. */
 interface RequestFacts {
   readonly delimiter?: string | undefined;
@@ -709,6 +722,8 @@ interface RequestFacts {
 interface Origin {
   /** An IP address; undefined if the caller has none. */
   readonly address: string | undefined;
+  /** The clients that it says it forwards for, without being a trusted proxy. `""` is one that it does not name. */
+  readonly claimedAddresses?: readonly string[] | undefined;
   readonly isEncrypted: boolean;
   readonly referer?: string | undefined;
   readonly userAgent?: string | undefined;
@@ -732,6 +747,8 @@ interface Statement {
   readonly isPublic?: boolean;
   /** It allows `quorumfs:Operate`, if its conditions hold. */
   readonly makesOperator?: boolean;
+  /** It has MinIO's meaning. */
+  readonly isOfMinio?: boolean;
   applies(question: Question): boolean;
   /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
   reach(identity: Identity, bucket: string): Reach | undefined;
@@ -4149,7 +4166,8 @@ interface Buckets {
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
    * Atomically replaces the settings in `change`. S3 gateways apply them within about a second. A change of
-   * versioning, Object Lock or the quota resolves once every live DataNode has applied it.
+   * versioning, Object Lock, the quota or `leadingSlash` resolves once every live DataNode has applied it. To set
+   * `leadingSlash`, the caller must be able to list the bucket, and no path in it may begin with a slash.
    *
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the `admin`

@@ -214,6 +214,7 @@ export class Client implements QuorumFs {
       view: () => this.#clusterWatch.view,
       nodes,
       feed: this,
+      files: this,
       clock,
       random,
     });

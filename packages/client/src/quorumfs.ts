@@ -551,7 +551,8 @@ export interface Buckets {
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
    * Atomically replaces the settings in `change`. S3 gateways apply them within about a second. A change of
-   * versioning, Object Lock or the quota resolves once every live DataNode has applied it.
+   * versioning, Object Lock, the quota or `leadingSlash` resolves once every live DataNode has applied it. To set
+   * `leadingSlash`, the caller must be able to list the bucket, and no path in it may begin with a slash.
    *
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the `admin`

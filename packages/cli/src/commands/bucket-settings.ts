@@ -99,10 +99,6 @@ export const set = command({
     }
     if (origins) change.cors = origins.includes("default") ? null : [corsRuleFor(origins)];
     if (values["leading-slash"]) change.leadingSlash = values["leading-slash"] === "drop" ? "drop" : null;
-    if (change.leadingSlash && !settings.leadingSlash) {
-      const { requireNoLeadingSlash } = await import("@quorumfs/connectors");
-      await requireNoLeadingSlash({ cluster, call: operationOptions(context) }, name);
-    }
     if (tag.length + untag.length > 0) change.tags = changedTags(settings.tags, { tag, untag });
     const hasSettings = Object.keys(change).length > 0;
     if (!hasSettings && !store) throw invalidArgument("name a setting to change, such as --public read");

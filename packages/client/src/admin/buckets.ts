@@ -37,6 +37,7 @@ interface BucketsDeps {
   readonly view: () => ClusterView | undefined;
   readonly nodes: NodeChannels;
   readonly feed: Pick<QuorumFs, "watchCursor">;
+  readonly files: Pick<QuorumFs, "versions">;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -53,6 +54,16 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     checkBucketName(name);
     const response = await control.ask(AdminServiceService.getBucket, { name }, toCallOptions(options));
     return toBucketInfo(required(response.bucket, "bucket"), response.replicas);
+  };
+  const setSettings: Buckets["setSettings"] = async (name, change, options = {}) => {
+    const { ifRevision, actsFor } = options;
+    const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
+    const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor };
+    const call = { title: `bucket set ${name}`, ...toCallOptions(options) };
+    const { settings } = await control
+      .commandWithId(AdminServiceService.setBucketSettings, request, call)
+      .catch((thrown: unknown) => rethrowWithUpgradeHint(control, QuorumError.from(thrown), options));
+    return toBucketSettingsInfo(required(settings, "settings"));
   };
   return {
     info,
@@ -121,14 +132,16 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     },
     async setSettings(name, change, options = {}) {
       checkBucketName(name);
-      const { ifRevision, actsFor } = options;
-      const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
-      const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor };
-      const call = { title: `bucket set ${name}`, ...toCallOptions(options) };
-      const { settings } = await control
-        .commandWithId(AdminServiceService.setBucketSettings, request, call)
-        .catch((thrown: unknown) => rethrowWithUpgradeHint(control, QuorumError.from(thrown), options));
-      return toBucketSettingsInfo(required(settings, "settings"));
+      if (!change.leadingSlash) return setSettings(name, change, options);
+      const check = () => requireNoLeadingSlash(deps.files, name, options);
+      await check();
+      const changed = await setSettings(name, change, options);
+      // DataNodes refuse such paths from now on, but one may have been written since the first check.
+      await check().catch(async (thrown: unknown) => {
+        await setSettings(name, { leadingSlash: null }, { ...options, ifRevision: changed.revision });
+        throw thrown;
+      });
+      return changed;
     },
     ...monitoringOf(control),
     infoFromDataNodes: (name, options = {}) => infoFromDataNodes(deps, checkBucketName(name), options),
@@ -252,4 +265,20 @@ function quorumToWire(letter: "R" | "W", value: number | undefined): number {
   if (value === undefined) return 0;
   if (Number.isInteger(value) && value >= 1) return value;
   throw invalidArgument(`${letter} must be a whole number from 1 to N, got ${value}`);
+}
+
+/**
+ * In a bucket that drops leading slashes, an S3 request for the file `/a` would reach `a`.
+ *
+ * @throws QuorumError `precondition_failed`
+ */
+async function requireNoLeadingSlash(
+  fs: Pick<QuorumFs, "versions">,
+  bucket: string,
+  options: OperationOptions,
+): Promise<void> {
+  for await (const _ of fs.versions(bucket, { ...options, prefix: "/", pageSize: 1 })) {
+    const message = `bucket ${bucket} has paths that begin with a slash, which S3 clients could no longer reach; move or delete those first`;
+    throw new QuorumError({ code: "precondition_failed", message });
+  }
 }

@@ -131,7 +131,8 @@ export function gatewaysOf(control: ControlPlane): Gateways {
       await control.channel.unary(AccessServiceService.reportGateway, request, toCallOptions(options));
     },
     async administer(caller, { name = "", names = [], ...fields }, options = {}) {
-      const request = { ...fields, caller, name, names: [...names] };
+      const claimedAddresses = [...(caller.claimedAddresses ?? [])];
+      const request = { ...fields, caller: { ...caller, claimedAddresses }, name, names: [...names] };
       const call = { title: fields.task, ...toCallOptions(options) };
       const { obstacle, keys, documents, ...rest } = await control.command(
         AccessServiceService.administer,

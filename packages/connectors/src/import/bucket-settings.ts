@@ -162,7 +162,7 @@ export async function holdsFiles({ cluster, call }: ClusterCall, bucket: string,
 }
 
 /**
- * Call it before a bucket begins to drop leading slashes. A request for its file `/a` would then reach `a`.
+ * Tells early, before anything is changed, that a bucket cannot get the setting `leadingSlash`.
  *
  * @throws QuorumError `precondition_failed`
  */
@@ -186,7 +186,6 @@ export async function writeSettings(
   const writes = items.filter(({ verdict }) => verdict === "write");
   if (writes.length === 0) return;
   const change: BucketSettingsChange = Object.fromEntries(writes.map(({ kind, wanted }) => [kind, wanted ?? null]));
-  if (change.leadingSlash) await requireNoLeadingSlash({ cluster, call }, name);
   for (const { target } of change.notifications ?? []) await cluster.notificationTargets.add(target, call);
   const block = change.publicAccessBlock === undefined ? settings.publicAccessBlock : change.publicAccessBlock;
   const isBlockKept = items.some(({ kind, verdict }) => kind === "publicAccessBlock" && verdict === "keep");

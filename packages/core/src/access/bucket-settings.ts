@@ -214,3 +214,8 @@ export function grantsOf(
   }
   return { grants, honorsAcls: aclsApply };
 }
+
+/** Whether `leadingSlash: "drop"` changes this key. One of nothing but slashes stays, or it would name its bucket. */
+export function isSlashDropped(key: string): boolean {
+  return /^\/+[^/]/.test(key);
+}

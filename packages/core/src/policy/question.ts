@@ -44,9 +44,23 @@ export interface ActionRequest {
   readonly isPartial?: boolean | undefined;
   /** This is S3's call that reads or sets the ACL of an object, and not a request that merely includes an ACL. */
   readonly isAclCall?: boolean | undefined;
+  /** This is S3's HeadBucket, which MinIO decides as a listing without a prefix. */
+  readonly isHeadBucket?: boolean | undefined;
+  /** Statements with MinIO's meaning are asked about this in place of `action`. */
+  readonly partInMinio?: PartOfRead | undefined;
   /** A right that rules must grant besides that of the action. */
   readonly furtherRight?: Right | undefined;
 }
+
+/** To read an object includes these here. MinIO asks for each by its own name. */
+export const partsOfRead = [
+  "s3:GetObjectAttributes",
+  "s3:GetObjectVersionAttributes",
+  "s3:GetObjectVersion",
+  "s3:GetObjectRetention",
+  "s3:GetObjectLegalHold",
+] as const;
+export type PartOfRead = (typeof partsOfRead)[number];
 
 /** What conditions can know about a request. */
 export interface RequestFacts {
@@ -72,6 +86,8 @@ export interface RequestFacts {
 export interface Origin {
   /** An IP address; undefined if the caller has none. */
   readonly address: string | undefined;
+  /** The clients that it says it forwards for, without being a trusted proxy. `""` is one that it does not name. */
+  readonly claimedAddresses?: readonly string[] | undefined;
   readonly isEncrypted: boolean;
   readonly referer?: string | undefined;
   readonly userAgent?: string | undefined;
@@ -81,6 +97,10 @@ export interface Origin {
 
 /** Follows a forwarded address whose caller uses no TLS. It looks like an address's zone, which release 0.3.0 skips. */
 export const plaintextSuffix = "%plaintext";
+/** Between such an address and that suffix, this begins the addresses that it claims, separated by commas. */
+export const claimsPrefix = "%for=";
+/** Bounds the work that a caller's claims can cause. */
+export const claimsMax = 16;
 
 export interface Question {
   readonly identity: Identity;
@@ -101,6 +121,8 @@ export interface Statement {
   readonly isPublic?: boolean;
   /** It allows `quorumfs:Operate`, if its conditions hold. */
   readonly makesOperator?: boolean;
+  /** It has MinIO's meaning. */
+  readonly isOfMinio?: boolean;
   applies(question: Question): boolean;
   /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
   reach(identity: Identity, bucket: string): Reach | undefined;

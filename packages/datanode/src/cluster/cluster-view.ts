@@ -54,6 +54,8 @@ export interface BucketView {
   readonly deleting: boolean;
   /** The bucket has reached its quota. */
   readonly full?: boolean | undefined;
+  /** Gateways take the key `/a` for `a`. */
+  readonly dropsLeadingSlash?: boolean | undefined;
   /** Which operations the audit log records. Refusals are always recorded. */
   readonly audit: "off" | "writes" | "all";
   /** Undefined if the bucket has never been versioned. */
@@ -359,6 +361,7 @@ export function bucketView(bucket: Bucket, replicas: number): BucketView {
     durability: bucket.durability === Durability.DURABILITY_MEMORY ? "memory" : "fsync",
     deleting: bucket.deleting,
     full: bucket.full,
+    dropsLeadingSlash: bucket.dropsLeadingSlash,
     store: bucket.store,
     policyRevision: bucket.policy?.revision,
     audit: auditOf(bucket.audit),

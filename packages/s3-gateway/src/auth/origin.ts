@@ -1,10 +1,8 @@
 /** Where a request comes from, as conditions such as `aws:SourceIp` see it. */
 import type { IncomingMessage } from "node:http";
 import { ipAddressIn, type IpRange, isInRange, type Origin, parseIpRange } from "@quorumfs/core";
-import { isEncrypted } from "@quorumfs/service/http";
-import type { ProxyWarnings } from "./proxy-warnings.js";
-
-const proxyHeaders = ["x-forwarded-for", "x-forwarded-proto", "x-real-ip", "forwarded", "via"];
+import { claimedAddressesIn, isEncrypted, isProxied } from "@quorumfs/service/http";
+import type { ProxyFault, ProxyWarnings } from "./proxy-warnings.js";
 
 /** Works out each part only if a condition asks for it. */
 export class RequestOrigin implements Origin {
@@ -26,10 +24,15 @@ export class RequestOrigin implements Origin {
   }
 
   get address(): string | undefined {
-    this.#warnOfHiddenClient();
+    const [fault, peer] = [this.#proxyFault(), ipAddressIn(this.#peer)];
+    if (fault && peer !== undefined) this.#warnings?.warn(fault, peer);
     // Each proxy appends the address that it sees. What stands before the last of our own is the client's claim.
     const hops = [...this.#listed("x-forwarded-for"), this.#peer].map(ipAddressIn);
     return hops.findLast((hop, index) => index === 0 || !this.#isProxy(hop));
+  }
+
+  get claimedAddresses(): readonly string[] {
+    return this.#proxyFault() ? claimedAddressesIn(this.#request.headers) : [];
   }
 
   get isEncrypted(): boolean {
@@ -45,12 +48,12 @@ export class RequestOrigin implements Origin {
     return this.#request.headers["user-agent"];
   }
 
-  #warnOfHiddenClient(): void {
+  /** Set if the peer forwards the request, and is not known to name its client truthfully. */
+  #proxyFault(): ProxyFault | undefined {
     const { headers } = this.#request;
-    const peer = ipAddressIn(this.#peer);
-    if (peer === undefined || !proxyHeaders.some((name) => headers[name] !== undefined)) return;
-    if (!this.#isProxy(peer)) this.#warnings?.warn("untrusted", peer);
-    else if (headers["x-forwarded-for"] === undefined) this.#warnings?.warn("silent", peer);
+    if (!isProxied(headers)) return undefined;
+    if (!this.#isProxy(ipAddressIn(this.#peer))) return "untrusted";
+    return headers["x-forwarded-for"] === undefined ? "silent" : undefined;
   }
 
   #listed(header: string): string[] {

@@ -2,6 +2,7 @@
  * MinIO stores the key `/a//b` as `a/b`, so applications that write such keys must find them under that name after an
  * import. Buckets with the setting `leadingSlash` do the same. Keys are changed before access is decided.
  */
+import { isSlashDropped } from "@quorumfs/core";
 import type { Address } from "../http/address.js";
 import { decodePercent, type RequestHead } from "../http/request-head.js";
 import type { GatewayContext } from "../operations/call.js";
@@ -19,8 +20,7 @@ const sourceWithSlash = /^(?:\/|%2f)?((?:(?!%2f)[^/])+)(?:\/|%2f)((?:\/|%2f).*?)
 
 /** The key under which a bucket has the object that a client names. */
 export async function storedKey({ buckets, settings }: Buckets, bucket: string, key: string): Promise<string> {
-  // A key of nothing but slashes stays, or a request about an object would become one about its bucket.
-  const info = /^\/+[^/]/.test(key) ? buckets.find(bucket) : undefined;
+  const info = isSlashDropped(key) ? buckets.find(bucket) : undefined;
   return info && (await settings.of(info)).settings.leadingSlash ? key.replaceAll(/\/+/g, "/").slice(1) : key;
 }
 

@@ -306,7 +306,8 @@ export class RequestHandler {
     reports.keyUsed(name);
     state.adminCall.key = auditNameOf(authentication.identity);
     state.attempt &&= { ...state.attempt, key: state.adminCall.key };
-    const { address, isEncrypted: isSecure, userAgent, referer } = new RequestOrigin(request, this.#proxies);
+    const origin = new RequestOrigin(request, this.#proxies);
+    const { address, claimedAddresses, isEncrypted: isSecure, userAgent, referer } = origin;
     const readBody = async (bytesMax: number): Promise<Uint8Array> => {
       const body = openBody(request, head, authentication, { clock, bytesMax });
       if (exchange.expectsContinue) response.writeContinue();
@@ -316,7 +317,7 @@ export class RequestHandler {
       return content;
     };
     const { answerAdmin } = await import("../admin/admin-api.js");
-    const caller = { accessKey, sessionToken, address, isEncrypted: isSecure, userAgent, referer };
+    const caller = { accessKey, sessionToken, address, claimedAddresses, isEncrypted: isSecure, userAgent, referer };
     const { secretKey } = signer;
     const [sharer, signal] = [sharerOf(authentication.identity), signalOf(response)];
     return answerAdmin({ context, credentials, head, caller, secretKey, sharer, readBody, signal });

@@ -181,6 +181,21 @@ test.each(["SHA256", "SHA1", "CRC32C"] as const)("a presigned PUT stores any con
   expect(head).toHaveProperty(`Checksum${name}`, String(direct[`Checksum${name}`]));
 });
 
+test("a bucket that drops leading slashes never has a path that begins with one", async () => {
+  const { fs } = cluster;
+  await fs.buckets.create("slashes");
+  const setTo = (leadingSlash) => fs.buckets.setSettings("slashes", { leadingSlash });
+  await fs.put("slashes//a", "before");
+  await expect(setTo("drop")).rejects.toMatchObject({ code: "precondition_failed" });
+  await fs.delete("slashes//a");
+  await setTo("drop");
+  for (const content of ["small", sample(3_000_000, 1)])
+    await expect(fs.put("slashes//a", content)).rejects.toMatchObject({ code: "invalid_argument" });
+  await fs.put("slashes/a//b", "inner slashes stay");
+  await setTo(null);
+  await fs.put("slashes//a", "after");
+});
+
 describe("a Snowball upload", () => {
   const Metadata = { "snowball-auto-extract": "true" };
   const extract = (
@@ -238,6 +253,7 @@ describe("a Snowball upload", () => {
       ["InvalidRequest", good, { ObjectLockLegalHoldStatus: "ON" }],
       ["NotImplemented", tar("-c", "one", "two")],
       ["NotImplemented", Buffer.from("28b52ffd00", "hex")],
+      ["NotImplemented", Buffer.from("\xff\x06\0\0S2sTwO", "latin1")],
     ] as const;
     for (const [name, Body, more] of refusals) {
       await expect(extract(Body, { ...under("refused"), ...more })).rejects.toMatchObject({ name });

@@ -11,6 +11,7 @@ export { Fields, piecesOf, readJson } from "./body.js";
 export { isLoopback } from "./own-host.js";
 export { isEncrypted, allowsPlaintextDefault, type PlaintextRequest } from "./plaintext.js";
 export { parsePortOrOff } from "./port-setting.js";
+export { claimedAddressesIn, isProxied } from "./proxy-headers.js";
 export { Query } from "./query.js";
 export { Refusal } from "./refusal.js";
 export { httpStatusOf, sendError, sendJson } from "./replies.js";

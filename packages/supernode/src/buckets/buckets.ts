@@ -195,7 +195,7 @@ export class Buckets {
     if (state.bucket(name)) {
       throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} already exists` });
     }
-    requireRoomForBucket(state);
+    requireRoomForBucket(state, name, principal);
     const storePlan = request.store && planStore(state, layout, { name, change: request.store });
     const bucket: Bucket = {
       id: state.nextBucketId,

@@ -3,20 +3,30 @@
  * the status, which names a bucket again for each of its schemes. A bucket takes at most 220 bytes there, and each of
  * its storage classes 110.
  */
-import { QuorumError } from "@quorumfs/core";
+import { isInternalBucket, mayInCluster, type Principal, QuorumError } from "@quorumfs/core";
 import type { BucketStore } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 
 const bucketsMax = 10_000;
 const classesMax = 8000;
+/** Kept for operators and for the cluster's own buckets, since any user with `s3:CreateBucket` could take all. */
+const bucketsReserved = 100;
 
 /** DataNodes below this feature level keep 20 KiB for each bucket, and need calls for each quota. */
 const manyBuckets = { from: 1000, fileRules: 4 } as const;
 
 /** @throws QuorumError `resource_exhausted` */
-export function requireRoomForBucket({ buckets, members }: ClusterState): void {
+export function requireRoomForBucket(
+  { buckets, members }: ClusterState,
+  name: string,
+  creator: Principal | undefined,
+): void {
   if (buckets.length >= bucketsMax) {
     throw new QuorumError({ code: "resource_exhausted", message: `a cluster can have at most ${bucketsMax} buckets` });
+  }
+  if (buckets.length >= bucketsMax - bucketsReserved && !isInternalBucket(name) && !mayInCluster(creator, "operate")) {
+    const message = `the last ${bucketsReserved} of the cluster's ${bucketsMax} buckets are kept for operators, who can use quorumfs bucket create`;
+    throw new QuorumError({ code: "resource_exhausted", message });
   }
   const outdated = members.filter(({ fileRules, role }) => fileRules < manyBuckets.fileRules && role !== "lost");
   if (buckets.length < manyBuckets.from || outdated.length === 0) return;

@@ -9,8 +9,10 @@ import {
   type CancelSignal,
   compileBucketDocument,
   isOpenToAnonymous,
+  mayInCluster,
   noPolicy,
   type Policy,
+  type Principal,
   QuorumError,
 } from "@quorumfs/core";
 import type { Bucket } from "@quorumfs/proto";
@@ -19,6 +21,8 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 
 /** Every DataNode keeps all of them in memory, and stores them in one row. */
 const bytesMax = 16 * 1024 * 1024;
+/** Kept for operators, so that they can always close a bucket: fifty policies of the largest size. */
+const reserveBytes = 1024 * 1024;
 
 interface Entry {
   readonly document: AccessDocument;
@@ -61,12 +65,21 @@ export class BucketPolicies {
    *
    * @throws QuorumError `resource_exhausted`
    */
-  async store(bucket: Bucket, settings: BucketSettings, commit: () => Promise<void>): Promise<void> {
+  async store(
+    {
+      bucket,
+      settings,
+      by,
+    }: { readonly bucket: Bucket; readonly settings: BucketSettings; readonly by: Principal | undefined },
+    commit: () => Promise<void>,
+  ): Promise<void> {
     if (bucket.policy && !this.#entries.has(keyOf(bucket))) {
       const entry = entryOf(bucket, settings);
-      const others = [...this.#entries.values()].filter(({ document }) => document.name !== entry.document.name);
-      if ([...others, entry].reduce((bytes, { document }) => bytes + document.text.length, 0) > bytesMax) {
-        const message = "the policies of all buckets can have 16 MiB together; use named policies for groups instead";
+      const before = [...this.#entries.values()];
+      const bytes = bytesOf([...before.filter(({ document }) => document.name !== entry.document.name), entry]);
+      if (bytes > bytesOf(before) && bytes > bytesMax - (mayInCluster(by, "operate") ? 0 : reserveBytes)) {
+        const message =
+          "the policies of all buckets can have 16 MiB together, and the last MiB is kept for operators at the command line; use named policies for groups instead";
         throw new QuorumError({ code: "resource_exhausted", message });
       }
       this.#next = [keyOf(bucket), entry];
@@ -104,6 +117,10 @@ export class BucketPolicies {
     const isSame = before.length === documents.length && before.every((one, index) => one === documents[index]);
     if (!isSame) this.#access.bucketPolicies = documents;
   }
+}
+
+function bytesOf(entries: readonly Entry[]): number {
+  return entries.reduce((bytes, { document }) => bytes + document.text.length, 0);
 }
 
 function keyOf({ id, policy }: Bucket): string {

@@ -1,6 +1,6 @@
 /**
- * Versioning, Object Lock and the quota are fields of `Bucket`, because DataNodes need them. The other settings are
- * stored apart from the bucket, as JSON in `documents`.
+ * Versioning, Object Lock, the quota and `leadingSlash` are fields of `Bucket`, because DataNodes need them. The other
+ * settings are stored apart from the bucket, as JSON in `documents`.
  */
 import { type BucketSettings, invalidArgument } from "@quorumfs/core";
 import { type Bucket, Durability, RetentionMode, type StoredBucketSettings, Versioning } from "@quorumfs/proto";
@@ -30,14 +30,19 @@ export function withSettings(
     objectLock: objectLock && { defaultRetention: retention && { ...retention, mode: modeToWire[retention.mode] } },
     quotaBytes,
     full: quotaBytes === undefined ? undefined : before.full,
+    dropsLeadingSlash: documents.leadingSlash && true,
   };
   const stored = { bucketId: bucket.id, revision, documents: JSON.stringify(documents) };
   return { buckets: [bucket], settings: { ...stored, notificationCursors: new Map() } };
 }
 
 export function publishedSettings(bucket: Bucket): BucketSettings {
-  const { quotaBytes } = bucket;
-  return { ...versioningFromWire(bucket), ...(quotaBytes !== undefined && { quotaBytes }) };
+  const { quotaBytes, dropsLeadingSlash } = bucket;
+  return {
+    ...versioningFromWire(bucket),
+    ...(quotaBytes !== undefined && { quotaBytes }),
+    ...(dropsLeadingSlash && { leadingSlash: "drop" }),
+  };
 }
 
 const versioningToWire = { enabled: Versioning.VERSIONING_ENABLED, suspended: Versioning.VERSIONING_SUSPENDED };

@@ -151,7 +151,7 @@ export async function setSettings(
     const isPolicySame = hadPolicy && change.policy === undefined && change.publicAccessBlock === undefined;
     const newPolicy = () => ({ revision: next.settings.revision, denies: hasDeny(after.policy ?? "", name) });
     const changed = { ...next.buckets[0], policy: !hasPolicy ? undefined : isPolicySame ? bucket.policy : newPolicy() };
-    await policies.store(changed, after, () =>
+    await policies.store({ bucket: changed, settings: after, by: principal }, () =>
       requests.apply(
         { buckets: [changed], settings: { ...next.settings, notificationCursors }, ...(format && { format }) },
         requestId,
@@ -165,7 +165,8 @@ export async function setSettings(
   const touchesPolicy =
     (change.policy !== undefined || change.publicAccessBlock !== undefined) &&
     (hadPolicy || state.bucket(name)?.policy);
-  if (change.versioning || change.objectLock || change.quotaBytes !== undefined || (touchesPolicy && options.hasTls)) {
+  const limitsWrites = change.quotaBytes !== undefined || change.leadingSlash !== undefined;
+  if (change.versioning || change.objectLock || limitsWrites || (touchesPolicy && options.hasTls)) {
     await awaitDataNodes(name, options);
   }
   return settings;

@@ -104,6 +104,7 @@ function withSettingsOf(view: Cluster, bucket: Bucket): Bucket {
       quotaBytes: other.quotaBytes,
       full: other.full,
       policy: other.policy,
+      dropsLeadingSlash: other.dropsLeadingSlash,
     }),
     objectLock,
     versioning: objectLock ? Versioning.VERSIONING_ENABLED : (later.versioning ?? earlier.versioning),

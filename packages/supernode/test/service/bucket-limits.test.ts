@@ -1,6 +1,8 @@
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { AdminServiceService, Bucket, BucketStoreChange, GetStatusResponse } from "@quorumfs/proto";
 import { messageBytesMax } from "../../../rpc/src/adapters/limits.js";
+import { requireRoomForBucket } from "../../src/buckets/limits.js";
+import { BucketPolicies } from "../../src/buckets/policies.js";
 import { ControlStore } from "../../src/cluster/control-store.js";
 import { joinedRanges } from "../../src/cluster/lineage.js";
 import { Fixture } from "./fixture.js";
@@ -44,6 +46,7 @@ function largestBucket(index: number, classes: number): Bucket {
     versioning: 1,
     objectLock: { defaultRetention: { mode: 2, days: 36_500 } },
     full: true,
+    dropsLeadingSlash: true,
     quotaBytes: most,
     firstQuorums: { replicas: 3, read: 2, write: 2 },
     store: { afterMs: 365 * 86_400_000, classes: Array.from({ length: classes }, (_, at) => classOf(at + 1)) },
@@ -57,6 +60,30 @@ test("a cluster can have 10,000 buckets", async () => {
     code: "resource_exhausted",
     message: "a cluster can have at most 10000 buckets",
   });
+});
+
+test("the last 100 buckets are kept for operators and for the cluster itself", () => {
+  const create = (count: number, name: string, kind: string) => () =>
+    requireRoomForBucket({ buckets: plainBuckets(count), members: [] }, name, { kind });
+  expect(create(9900, "box", "gateway")).toThrow("kept for operators");
+  for (const allowed of [
+    create(9899, "box", "gateway"),
+    create(9900, ".s3-uploads", "gateway"),
+    create(9900, "box", "trusted"),
+  ])
+    expect(allowed).not.toThrow();
+});
+
+test("the last MiB for the policies of buckets is kept for operators, but any policy can shrink", async () => {
+  const policyOf = (length: number) => ({ policy: "x".repeat(length) });
+  const [first, second] = plainBuckets(2).map((bucket) => ({ ...bucket, policy: { revision: 1, denies: false } }));
+  const settingsOf = () => policyOf(15.5 * 1024 * 1024);
+  const policies = new BucketPolicies({ state: { buckets: [first] }, access: { bucketPolicies: [] }, settingsOf });
+  const store = (bucket, kind, length) =>
+    policies.store({ bucket, settings: policyOf(length), by: { kind } }, async () => {});
+  await expect(store(second, "gateway", 100)).rejects.toThrow("kept for operators");
+  await store(second, "trusted", 100);
+  await store({ ...first, policy: { revision: 2 } }, "gateway", 15.4 * 1024 * 1024);
 });
 
 test("more than 1,000 buckets are refused until all DataNodes are upgraded", async () => {

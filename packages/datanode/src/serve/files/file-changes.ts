@@ -4,6 +4,8 @@ import {
   chunkRangesOf,
   hasBlock,
   inlineBytesMax,
+  invalidArgument,
+  isSlashDropped,
   type Manifest,
   noop,
   QuorumError,
@@ -65,6 +67,9 @@ export class FileChanges {
     };
     if (intent.kind === "delete") return mutate(request, finish);
     if (bucket.full) return largePuts.refuseUnlessApplied(request, quotaError(bucket.name), finish);
+    if (bucket.dropsLeadingSlash && isSlashDropped(path)) {
+      return largePuts.refuseUnlessApplied(request, leadingSlashError(bucket.name), finish);
+    }
     if (chunks.isFull) {
       finish(nearlyFull(), undefined);
       return noop;
@@ -117,6 +122,13 @@ export interface FileChangesOptions {
   readonly notices: KeepNotices;
   readonly replica: Pick<LocalReplica, "manifestOf">;
   readonly chunks: Pick<ChunkStore, "isFull">;
+}
+
+/** S3 clients would list the file `/a`, and their delete of it would remove `a`. */
+function leadingSlashError(bucket: string): QuorumError {
+  return invalidArgument(
+    `a path in bucket ${bucket} cannot begin with a slash, since S3 requests drop it there; leave it out, or run: quorumfs bucket set ${bucket} --leading-slash keep`,
+  );
 }
 
 // The retry delay suggested to clients. Freeing space takes seconds at best.

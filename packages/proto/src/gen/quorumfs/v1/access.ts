@@ -288,7 +288,11 @@ export interface AdminCaller {
   address?: string | undefined;
   isEncrypted: boolean;
   userAgent?: string | undefined;
-  referer?: string | undefined;
+  referer?:
+    | string
+    | undefined;
+  /** The clients that `address` says it forwards for, without being trusted. An empty text is one that it does not name. */
+  claimedAddresses: string[];
 }
 
 export interface AdministerResponse {
@@ -2897,6 +2901,7 @@ function createBaseAdminCaller(): AdminCaller {
     isEncrypted: false,
     userAgent: undefined,
     referer: undefined,
+    claimedAddresses: [],
   };
 }
 
@@ -2919,6 +2924,9 @@ export const AdminCaller: MessageFns<AdminCaller> = {
     }
     if (message.referer !== undefined) {
       writer.uint32(50).string(message.referer);
+    }
+    for (const v of message.claimedAddresses) {
+      writer.uint32(58).string(v!);
     }
     return writer;
   },
@@ -2984,6 +2992,14 @@ export const AdminCaller: MessageFns<AdminCaller> = {
             message.referer = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.claimedAddresses.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3007,6 +3023,7 @@ export const AdminCaller: MessageFns<AdminCaller> = {
     message.isEncrypted = object.isEncrypted ?? false;
     message.userAgent = object.userAgent ?? undefined;
     message.referer = object.referer ?? undefined;
+    message.claimedAddresses = object.claimedAddresses?.map((e) => e) || [];
     return message;
   },
 };

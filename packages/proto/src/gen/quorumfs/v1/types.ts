@@ -276,7 +276,11 @@ export interface Bucket {
     | BucketStore
     | undefined;
   /** Absent if the bucket has no policy, or one that an earlier release has saved, which only gateways enforce. */
-  policy?: BucketPolicyState | undefined;
+  policy?:
+    | BucketPolicyState
+    | undefined;
+  /** Gateways take the key `/a` for `a`, so DataNodes refuse to put a file at such a path. */
+  dropsLeadingSlash?: boolean | undefined;
 }
 
 export interface BucketPolicyState {
@@ -1017,6 +1021,7 @@ function createBaseBucket(): Bucket {
     firstQuorums: undefined,
     store: undefined,
     policy: undefined,
+    dropsLeadingSlash: undefined,
   };
 }
 
@@ -1072,6 +1077,9 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.policy !== undefined) {
       BucketPolicyState.encode(message.policy, writer.uint32(138).fork()).join();
+    }
+    if (message.dropsLeadingSlash !== undefined) {
+      writer.uint32(144).bool(message.dropsLeadingSlash);
     }
     return writer;
   },
@@ -1225,6 +1233,14 @@ export const Bucket: MessageFns<Bucket> = {
             message.policy = BucketPolicyState.decode(reader, reader.uint32());
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.dropsLeadingSlash = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1269,6 +1285,7 @@ export const Bucket: MessageFns<Bucket> = {
     message.policy = (object.policy !== undefined && object.policy !== null)
       ? BucketPolicyState.fromPartial(object.policy)
       : undefined;
+    message.dropsLeadingSlash = object.dropsLeadingSlash ?? undefined;
     return message;
   },
 };
