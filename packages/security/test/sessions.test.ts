@@ -104,3 +104,15 @@ test.each([[{ groups: ["lost"] }], [{ policies: ["lost"] }]])(
     expect(mayRead(issue(app), "box")).toBe(false);
   },
 );
+
+test("the policy of a session of MinIO's root user allows only what it allows in MinIO too", () => {
+  const root = keyOf("root", { rules: app.rules });
+  install(app, root);
+  const policy = JSON.stringify({ Statement: { Effect: "Allow", Action: "s3:*", NotResource: "arn:aws:s3:::box/*" } });
+  const outcomeFor = (user) => {
+    const { sessionIdentity } = find(issue(user, { policy }));
+    return decide({ identity: sessionIdentity, request: { action: "s3:ListBucket", bucket: "box", path: "" } }, [])
+      .outcome;
+  };
+  expect([app, root].map(outcomeFor)).toEqual(["allowed", "limited"]);
+});

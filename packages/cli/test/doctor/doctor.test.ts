@@ -18,6 +18,7 @@ import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
 
 const gib = 1024 ** 3;
 const nowMs = 1_000_000_000;
+const allButPayroll = { Effect: "Allow", Action: "s3:*", NotResource: "arn:aws:s3:::payroll/*" };
 
 const sync: SyncInfo = {
   state: "in_sync",
@@ -282,6 +283,13 @@ describe("doctor: checks", () => {
       "tls",
       "warning",
       /a client at 10\.0\.0\.7 does not use TLS yet/,
+    ],
+    [
+      "a policy that may be from MinIO, and is more open here",
+      { facts: { policies: [{ title: "policy old", text: JSON.stringify({ Statement: allButPayroll }) }] } },
+      "policies",
+      "warning",
+      /than they would in MinIO: policy old$/,
     ],
     ["plaintext not used any more", { status: { tls: "optional" } }, "tls", "warning", /nobody uses it/],
     [

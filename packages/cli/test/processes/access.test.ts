@@ -78,6 +78,12 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
 });
 
+test("doctor names a policy that 0.3.0 may have stored for mc, if it is more open than in MinIO", async () => {
+  await output("policy set old -", policyOf({ Effect: "Allow", Action: "s3:*", NotResource: "arn:aws:s3:::docs/*" }));
+  expect((await admin("doctor --no-disk")).out).toContain("than they would in MinIO: policy old");
+  await cluster.admin.access.deletePolicy("old");
+});
+
 test("a user gets rights from groups and policies, and access check names the statement that decides", async () => {
   const outside = { NotIpAddress: { "aws:SourceIp": "10.0.0.0/8" } };
   const office = policyOf({ Sid: "Office", Effect: "Deny", Action: "s3:*", Resource: "*", Condition: outside });

@@ -2,14 +2,21 @@
  * Turns another store's policies into ones that allow no more here. An Allow that we cannot enforce is left out as a
  * whole, which only takes rights away. A Deny is never left out: in its place, everything is refused.
  */
-import { compilePolicy, fromMinioPolicy, invalidArgument, isBasicPolicy, isRecord } from "@quorumfs/core";
+import {
+  cappedBucketPolicy,
+  compilePolicy,
+  fromMinioPolicy,
+  invalidArgument,
+  isBasicPolicy,
+  isRecord,
+} from "@quorumfs/core";
 import { reasonOf, type Say } from "./remark.js";
 
 type Statement = Readonly<Record<string, unknown>>;
 
 const title = "the policy";
 const proxyRemark =
-  "the policy depends on aws:SourceIp; behind a proxy, start the gateways with --trusted-proxy, or every client has the proxy's address";
+  "the policy depends on aws:SourceIp; behind a proxy, start the gateways with --trusted-proxy, or it must hold for the proxy's address too";
 const refusal = { Sid: "NotImported", Effect: "Deny", Action: "*", Resource: "*" };
 
 /** For a user, a group or a service account. */
@@ -63,7 +70,7 @@ export function bucketPolicyOf(text: string, bucket: string, say: Say): string |
 
 /**
  * MinIO applies a bucket's policy only to callers without a key, so each statement gets that condition. A policy that
- * just makes files public stays as it is, because `mc anonymous set none` does not remove statements with a condition.
+ * just makes files public gets none, because `mc anonymous set none` does not remove statements with a condition.
  *
  * @returns undefined if callers without a key are to be refused everything
  */
@@ -77,7 +84,9 @@ export function minioBucketPolicyOf(text: string, bucket: string, say: Say): str
     const statements = enforceable(forEverybody, (one) => check([one]), say);
     if (statements.length === 0) return undefined;
     const isPlain = isBasicPolicy(policyOf(statements), bucket);
-    const policy = isPlain ? policyOf(statements) : fromMinioPolicy(policyOf(statements.map(onlyWithoutKey)), bucket);
+    const policy = isPlain
+      ? cappedBucketPolicy(policyOf(statements))
+      : fromMinioPolicy(policyOf(statements.map(onlyWithoutKey)), bucket);
     compilePolicy(policy, { title, bucket });
     if (isPlain) say("what its policy allows without a key is allowed with any key too, but not on older versions");
     return policy;

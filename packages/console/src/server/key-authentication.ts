@@ -13,13 +13,14 @@ import {
   type Clock,
   type KeyPair,
   type Log,
+  claimsPrefix,
   plaintextSuffix,
   QuorumError,
   type Random,
   Semaphore,
   type Sharer,
 } from "@quorumfs/core";
-import { type Fields, isEncrypted, Refusal } from "@quorumfs/service/http";
+import { claimedAddressesIn, type Fields, isEncrypted, Refusal } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
 import { newCookie, readCookie } from "./cookie.js";
@@ -261,12 +262,15 @@ class CookieSession {
 }
 
 /**
- * The browser's address, and whether it uses TLS, as the cluster is told. Never from a header, which the browser's user
- * could choose. A socket that is closed already has no address.
+ * The browser's address, and whether it uses TLS, as the cluster is told. The browser's user could choose the headers,
+ * so the addresses in those can only take rights away. A socket that is closed already has no address.
  */
 function addressOf(request: IncomingMessage): string | undefined {
   const { remoteAddress } = request.socket;
-  return remoteAddress === undefined || isEncrypted(request) ? remoteAddress : remoteAddress + plaintextSuffix;
+  if (remoteAddress === undefined) return undefined;
+  const claims = claimedAddressesIn(request.headers);
+  const address = claims.length > 0 ? remoteAddress + claimsPrefix + claims.join(",") : remoteAddress;
+  return isEncrypted(request) ? address : address + plaintextSuffix;
 }
 
 /**

@@ -68,6 +68,12 @@ test("a condition on the address must hold for the browser, for its cookie elsew
   await until("the DataNode knows the key", async () => (await upload()) === 200);
   expect(await upload(elsewhere)).toBe(403);
   expect(await upload()).toBe(200);
+  const uploadFor = async (client: string) => {
+    const headers = { ...send.cookieHeader(), "Content-Type": "application/json", "X-Forwarded-For": client };
+    return (await ask(cluster.url, "/api/files/content?bucket=office&path=a", { method: "PUT", headers, body: "x" }))
+      .status;
+  };
+  expect([await uploadFor("127.0.0.1"), await uploadFor("192.0.2.1")]).toEqual([200, 403]);
 
   const workload = async (from?: string) => {
     await send("POST /api/workload", { mode: "balanced", operations: 20, files: 2, bucket: "office" }, from);

@@ -3,6 +3,7 @@
  * lookup. That leaves out keys about stored objects, such as `s3:ExistingObjectTag`.
  */
 import { parseS3Tags } from "../content/s3-facts.js";
+import { isLocalAddress } from "./ip-range.js";
 import { type Identity, principalsOf, type Question, type RequestFacts } from "./question.js";
 
 export interface ConditionKey {
@@ -78,13 +79,25 @@ export function conditionKeyNamed(text: string): ConditionKey | undefined {
     return { name: tagKeyPrefix + tag, type: "string", valueOf, otherValuesOf };
   }
   const found = keys.find(([name]) => name.toLowerCase() === text.toLowerCase());
-  return found && { name: found[0], type: found[1], valueOf: found[2] };
+  const key = found && { name: found[0], type: found[1], valueOf: found[2] };
+  return key?.type === "address" ? { ...key, otherValuesOf: clientsOfLocalProxy } : key;
+}
+
+/**
+ * A proxy in an allowed network must not pass its address on to everybody. A public address is left alone: that is an
+ * office's own proxy or a CDN, which a policy written for AWS names on purpose.
+ */
+function clientsOfLocalProxy({ origin }: Question): readonly string[] {
+  const { claimedAddresses = [] } = origin;
+  return claimedAddresses.length > 0 && isLocalAddress(origin.address ?? "") ? claimedAddresses : [];
 }
 
 /** In MinIO, some keys are empty instead of missing, and a service account or a session counts as a role. */
 export function keyInMinio(key: ConditionKey): ConditionKey {
   if (["aws:Referer", "aws:UserAgent", "s3:VersionId"].includes(key.name))
     return { ...key, valueOf: (question) => key.valueOf(question) ?? "" };
+  // MinIO goes by what any proxy says.
+  if (key.type === "address") return { ...key, otherValuesOf: ({ origin }) => origin.claimedAddresses ?? [] };
   if (key.name !== "aws:PrincipalType") return key;
   const isDerived = (identity: Identity) =>
     identity.kind === "key" &&

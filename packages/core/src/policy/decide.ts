@@ -9,7 +9,7 @@ import { type AccessRule, isAllowedInCluster, isBucketVisible } from "../access/
 import { isInternalBucket } from "../file/bucket-name.js";
 import { isValidPrefix } from "../file/path.js";
 import { type Action, actionNeeds, actions, scopeOf } from "./actions.js";
-import type { Identity, Policy, Question, Statement } from "./question.js";
+import type { ActionRequest, Identity, Policy, Question, Statement } from "./question.js";
 import { rightsOf, rulesAllow, rulesStatement } from "./shorthands.js";
 
 type Source = Pick<Statement, "source" | "text">;
@@ -86,6 +86,27 @@ export function hasBusinessIn(identity: Identity, bucket: string, bucketPolicy: 
   const reaches = (policy: Policy): boolean =>
     !isInternalBucket(bucket) && policy.some((one) => one.effect === "Allow" && one.reach(identity, bucket));
   return limits.every(reaches) && (isBucketVisible(rules, bucket) || policies.some(reaches) || reaches(bucketPolicy));
+}
+
+/** Whether any of the caller's own statements has MinIO's meaning. */
+export function isUserOfMinio({ policies = [], limits = [] }: Identity): boolean {
+  return [...policies, ...limits].some((policy) => policy.some(({ isOfMinio }) => isOfMinio));
+}
+
+/**
+ * Tells which buckets S3 lists to a caller without `s3:ListAllMyBuckets`. Some right in a bucket is enough, but MinIO's
+ * statements must allow to list its top folder, or to ask for its location.
+ */
+export function listedBuckets(caller: Omit<Question, "request">): (bucket: string) => boolean {
+  const { identity } = caller;
+  const ofAws = (policies: readonly Policy[] = []) => policies.map((all) => all.filter(({ isOfMinio }) => !isOfMinio));
+  const withoutMinio = { ...identity, policies: ofAws(identity.policies), limits: ofAws(identity.limits) };
+  const allows = (request: ActionRequest) => decide({ ...caller, request }, noPolicy).outcome === "allowed";
+  return (bucket) =>
+    hasBusinessIn(withoutMinio, bucket, noPolicy) ||
+    (hasBusinessIn(identity, bucket, noPolicy) &&
+      (allows({ action: "s3:ListBucket", bucket, path: "", facts: { delimiter: "/" } }) ||
+        allows({ action: "s3:GetBucketLocation", bucket })));
 }
 
 export interface BucketReach {

@@ -25,6 +25,17 @@ export function isInRange(address: IpRange, { width, prefixBits, value }: IpRang
   return address.width === width && address.value >> shift === value >> shift;
 }
 
+const localRanges =
+  "10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.168.0.0/16 ::1 fc00::/7 fe80::/10"
+    .split(" ")
+    .flatMap((range) => parseIpRange(range) ?? []);
+
+/** Whether this address is one that the internet does not route. */
+export function isLocalAddress(text: string): boolean {
+  const address = parseIpRange(text);
+  return address !== undefined && localRanges.some((range) => isInRange(address, range));
+}
+
 /** The IP address in `ADDRESS`, `ADDRESS:PORT` or `[ADDRESS]:PORT`; undefined if there is none. */
 export function ipAddressIn(text: string): string | undefined {
   const [, bracketed, withPort] = /^(?:\[(.*)\](?::\d+)?|([\d.]+):\d+)$/.exec(text) ?? [];

@@ -13,6 +13,11 @@ import type { ActionRequest } from "./question.js";
 export const minioSid = "FromMinIO";
 /** The Sid of the statements that spell out a part of that meaning for release 0.3.0. */
 export const twinSid = "AsInMinIO";
+/**
+ * A bucket's policy whose Id begins with this allows everybody only what it also allows in MinIO. MinIO's meaning alone
+ * would open older versions to the public, and lift each Deny from callers with a key.
+ */
+export const cappedId = "AlsoInMinIO";
 
 /** MinIO decides these by another action. */
 const decidedBy: { readonly [Name in Action]?: Action } = {

@@ -2,8 +2,9 @@
 import { isRecord } from "../access/document-checks.js";
 import { invalidArgument } from "../errors/invalid-argument.js";
 import { type Action, actionOnVersion, actions, scopeOf } from "./actions.js";
-import { minioSid, twinSid } from "./minio-meaning.js";
+import { cappedId, minioSid, twinSid } from "./minio-meaning.js";
 import { compilePolicy, policyLengthMax } from "./policy.js";
+import type { Question } from "./question.js";
 
 type Statement = Readonly<Record<string, unknown>>;
 
@@ -58,6 +59,69 @@ export function fromMinioPolicy(given: string, bucket?: string): string {
 export function toMinioPolicy(text: string): { readonly Statement: readonly object[] } {
   const { document, statements } = unmarked(text);
   return { ...document, Statement: statements };
+}
+
+/** Gives a bucket's policy the Id that keeps it within what MinIO allows. The rest of its text stays as it is. */
+export function cappedBucketPolicy(given: string): string {
+  const text = uncappedBucketPolicy(given);
+  const id = /"I[dD]"\s*:\s*"/;
+  return id.test(text) ? text.replace(id, `$&${cappedId}-`) : text.replace("{", `{"Id":"${cappedId}",`);
+}
+
+/** Undoes {@link cappedBucketPolicy}. */
+export function uncappedBucketPolicy(text: string): string {
+  return text.replace(`{"Id":"${cappedId}",`, "{").replace(new RegExp(`("I[dD]"\\s*:\\s*")${cappedId}-`), "$1");
+}
+
+/** The actions in which the two meanings differ most. */
+const probedActions: readonly Action[] = [
+  "s3:ListBucket",
+  "s3:ListBucketVersions",
+  "s3:PutBucketPolicy",
+  "s3:PutLifecycleConfiguration",
+  "s3:GetObject",
+  "s3:GetObjectVersion",
+  "s3:DeleteObjectVersion",
+];
+
+/**
+ * Release 0.3.0 left no mark on a policy from MinIO's users unless it needed twins. This tells whether a user's policy
+ * looks like one of those, and allows something here that it would refuse in MinIO.
+ */
+export function mayLackMinioMeaning(text: string): boolean {
+  try {
+    if (compilePolicy(text, { title: "the policy" }).some(({ isOfMinio }) => isOfMinio)) return false;
+    const { statements } = parse(text);
+    return statements.every((statement) => twinsOf(statement).length === 0) && statements.some(isStricterInMinio);
+  } catch {
+    // A policy that cannot be read refuses everything.
+    return false;
+  }
+}
+
+/** Tries the statement on a bucket and an object that each of its resources names. */
+function isStricterInMinio({ Condition: _, ...statement }: Statement): boolean {
+  const text = JSON.stringify({ Statement: statement });
+  const [[here], [there]] = [compilePolicy(text, { title: "" }), compilePolicy(text, { title: "", meaning: "minio" })];
+  const [more, less] = statement["Effect"] === "Deny" ? [there, here] : [here, there];
+  const caller = { kind: "key", name: "x", rules: [] } as const;
+  const resources = [statement["Resource"] ?? statement["NotResource"] ?? []].flat().map(String);
+  return resources.some((resource) => {
+    const [bucket, ...path] = resource
+      .replace("arn:aws:s3:::", "")
+      .replaceAll(/[*?]|\$\{.*?\}/g, "x")
+      .split("/");
+    return probedActions.some((action) => {
+      const request = { action, bucket, path: path.join("/") || "x" };
+      const question: Question = {
+        identity: caller,
+        request,
+        origin: { address: undefined, isEncrypted: true },
+        wallMs: 0,
+      };
+      return more?.applies(question) && !less?.applies(question);
+    });
+  });
 }
 
 function unmarked(text: string) {

@@ -16,6 +16,7 @@ import { variableOf } from "./condition-keys.js";
 import { type Condition, parseConditions, patternAt } from "./conditions.js";
 import {
   aclCallInMinio,
+  cappedId,
   isAboutInMinio,
   minioSid,
   type ResourceTest,
@@ -24,7 +25,16 @@ import {
 } from "./minio-meaning.js";
 import { Pattern, type Variables } from "./pattern.js";
 import { Place } from "./place.js";
-import { type Identity, type Policy, principalsOf, type Question, type Reach, type Statement } from "./question.js";
+import {
+  type Identity,
+  type PartOfRead,
+  partsOfRead,
+  type Policy,
+  principalsOf,
+  type Question,
+  type Reach,
+  type Statement,
+} from "./question.js";
 
 /** S3's limit for a bucket's policy. */
 export const policyLengthMax = 20 * 1024;
@@ -38,6 +48,8 @@ export interface PolicyOwner {
   readonly title: string;
   /** Set for the policy of a bucket, whose statements name principals. */
   readonly bucket?: string | undefined;
+  /** For a text without marks. `capped` follows AWS, but allows only what it also allows in MinIO. */
+  readonly meaning?: "minio" | "capped" | undefined;
 }
 
 /** @throws QuorumError `invalid_argument`, with the place of the mistake */
@@ -56,13 +68,17 @@ export function compilePolicy(text: string, owner: PolicyOwner): Policy {
   const isMarked = (sid: string) => sid.startsWith(minioSid);
   const hasMarks = sids.some(isMarked);
   // Release 0.3.0 marked nothing but the twins.
-  const isAllOfMinio = owner.bucket === undefined && sids.includes(twinSid) && !hasMarks;
+  const isAllOfMinio = owner.meaning === "minio" || (owner.bucket === undefined && sids.includes(twinSid) && !hasMarks);
+  const id = (fields.get("Id") ?? fields.get("ID"))?.value;
+  const isCapped = owner.meaning === "capped" || (typeof id === "string" && id.startsWith(cappedId));
+  const cap = isCapped && !isAllOfMinio ? compilePolicy(text, { ...owner, meaning: "minio" }) : undefined;
   return statements.items().flatMap((place, index) => {
     const sid = sidOf(place);
     const isTwin = sid === twinSid && (isAllOfMinio || hasMarks);
     const statement = new PolicyStatement(place, index, {
       ...owner,
       isOfMinio: isAllOfMinio || isTwin || isMarked(sid),
+      cap,
     });
     // A twin may allow more than the statement that it stands beside. A Deny is never left out.
     return isTwin && statement.effect === "Allow" ? [] : statement;
@@ -140,8 +156,12 @@ class PolicyStatement implements Statement {
   readonly text: string;
   readonly isPublic: boolean;
   readonly makesOperator: boolean;
-  /** Set if it has MinIO's meaning: the actions that it names without a wildcard. */
-  readonly #spelledForMinio: readonly Action[] | undefined;
+  readonly isOfMinio: boolean;
+  /** Set if it allows only what this policy allows too. */
+  readonly #cap: Policy | undefined;
+  readonly #partsInMinio: readonly PartOfRead[] = [];
+  /** The actions that it names without a wildcard. */
+  readonly #spelledForMinio: readonly Action[] = [];
   /** What follows the name of a bucket when the bucket itself is matched. */
   readonly #bucketSuffix: string;
   /** The resources that can name an object. */
@@ -154,7 +174,7 @@ class PolicyStatement implements Statement {
   constructor(
     place: Place,
     index: number,
-    { title, bucket, isOfMinio }: PolicyOwner & { readonly isOfMinio: boolean },
+    { title, bucket, isOfMinio, cap }: PolicyOwner & { readonly isOfMinio: boolean; readonly cap: Policy | undefined },
   ) {
     const names = ["Sid", "Effect", "Action", "NotAction", "Resource", "NotResource", "Condition"];
     const fields = place.fields(bucket === undefined ? names : [...names, "Principal", "NotPrincipal"]);
@@ -210,7 +230,10 @@ class PolicyStatement implements Statement {
         (scopeOf(action) === "cluster" ? this.#actions.has(action) || administrative.length > 0 : covers(action));
       this.#actions = new Set(actions.filter((action) => isAboutInMinio(action, written) && coversInMinio(action)));
       this.#spelledForMinio = spelled;
+      const matchers = items.map(actionMatcher);
+      this.#partsInMinio = partsOfRead.filter((part) => matchers.some((matches) => matches(part)) !== named.isNegated);
     }
+    this.isOfMinio = isOfMinio;
     this.makesOperator = effect === "Allow" && this.#actions.has("quorumfs:Operate");
     const condition = fields.get("Condition");
     this.#conditions = condition ? parseConditions(condition, isOfMinio) : [];
@@ -219,6 +242,8 @@ class PolicyStatement implements Statement {
     this.text = JSON.stringify(place.value);
     const isForEverybody = effect === "Allow" && this.#principals?.items.includes("*") === true;
     this.isPublic = isForEverybody && !this.#conditions.some(({ selectsCallers }) => selectsCallers);
+    // MinIO ignores a bucket's statements for named users, so those were not written for it.
+    this.#cap = isForEverybody || (effect === "Allow" && bucket === undefined) ? cap : undefined;
   }
 
   /** Whether the resources can name what the action is about. */
@@ -248,15 +273,27 @@ class PolicyStatement implements Statement {
   }
 
   applies(question: Question): boolean {
+    if (!(this.isOfMinio ? this.#appliesInMinio(question) : this.#applies(question))) return false;
+    const effects = this.#cap?.filter((statement) => statement.applies(question)).map(({ effect }) => effect);
+    return effects === undefined || (effects.length > 0 && !effects.includes("Deny"));
+  }
+
+  #appliesInMinio(question: Question): boolean {
     const { request } = question;
-    if (!request.isAclCall || !this.#spelledForMinio) return this.#applies(question);
+    if (request.partInMinio) return this.#partsInMinio.includes(request.partInMinio) && this.#fits(question);
+    if (request.isHeadBucket) return this.#applies({ ...question, request: { ...request, isPartial: false } });
+    if (!request.isAclCall) return this.#applies(question);
     const counts = this.effect === "Deny" || this.#spelledForMinio.some((action) => action.endsWith("Acl"));
     return (counts && this.#applies(question)) || this.#applies({ ...question, request: aclCallInMinio(request) });
   }
 
   #applies(question: Question): boolean {
-    const { identity, request } = question;
-    if (!this.#actions.has(request.action) || !this.#names(identity) || !this.#coversResource(question)) return false;
+    return this.#actions.has(question.request.action) && this.#fits(question);
+  }
+
+  /** Whether all but the action matches. */
+  #fits(question: Question): boolean {
+    if (!this.#names(question.identity) || !this.#coversResource(question)) return false;
     return this.#conditions.every((condition) => condition.holds(question, this.effect) ?? this.effect === "Allow");
   }
 
@@ -317,9 +354,13 @@ function parsePrincipals(place: Place): string[] {
   });
 }
 
+function actionMatcher({ text }: Place): (name: string) => boolean {
+  const pattern = Pattern.parse(text.toLowerCase(), { hasWildcards: true });
+  return (name) => pattern.matches(name.toLowerCase()) === true;
+}
+
 function parseAction(place: Place, { effect, bucket }: { effect: string; bucket: string | undefined }): Action[] {
-  const pattern = Pattern.parse(place.text.toLowerCase(), { hasWildcards: true });
-  const isNamed = (name: string): boolean => pattern.matches(name.toLowerCase()) === true;
+  const isNamed = actionMatcher(place);
   const named = actions.filter(isNamed);
   const isAboutCluster = named.length > 0 ? named.every((one) => scopeOf(one) === "cluster") : isAdminItem(place);
   if (bucket !== undefined && isAboutCluster) {

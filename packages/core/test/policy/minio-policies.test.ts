@@ -1,6 +1,14 @@
 import { expect, test } from "@jest/globals";
-import { compilePolicy, fromMinioPolicy, minioPolicies, toMinioPolicy } from "../../src/index.js";
-import { allow, arn, ask, bucketPolicy, deny, textOf, user } from "./ask.js";
+import {
+  cappedBucketPolicy,
+  compilePolicy,
+  fromMinioPolicy,
+  mayLackMinioMeaning,
+  minioPolicies,
+  toMinioPolicy,
+  uncappedBucketPolicy,
+} from "../../src/index.js";
+import { allow, anonymous, arn, ask, bucketPolicy, deny, textOf, user } from "./ask.js";
 
 const userWith = (...texts: string[]) =>
   user({ policies: texts.map((text) => compilePolicy(fromMinioPolicy(text), { title: "p" })) });
@@ -82,4 +90,57 @@ test("a long policy does without the statements for 0.3.0 that allow, or is refu
     );
   expect(ask(userWith(textWith(allow)), "s3:GetObjectVersion", "b109/a").outcome).toBe("allowed");
   expect(() => fromMinioPolicy(textWith(deny))).toThrow("split it");
+});
+
+test.each([
+  ["10.0.0.1", ["10.0.0.2"], [true, true]],
+  ["10.0.0.1", ["10.0.0.2", "198.51.100.1"], [false, false]],
+  ["10.0.0.1", [""], [false, false]],
+  ["192.0.2.1", ["192.168.0.2"], [true, false]],
+  ["198.51.100.1", ["10.0.0.2"], [false, false]],
+])(
+  "a proxy at %s that names %j is admitted in AWS's and MinIO's meaning: %j",
+  (address, claimedAddresses, admitted) => {
+    const office = { "aws:SourceIp": ["10.0.0.0/8", "192.0.2.0/24"] };
+    const allowing = textOf(allow("s3:*", "*", { Condition: { IpAddress: office } }));
+    const denying = textOf(allow("s3:*", "*"), deny("s3:*", "*", { Condition: { NotIpAddress: office } }));
+    for (const text of [allowing, denying]) {
+      const callers = [user({ policies: [compilePolicy(text, { title: "p" })] }), userWith(text)];
+      const decisions = callers.map((one) =>
+        ask(one, "s3:GetObject", "box/a", { origin: { address, claimedAddresses } }),
+      );
+      expect(decisions.map(({ outcome }) => outcome === "allowed")).toEqual(admitted);
+    }
+  },
+);
+
+test.each([{}, { Id: "one" }, { ID: "one" }])("a capped policy with %j opens only what both stores open", (id) => {
+  const Statement = [
+    allow("s3:GetObject", arn("box/*"), { Principal: "*" }),
+    allow("s3:GetObject", arn("box/*"), { Principal: { AWS: "app" } }),
+    deny("s3:GetObjectVersion", arn("box/secret"), { Principal: "*" }),
+  ];
+  const given = JSON.stringify({ ...id, Statement }, undefined, 2);
+  const text = cappedBucketPolicy(given);
+  expect([uncappedBucketPolicy(text), cappedBucketPolicy(text)]).toEqual([given, text]);
+  const bucket = compilePolicy(text, { title: "the bucket", bucket: "box" });
+  const may = (who, action, path) => ask(who, action, `box/${path}`, { bucket }).outcome === "allowed";
+  expect([may(anonymous, "s3:GetObject", "a"), may(user(), "s3:GetObject", "secret")]).toEqual([true, true]);
+  expect([may(anonymous, "s3:GetObjectVersion", "a"), may(anonymous, "s3:GetObject", "secret")]).toEqual([
+    false,
+    false,
+  ]);
+});
+
+test.each([
+  [allow("s3:*", undefined, { NotResource: arn("payroll/*") }), true],
+  [deny("s3:GetObjectVersion", arn("payroll/*")), true],
+  [deny("s3:*", arn("payroll/")), true],
+  [allow("s3:*", undefined, { NotResource: [arn("payroll"), arn("payroll/*")] }), false],
+  [deny("s3:*", [arn("payroll"), arn("payroll/*")]), false],
+  // Release 0.3.0 would have given this a twin.
+  [deny("s3:GetObject", arn("payroll/*")), false],
+])("a policy with %j may lack MinIO's meaning: %s", (statement, mayLack) => {
+  const text = textOf(allow("s3:*", "*"), statement);
+  expect([text, fromMinioPolicy(text)].map(mayLackMinioMeaning)).toEqual([mayLack, false]);
 });

@@ -20,6 +20,7 @@ import {
   checkSuperNode,
   checkVersions,
 } from "./check-members.js";
+import { checkPolicies } from "./check-policies.js";
 import { checkQuarantine } from "./check-quarantine.js";
 import { checkShards } from "./check-shards.js";
 import { checkTls } from "./check-tls.js";
@@ -47,6 +48,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   load: checkLoad,
   files: checkFileDescriptors,
   tls: checkTls,
+  policies: checkPolicies,
   versions: checkVersions,
   nodejs: checkRuntime,
   events: checkEvents,

@@ -33,6 +33,8 @@ export interface Facts {
   readonly disks: readonly NodeDisk[] | undefined;
   /** Callers from the last few minutes; known only while TLS is optional. */
   readonly plaintextCallers: readonly PlaintextCallerInfo[];
+  /** The named policies, and those of service accounts. */
+  readonly policies?: readonly { readonly title: string; readonly text: string }[];
   /** Errors of the last hour, newest first. */
   readonly errors: readonly ClusterEvent[];
 }
@@ -114,6 +116,7 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
     processes,
     disks,
     plaintextCallers,
+    policies: status.tls === "off" ? [] : await track("policies", () => policiesOf(cluster, call)),
     errors: recentErrors,
   };
 }
@@ -133,9 +136,27 @@ export async function gatewaysOf(cluster: QuorumFs, call: OperationOptions): Pro
   try {
     return await cluster.gateways.list(call);
   } catch (thrown) {
-    if (["internal", "precondition_failed", "permission_denied"].includes(QuorumError.from(thrown).code)) return [];
+    if (isNotOffered(thrown)) return [];
     throw thrown;
   }
+}
+
+/** None if the caller may not see them. */
+async function policiesOf(cluster: QuorumFs, call: OperationOptions): Promise<NonNullable<Facts["policies"]>> {
+  try {
+    const [named, keys] = await Promise.all([cluster.access.policies(call), cluster.keys.list(call)]);
+    return [
+      ...named.map(({ name, policy }) => ({ title: `policy ${name}`, text: policy })),
+      ...keys.flatMap(({ name, limit }) => (limit ? [{ title: `the limit of ${name}`, text: limit }] : [])),
+    ];
+  } catch (thrown) {
+    if (isNotOffered(thrown)) return [];
+    throw thrown;
+  }
+}
+
+function isNotOffered(thrown: unknown): boolean {
+  return ["internal", "precondition_failed", "permission_denied"].includes(QuorumError.from(thrown).code);
 }
 
 /** Returns an empty layout while the cluster is forming. */

@@ -92,7 +92,7 @@ function actionRequestOf(action: Action, { operation, address, head, headers }: 
   // HeadBucket asks whether any prefix may be listed.
   const path = isPartial ? undefined : (parameterOf(head, "prefix") ?? "");
   const facts = { delimiter: parameterOf(head, "delimiter") || undefined, maxKeys: parameterOf(head, "max-keys") };
-  return { action, bucket, path, facts, isPartial };
+  return { action, bucket, path, facts, isPartial, isHeadBucket: operation.name === "HeadBucket" };
 }
 
 export class RequestAccess {

@@ -1,4 +1,4 @@
-/** Tells the operator when policies are decided with a proxy's address in place of its client's. */
+/** Tells the operator when policies are decided without a client's address that can be believed. */
 import type { Clock, Log } from "@quorumfs/core";
 
 /** `untrusted`: it forwards requests, but `--trusted-proxy` lacks it. `silent`: it is listed, but names no client. */
@@ -21,7 +21,7 @@ export class ProxyWarnings {
     const nowMs = this.#clock.nowMs();
     if (nowMs - (this.#warnedAtMs.get(fault) ?? -Infinity) < repeatAfterMs) return;
     this.#warnedAtMs.set(fault, nowMs);
-    const effect = `aws:SourceIp is ${peer} for everybody who comes through it`;
+    const effect = "conditions on aws:SourceIp may refuse those who come through it";
     const advice =
       fault === "untrusted"
         ? `${peer} seems to be a proxy, so ${effect}; if it is yours, start the gateway with --trusted-proxy ${peer}`

@@ -73,7 +73,10 @@ async function* unpacked(archive: AsyncIterable<Uint8Array>): AsyncGenerator<Uin
     if (first.done) return;
     const start = Buffer.from(first.value.subarray(0, 8)).toString("hex");
     const [format] = Object.entries(otherStarts).find(([, bytes]) => start.startsWith(bytes)) ?? [];
-    if (format) throw new S3Error("NotImplemented", `Archives with ${format} are not supported. Use gzip, or none.`);
+    if (format) {
+      const advice = "Use gzip, or no compression; in MinIO's SDKs, turn the option Compress off.";
+      throw new S3Error("NotImplemented", `Archives with ${format} are not supported. ${advice}`);
+    }
     const all = (async function* () {
       yield first.value;
       yield* { [Symbol.asyncIterator]: () => pieces };

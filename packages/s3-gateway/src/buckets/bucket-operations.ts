@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from "node:util";
 import {
   type BucketSettingsChange,
   auditNameOf,
-  hasBusinessIn,
-  noPolicy,
   isPublicAcl,
+  isUserOfMinio,
+  listedBuckets,
   noop,
   publicAccessBlock,
   QuorumError,
@@ -43,14 +43,13 @@ export async function listBuckets(call: Call): Promise<Answer> {
   const { outcome } = call.access.decideNow({ action: "s3:ListAllMyBuckets" });
   if (outcome === "denied") throw accessDenied();
   const { region = regionDefault } = call.context;
+  const { identity, access, context } = call;
+  const isListed = listedBuckets({ identity, origin: access.origin, wallMs: context.clock.wallMs() });
+  const visibleBuckets = (await context.buckets.list()).filter(({ name }) => outcome === "allowed" || isListed(name));
+  if (outcome !== "allowed" && visibleBuckets.length === 0 && isUserOfMinio(identity)) throw accessDenied();
   // All buckets are in the one region, so a filter for any other matches none.
-  const allBuckets = (call.parameter("bucket-region") || region) === region ? await call.context.buckets.list() : [];
-  const matchingBuckets = allBuckets.filter(
-    ({ name }) =>
-      name.startsWith(prefix) &&
-      name > after &&
-      (outcome === "allowed" || hasBusinessIn(call.identity, name, noPolicy)),
-  );
+  const isInRegion = (call.parameter("bucket-region") || region) === region;
+  const matchingBuckets = visibleBuckets.filter(({ name }) => isInRegion && name.startsWith(prefix) && name > after);
   const page = matchingBuckets.slice(0, bucketsMax);
   const buckets = page.map(({ name, createdAt }) =>
     element("Bucket", text("Name", name), text("CreationDate", createdAt.toISOString())),

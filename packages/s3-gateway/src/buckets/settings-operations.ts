@@ -7,6 +7,7 @@ import {
   auditNameOf,
   type BucketSettings,
   type BucketSettingsChange,
+  cappedBucketPolicy,
   checkSettingsChange,
   type CorsRule,
   isPolicyPublic,
@@ -14,6 +15,7 @@ import {
   type PublicAccessBlock,
   publicAccessBlock,
   QuorumError,
+  uncappedBucketPolicy,
 } from "@quorumfs/core";
 import { type Answer, noContent } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
@@ -27,7 +29,7 @@ export const documentBytesMax = 64 * 1024;
 
 interface Translation<Document> {
   readonly parse: (body: Uint8Array, call: Call) => Document;
-  readonly answer: (document: Document) => Answer;
+  readonly answer: (document: Document, call: Call) => Answer;
   /** The error for a document that the cluster does not accept. */
   readonly invalid: S3ErrorCode;
   /** The error for a GET if the bucket does not have this setting. */
@@ -48,7 +50,7 @@ export function operationsFor<Kind extends keyof BucketSettings>(
       if (document === undefined) throw new S3Error(...missing, { elements: { BucketName: bucket } });
       // Settings reveal access key names and path prefixes, so it is not enough that the caller can see the bucket.
       await access.require(access.request({}));
-      return answer(document);
+      return answer(document, call);
     },
     put: async (call: Call): Promise<Answer> => {
       await call.bucketInfo();
@@ -117,9 +119,21 @@ export function messageAsSentence(thrown: unknown): string {
   return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
 }
 
+/** `mc` and MinIO's SDKs. A client that only claims to be one makes its own policy stricter. */
+function isClientOfMinio({ access }: Call): boolean {
+  return access.origin.userAgent?.startsWith("MinIO ") === true;
+}
+
 export const bucketPolicy = operationsFor("policy", {
-  parse: (body) => Buffer.from(body).toString("utf8"),
-  answer: (policy) => ({ status: 200, headers: { "Content-Type": "application/json" }, body: Buffer.from(policy) }),
+  parse: (body, call) => {
+    const policy = Buffer.from(body).toString("utf8");
+    return isClientOfMinio(call) ? cappedBucketPolicy(policy) : policy;
+  },
+  answer: (policy, call) => ({
+    status: 200,
+    headers: { "Content-Type": "application/json" },
+    body: Buffer.from(isClientOfMinio(call) ? uncappedBucketPolicy(policy) : policy),
+  }),
   invalid: "MalformedPolicy",
   missing: ["NoSuchBucketPolicy", "The bucket policy does not exist"],
   putStatus: 204,

@@ -33,15 +33,17 @@ async function elementsOf(call: Call, file: Listed): Promise<string> {
   const may = (action: "s3:GetObject" | "s3:GetObjectTagging") =>
     call.access.allows(onVersionId({ action, bucket: call.bucket, path: file.path }, versionId));
   const tags = tagsOf(file);
-  const metadata = (await may("s3:GetObject")) ? metadataXml(call, file) : "";
+  const metadata = (await may("s3:GetObject")) ? metadataXml(call, file, versionId) : "";
   return metadata + (tags.length > 0 && (await may("s3:GetObjectTagging")) ? text("UserTags", tagsToHeader(tags)) : "");
 }
 
 /** Clients look names up as MinIO spells them: `content-type`, but `X-Amz-Meta-Owner`. */
-function metadataXml(call: Call, file: FileInfo): string {
+function metadataXml(call: Call, file: FileInfo, versionId: string | undefined): string {
   const headers = new Map<string, unknown>([
     ["content-type", contentTypeDefault],
-    ...Object.entries({ ...encryptionHeaders(call, file), ...lockHeaders(file) }).filter(([, value]) => value),
+    ...Object.entries({ ...encryptionHeaders(call, file), ...lockHeaders(call, file, versionId) }).filter(
+      ([, value]) => value,
+    ),
   ]);
   for (const [attribute, value] of Object.entries(file.attributes)) {
     const name = attribute.toLowerCase();

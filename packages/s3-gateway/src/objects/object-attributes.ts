@@ -1,6 +1,7 @@
 /** GetObjectAttributes: returns selected HEAD information as XML. */
 import type { FileInfo } from "@quorumfs/client";
 import { type ContentFacts, factsOf } from "@quorumfs/platform";
+import { onVersionId } from "../auth/authorize.js";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
@@ -13,9 +14,17 @@ import { requestedVersion, statVersion, versionHeaders } from "./object-version.
 
 const partsMax = 1000;
 const attributeNames = ["ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize"];
+const partsInMinio = {
+  ofObject: ["s3:GetObjectAttributes"],
+  ofVersion: ["s3:GetObjectVersionAttributes", "s3:GetObjectVersion"],
+} as const;
 
 export async function getObjectAttributes(call: Call): Promise<Answer> {
   const version = await requestedVersion(call);
+  const request = onVersionId(call.access.request(), version.versionId);
+  for (const partInMinio of partsInMinio[version.versionId ? "ofVersion" : "ofObject"]) {
+    await call.access.require({ ...request, partInMinio });
+  }
   const requestedNames = new Set((call.header("x-amz-object-attributes") ?? "").split(",").map((name) => name.trim()));
   requestedNames.delete("");
   if (requestedNames.size === 0) throw new S3Error("InvalidArgument", "The x-amz-object-attributes header is missing.");

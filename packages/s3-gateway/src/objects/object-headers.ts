@@ -16,7 +16,7 @@ export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = 
     ...optionHeaders(call, file),
     // Expiration only applies to the current version, and a requested version may be an older one.
     ...(!call.parameter("versionId") && expirationHeader(call, file)),
-    ...lockHeaders(file),
+    ...(file.lock && lockHeaders(call, file, call.parameter("versionId"))),
     "x-amz-version-id": file.versionId,
     ETag: `"${facts.etag}"`,
     "Last-Modified": file.modifiedAt.toUTCString(),

@@ -3,7 +3,7 @@
  * trust gateways, so the caller's rights are checked here.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { type RequestFacts, retentionMsMax } from "@quorumfs/core";
+import { type PartOfRead, type RequestFacts, retentionMsMax } from "@quorumfs/core";
 import { factsOfHeaders, onVersionId } from "../auth/authorize.js";
 import { documentBytesMax, requireOnlyChildren } from "../buckets/settings-operations.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
@@ -43,15 +43,21 @@ export async function lockOfRequest(
   return { lock: { ...(retention && { retention }), legalHold: isHeld(hold ?? "OFF", invalid) } };
 }
 
-/** For GET and HEAD. */
-export function lockHeaders({ lock }: FileInfo): AnswerHeaders | undefined {
-  return (
-    lock && {
-      [modeHeader]: lock.retention?.mode.toUpperCase(),
-      [untilHeader]: lock.retention && untilText(lock.retention.until),
-      [holdHeader]: lock.legalHold ? "ON" : undefined,
-    }
-  );
+/** For GET, HEAD and listings. A policy with MinIO's meaning may allow to read a file, but not its lock. */
+export function lockHeaders(
+  { access, bucket }: Call,
+  { lock, path }: FileInfo,
+  versionId: string | undefined,
+): AnswerHeaders {
+  const shows = (partInMinio: PartOfRead) =>
+    access.decideNow(onVersionId({ action: "s3:GetObject", bucket, path, partInMinio }, versionId)).outcome ===
+    "allowed";
+  const retention = lock?.retention && shows("s3:GetObjectRetention") ? lock.retention : undefined;
+  return {
+    [modeHeader]: retention?.mode.toUpperCase(),
+    [untilHeader]: retention && untilText(retention.until),
+    [holdHeader]: lock?.legalHold && shows("s3:GetObjectLegalHold") ? "ON" : undefined,
+  };
 }
 
 /**

@@ -142,6 +142,19 @@ describe("without a proxy", () => {
     expect(answer.resume().statusCode).toBe(403);
     await firstGateway.program.said(`--trusted-proxy ${outsider}`);
   });
+
+  test("a proxy that is not trusted does not lend its allowed address to its clients", async () => {
+    const url = `https://localhost:${secondGateway.split(":")[1]}/office/plan`;
+    const statusFor = async (headers) => (await plainRequest(url, { localAddress: insider, headers })).status;
+    for (const headers of [{}, { "X-Forwarded-For": insider }]) expect(await statusFor(headers)).toBe(200);
+    const ofOthers = [
+      { "X-Forwarded-For": `${insider}, ${outsider}` },
+      { "X-Forwarded-For": insider, "X-Real-IP": outsider },
+      { Forwarded: `for="${outsider}:80";proto=https` },
+      { Via: "1.1 proxy" },
+    ];
+    for (const headers of ofOthers) expect(await statusFor(headers)).toBe(403);
+  });
 });
 
 for (const [name, configure] of Object.entries(proxies)) {

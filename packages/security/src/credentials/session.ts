@@ -13,6 +13,9 @@ import {
   type Directory,
   groupsOfClaim,
   type Identity,
+  isUserOfMinio,
+  type Policy,
+  principalsOf,
   QuorumError,
   type Random,
   type RoleTrust,
@@ -198,11 +201,17 @@ function verify(directory: Directory, accessKey: string, sessionToken: string, w
   const { person, policy, claims, groups = [], expiresAtMs } = terms;
   if (trust && !stillTrusts(issuer, trust, terms)) return undefined;
   const identity = directory.identityOf(issuer, trust && groupsOfClaim(trust, groups));
-  const limits = policy === undefined ? [] : [compileStoredPolicy(policy, { title: "the session's policy" })];
+  const limits = policy === undefined ? [] : [sessionPolicyOf(policy, identity)];
   const session = { id: terms.first?.id ?? accessKey, person, claims };
   const sessionIdentity = { ...identity, limits: [...(identity.limits ?? []), ...limits], session };
   const credential = { ...issuer, ...pair, dayKeys: undefined, expiresAtMs, sessionToken, sessionIdentity };
   return { issuer, identities: directory.identities, issuedAtMs, terms, credential };
+}
+
+/** It means what the user's own policies mean. MinIO's root user has none, but any cluster may have a key `root`. */
+function sessionPolicyOf(text: string, user: Identity): Policy {
+  const meaning = isUserOfMinio(user) ? "minio" : principalsOf(user)[0] === "user/root" ? "capped" : undefined;
+  return compileStoredPolicy(text, { title: "the session's policy", meaning });
 }
 
 /** A user can write the terms of its own sessions, so nothing in them is believed that could add a right. */

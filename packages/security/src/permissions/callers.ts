@@ -10,6 +10,8 @@ import {
   ipAddressIn,
   noPolicy,
   type Origin,
+  claimsMax,
+  claimsPrefix,
   plaintextSuffix,
   type Policy,
   type Principal,
@@ -115,6 +117,7 @@ export class Callers {
     const { buckets, clock } = this.#options;
     const originAt = (text: string): Origin => ({
       address: ipAddressIn(text),
+      claimedAddresses: text.replace(plaintextSuffix, "").split(claimsPrefix)[1]?.split(",", claimsMax),
       isEncrypted: !text.endsWith(plaintextSuffix),
     });
     const forwardedFor = identity.get(forwardedForHeader);

@@ -2,8 +2,9 @@
  * The same generated policies and requests go to a real MinIO and to a gateway, which gets the policies through the
  * import, and then through `mc`. It must never allow what MinIO refuses. SEED chooses others.
  */
+import { AssumeRoleCommand } from "@aws-sdk/client-sts";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { type KeyPair, noop } from "@quorumfs/core";
+import { type KeyPair, noop, type SigningKey } from "@quorumfs/core";
 import { isInstalled } from "../../../../scripts/test-programs.mjs";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { accountPolicyOf } from "../../../connectors/src/import/policies.js";
@@ -12,13 +13,16 @@ import { mc } from "../../../connectors/test/support/minio-settings.js";
 import { type OtherStore, startOtherStore } from "../../../connectors/test/support/other-stores.js";
 import { type SecureCluster, startSecureCluster } from "../../../console/test/support/secure-cluster.js";
 import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
-import { urlOf } from "../support/gateway.js";
+import { sessionOf, stsAt, urlOf } from "../support/gateway.js";
 import {
   bucketCases,
   buckets,
   bystander,
+  everything,
   isAllowed,
+  knownBucketCase,
   knownCases,
+  lockedObject,
   type MinioCase,
   stricterCases,
   userCases,
@@ -30,6 +34,9 @@ jest.setTimeout(isSoak ? 1_800_000 : 400_000);
 type Store = Pick<OtherStore, "url" | "environment">;
 
 const pairOf = (accessKey: string): KeyPair => ({ accessKey, secretKey: "the-secret" });
+/** The user whose sessions get the policies. */
+const vendor = "vendor";
+const lockedBucket = lockedObject.split("/")[0];
 const accountOf = (user: number) => pairOf(`account-${user}`);
 const rootOf = ({ environment }: Store): KeyPair => ({
   accessKey: environment["AWS_ACCESS_KEY_ID"],
@@ -62,6 +69,13 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("beside a real MinIO", ()
     await run(minio, "admin user add m", bystander, "the-secret");
     await run(minio, "admin group add m", bystander, bystander);
     await addUsers(minio);
+    await run(minio, "admin policy create m", vendor, everything.slice(0, 1));
+    await run(minio, "admin user add m", vendor, "the-secret");
+    await run(minio, "admin policy attach m", vendor, "--user", vendor);
+    for (const store of [minio, ours]) {
+      await run(store, "mb --with-lock", `m/${lockedBucket}`);
+      await isAllowed(store.url, rootOf(store), { operation: "putLocked", target: lockedObject });
+    }
   });
 
   afterAll(() => Promise.all([cluster, minio].map((part) => part?.[Symbol.asyncDispose]())));
@@ -109,15 +123,25 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("beside a real MinIO", ()
   /** An administrative call returns once the gateway has all earlier changes. */
   const untilInForce = () => isAllowed(ours.url, rootOf(ours), { operation: "groups" });
 
+  /** MinIO cannot give a session a policy with NotAction. */
+  async function sessionFor({ url }: Store, one: MinioCase): Promise<SigningKey | undefined> {
+    if (hasNotAction(one)) return undefined;
+    const Policy = JSON.stringify({ Version: "2012-10-17", Statement: one.statements });
+    const input = { RoleArn: "arn:aws:iam::123456789012:role/any", RoleSessionName: "job", Policy };
+    return sessionOf(await stsAt(url, pairOf(vendor)).send(new AssumeRoleCommand(input)));
+  }
+
   /** @param user undefined for a caller without a key */
-  async function answers(store: Store, { requests }: MinioCase, user?: number): Promise<boolean[]> {
+  async function answers(store: Store, one: MinioCase, user?: number): Promise<boolean[]> {
+    const { requests } = one;
+    const session = requests.some(({ bySession }) => bySession) ? await sessionFor(store, one) : undefined;
     const allowed = [];
     for (const request of requests) {
       // MinIO reports a missing object to these even if they may not read it.
-      if (user === undefined || request.operation === "getTags")
+      if (user === undefined || /^get(Tags|\w*Attributes)/.test(request.operation))
         await isAllowed(store.url, rootOf(store), { ...request, operation: "put" });
       const key = user === undefined ? undefined : request.byAccount ? accountOf(user) : pairOf(userNames[user]);
-      allowed.push(await isAllowed(store.url, key, request));
+      allowed.push(await isAllowed(store.url, (request.bySession && session) || key, request));
     }
     return allowed;
   }
@@ -142,8 +166,8 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("beside a real MinIO", ()
     return (await answersOfRound(ours, round)).flatMap((allowed, user) => faults(round[user], allowed));
   }
 
-  test("imported policies of buckets allow nothing that it refuses", async () => {
-    const named = bucketCases(isSoak ? 20 : 2, 20).map((one, index): MinioCase =>
+  test("policies of buckets, imported or set with mc, allow nothing that it refuses", async () => {
+    const named = [knownBucketCase, ...bucketCases(isSoak ? 20 : 2, 20)].map((one, index): MinioCase =>
       JSON.parse(JSON.stringify(one).replaceAll("BUCKET", `site-${index}`)),
     );
     const names = named.map((_, index) => `site-${index}`);
@@ -158,6 +182,12 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("beside a real MinIO", ()
       // A policy that only makes files public does not cover older versions.
       const isPlain = one.statements.every(({ Effect }) => Effect === "Allow");
       found.push(...faults(one, allowed).filter((fault) => !(isPlain && /^refused \S*Version\w*",/.test(fault))));
+    }
+    // Through mc, a policy also allows no more than in AWS, so it may refuse more.
+    for (const [index, one] of named.entries()) {
+      await run(ours, "anonymous set-json", one.statements, `m/${names[index]}`);
+      const faultsOfMc = faults(one, await answers(ours, one));
+      found.push(...faultsOfMc.filter((fault) => index === 0 || fault.startsWith("allowed")));
     }
     expect(found).toEqual([]);
   });

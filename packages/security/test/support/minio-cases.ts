@@ -7,6 +7,8 @@ import type { Statement } from "./policy-cases.js";
 
 /** Both have versions. */
 export const buckets = ["payroll", "logs-prod"];
+/** Its bucket has Object Lock. */
+export const lockedObject = "payroll-sealed/a.txt";
 /** The first two differ in one character. The last is no valid name of a key. */
 export const userNames = ["ann+b@example.com", "ann_b@example.com", "_ci$job"];
 /** The user, the group and the policy that administrative calls are about. */
@@ -40,10 +42,15 @@ const onObjects = {
   deleteVersion: remove(version),
   getTags: get({ tagging: "" }),
   setVersionTags: put({ tagging: "", ...version }, tagging),
+  getAttributes: get({ attributes: "" }, { "x-amz-object-attributes": "ETag" }),
+  getVersionAttributes: get({ attributes: "" }, { "x-amz-object-attributes": "ETag" }),
   getAcl: get({ acl: "" }),
   setAcl: put({ acl: "" }, "", { "x-amz-acl": "private" }),
 };
 const onBuckets = {
+  headBucket: { method: "HEAD" },
+  /** Allowed if the list of buckets has the target. */
+  listBuckets: get(),
   list: get({ "list-type": "2", prefix: "" }),
   listFolder: get({ "list-type": "2", prefix: "pub/", "max-keys": "5" }),
   listVersions: get({ versions: "", prefix: "" }),
@@ -56,6 +63,17 @@ const onBuckets = {
   setLifecycle: put({ lifecycle: "" }, lifecycle),
   setBucketTags: put({ tagging: "" }, tagging),
   getVersioning: get({ versioning: "" }),
+};
+/** Allowed if the answer has the header. */
+const lockHeaders = { seeRetention: "x-amz-object-lock-mode", seeHold: "x-amz-object-lock-legal-hold" };
+const onLocks = {
+  seeRetention: get(),
+  seeHold: get(),
+  putLocked: put({}, "text", {
+    "x-amz-object-lock-mode": "GOVERNANCE",
+    "x-amz-object-lock-retain-until-date": new Date(Date.now() + 86_400_000).toISOString().replace(/\.\d+/, ""),
+    "x-amz-object-lock-legal-hold": "ON",
+  }),
 };
 /** By their paths. None of them changes anything. */
 const onCluster = {
@@ -75,9 +93,14 @@ export interface Request {
   readonly target?: string;
   /** Signed by a service account of the user. */
   readonly byAccount?: boolean;
+  /** Signed by a session that has the case's policy, of a user who may do everything. */
+  readonly bySession?: boolean;
 }
 
 const clients = new Map<string, ReturnType<typeof s3At>>();
+
+/** The version that was written last, at whichever store. MinIO refuses to give the attributes of a missing one. */
+let lastVersionId: string;
 
 function signerOf(url: string, key: SigningKey) {
   if (!clients.has(key.accessKey)) clients.set(key.accessKey, s3At(url, key));
@@ -90,8 +113,15 @@ export async function isAllowed(
   key: SigningKey | undefined,
   { operation, target }: Request,
 ): Promise<boolean> {
-  const { method, query = {}, headers, body }: Operation = { ...onObjects, ...onBuckets, ...onCluster }[operation];
-  const path = `/${(target ?? `minio/admin/v3/${operation}`).split("/").map(encodeURIComponent).join("/")}`;
+  const {
+    method,
+    query: given = {},
+    headers,
+    body,
+  }: Operation = { ...onObjects, ...onBuckets, ...onLocks, ...onCluster }[operation];
+  const query = operation === "getVersionAttributes" ? { ...given, versionId: lastVersionId } : given;
+  const name = operation === "listBuckets" ? "" : (target ?? `minio/admin/v3/${operation}`);
+  const path = `/${name.split("/").map(encodeURIComponent).join("/")}`;
   const { host, hostname, protocol } = new URL(url);
   const md5 = body ? { "content-md5": createHash("md5").update(body).digest("base64") } : {};
   const unsigned = { method, protocol, hostname, path, query, body, headers: { host, ...md5, ...headers } };
@@ -102,7 +132,10 @@ export async function isAllowed(
     headers: { ...signed.headers, connection: "close" },
   });
   const text = await response.text();
-  if (response.status === 403 && text.includes("AccessDenied")) return false;
+  if (operation === "put") lastVersionId = response.headers.get("x-amz-version-id") ?? "null";
+  if (response.status === 403 && (method === "HEAD" || text.includes("AccessDenied"))) return false;
+  if (response.ok && operation === "listBuckets") return text.includes(`<Name>${target}</Name>`);
+  if (response.ok && operation in lockHeaders) return response.headers.has(lockHeaders[operation]);
   if (response.ok || response.status === 404) return true;
   throw new Error(`${operation} ${target} at ${url}: ${response.status} ${text}`);
 }
@@ -119,7 +152,7 @@ const s3Actions = fc.oneof(
   some(
     ...`GetObject GetObjectVersion GetObjectV* PutObject DeleteObject DeleteObjectVersion GetObjectTagging Get* Put* List*
     GetObjectVersionTagging PutObjectTagging *Object GetObject* ListBucket ListBucketVersions GetBucketPolicy
-    PutBucketPolicy PutLifecycleConfiguration *Bucket*`
+    PutBucketPolicy PutLifecycleConfiguration *Bucket* GetBucketLocation GetObjectRetention`
       .split(/\s+/)
       .map((name) => `s3:${name}`),
   ),
@@ -158,15 +191,20 @@ const onMaxKeys = {
   Resource: [arn("*")],
   Condition: { NumericNotEquals: { "s3:max-keys": [7] } },
 };
+const onPrefix = {
+  Action: ["s3:ListBucket"],
+  Resource: [arn("payroll")],
+  Condition: { StringLike: { "s3:prefix": ["pub/*"] } },
+};
 const statement: fc.Arbitrary<Statement> = merged(
   effect,
   fc.oneof(
     { arbitrary: merged(either("Action", s3Actions), either("Resource", resources), conditions), weight: 8 },
     { arbitrary: fc.record({ Action: adminActions }), weight: 2 },
-    { arbitrary: fc.oneof(onTagKeys, one(onMaxKeys)), weight: 1 },
+    { arbitrary: fc.oneof(onTagKeys, one<object>(onMaxKeys, onPrefix)), weight: 1 },
   ),
 );
-const everything = [
+export const everything = [
   { Effect: "Allow", Action: ["s3:*"], Resource: [arn("*")] },
   { Effect: "Allow", Action: ["admin:*"] },
 ];
@@ -180,14 +218,18 @@ const objectRequest = (bucket: fc.Arbitrary<string>) =>
     operation: one(...Object.keys(onObjects)),
     target: fc.tuple(bucket, one(...keys)).map((parts) => parts.join("/")),
   });
-const request: fc.Arbitrary<Request> = fc.oneof(
+const directRequest: fc.Arbitrary<Request> = fc.oneof(
   {
     arbitrary: merged(objectRequest(one("payroll", ...buckets)), fc.record({ byAccount: one(false, false, true) })),
     weight: 4,
   },
   { arbitrary: fc.record({ operation: one(...Object.keys(onBuckets)), target: one(...buckets) }), weight: 3 },
   { arbitrary: fc.record({ operation: one(...Object.keys(onCluster)) }), weight: 1 },
+  { arbitrary: fc.record({ operation: one(...Object.keys(lockHeaders)), target: one(lockedObject) }), weight: 1 },
 );
+const request = fc
+  .tuple(directRequest, one(false, false, false, true))
+  .map(([direct, bySession]) => (direct.target && !direct.byAccount ? { ...direct, bySession } : direct));
 
 export interface MinioCase {
   readonly statements: readonly Statement[];
@@ -224,7 +266,9 @@ export const knownCases: readonly MinioCase[] = [
   {
     statements: [{ Effect: "Allow", Action: ["s3:*"], NotResource: [arn("payroll/*")] }],
     requests: buckets.flatMap((target) =>
-      ["list", "setLifecycle", "deletePolicy"].map((operation) => ({ operation, target })),
+      ["list", "setLifecycle", "deletePolicy"].flatMap((operation) =>
+        [false, true].map((bySession) => ({ operation, target, bySession })),
+      ),
     ),
   },
   {
@@ -245,6 +289,21 @@ export const knownCases: readonly MinioCase[] = [
       { operation: "list", target: "payroll" },
     ],
   },
+  ...[
+    [{ Effect: "Allow", ...onPrefix }],
+    [{ Effect: "Allow", Action: ["s3:GetObject", "s3:GetObjectRetention"], Resource: [arn("pay*")] }],
+    [
+      { Effect: "Allow", Action: ["s3:GetObject", "s3:GetBucketLocation"], Resource: [arn("pay*")] },
+      { Effect: "Allow", Action: ["s3:GetObjectAttributes", "s3:GetObjectVersionAttributes"], Resource: [arn("*")] },
+    ],
+  ].map((statements) => ({
+    statements,
+    requests: [
+      ...["headBucket", "listBuckets"].map((operation) => ({ operation, target: "payroll" })),
+      ...["getAttributes", "getVersionAttributes"].map((operation) => ({ operation, target: "payroll/a.txt" })),
+      ...Object.keys(lockHeaders).map((operation) => ({ operation, target: lockedObject })),
+    ],
+  })),
   ...userNames.map(() => ({
     statements: [{ Effect: "Allow", Action: ["s3:PutObject"], Resource: [arn("payroll/home/${aws:username}/*")] }],
     requests: userNames.flatMap((name) =>
@@ -252,6 +311,17 @@ export const knownCases: readonly MinioCase[] = [
     ),
   })),
 ];
+
+/** In AWS, this opens both objects. */
+export const knownBucketCase: MinioCase = {
+  statements: [
+    { Effect: "Allow", Action: ["s3:GetObject"], Resource: [arn("BUCKET/*")] },
+    { Effect: "Deny", Action: ["s3:GetObjectVersion"], Resource: [arn("BUCKET/pub/*")] },
+  ].map((statement) => ({ ...statement, Principal: { AWS: ["*"] } })),
+  requests: ["get", "getAttributes"].flatMap((operation) =>
+    ["BUCKET/a.txt", "BUCKET/pub/a.txt"].map((target) => ({ operation, target })),
+  ),
+};
 
 const texts = (value: unknown) => [value ?? []].flat().map(String);
 /** The statements that take something away: a Deny, or an exception. */
@@ -270,6 +340,10 @@ export const stricterCases: Record<string, (request: Request, statements: readon
     ),
   "a listing of versions is refused if either action is denied": ({ operation }, statements) =>
     operation === "listVersions" && statements.some(({ Effect }) => Effect === "Deny"),
+  "no buckets are listed if s3:ListAllMyBuckets is denied": ({ operation }, statements) =>
+    operation === "listBuckets" && statements.some(({ Effect }) => Effect === "Deny"),
+  "the attributes of a version need what reading it needs": ({ operation }, statements) =>
+    operation === "getVersionAttributes" && /GetObjectV\*|NotAction|Deny/.test(JSON.stringify(statements)),
   "NotAction allows no administrative call": ({ target }, statements) =>
     target === undefined && statements.some(({ Effect, NotAction }) => Effect === "Allow" && NotAction),
 };

@@ -89,7 +89,7 @@ export function administerRoute(options: AdminRouteOptions): Route {
 
 function callerOf(given: AdminCaller | undefined, { knownKeys, settings }: AdminRouteOptions): AdminCall["caller"] {
   if (!given) throw invalidArgument("the call names no caller");
-  const { accessKey, sessionToken, address, isEncrypted, userAgent, referer } = given;
+  const { accessKey, sessionToken, address, claimedAddresses, isEncrypted, userAgent, referer } = given;
   const key = knownKeys.find(accessKey);
   const session = key ? undefined : knownKeys.findSession(accessKey, sessionToken);
   const name = (key ?? session)?.name;
@@ -99,7 +99,7 @@ function callerOf(given: AdminCaller | undefined, { knownKeys, settings }: Admin
   }
   const { policies, clock } = settings;
   const surroundings = {
-    origins: [{ address, isEncrypted, userAgent, referer }],
+    origins: [{ address, claimedAddresses, isEncrypted, userAgent, referer }],
     wallMs: () => clock.wallMs(),
     bucketPolicy: (bucket: string) => policies.bucketPolicy(bucket),
     hasPublicBucket: () => policies.hasPublicBucket(),
