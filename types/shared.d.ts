@@ -580,6 +580,7 @@ declare const actionNeeds: {
   readonly "s3:ListBucket": "list";
   readonly "s3:ListBucketVersions": "list";
   readonly "s3:ListBucketMultipartUploads": "list";
+  readonly "s3:ListenBucketNotification": "list";
   readonly "s3:GetBucketLocation": "visible";
   readonly "s3:GetBucketAcl": "visible";
   readonly "s3:GetBucketVersioning": "visible";
@@ -614,6 +615,7 @@ declare const actionNeeds: {
   readonly "s3:PutLifecycleConfiguration": "all";
   readonly "s3:PutBucketNotification": "all";
   readonly "admin:ServerInfo": "observe";
+  readonly "admin:Prometheus": "observe";
   readonly "admin:CreateUser": "operate";
   readonly "admin:DeleteUser": "operate";
   readonly "admin:ListUsers": "operate";

@@ -23,6 +23,8 @@ export interface S3GatewayConfig {
   readonly trustedProxies?: readonly string[];
   /** Whether ACLs such as `public-read` grant access, in buckets that have no public access block. */
   readonly publicAcls: "ignore" | "honor";
+  /** Whether MinIO's page of metrics needs a token. Default: it does. */
+  readonly minioMetrics?: "token" | "public";
   /** With TLS on, also serves plain HTTP to other machines, for use behind a proxy or on a trusted network. */
   readonly allowsHttp: boolean;
   /** A multipart upload is aborted if no part arrives for this long. */
@@ -193,6 +195,11 @@ export const flags = {
     describe: "HTTP port of /metrics, /healthz and /readyz; 0: any free port, off: none",
   },
   "metrics-host": { type: "string", default: "127.0.0.1", describe: "Address of /metrics" },
+  "minio-metrics": {
+    choices: ["token", "public"] as const,
+    default: "token" as const,
+    describe: "Whether /minio/v2/metrics/cluster on the S3 port needs the token of `mc admin prometheus generate`",
+  },
   "socket-dir": {
     type: "string",
     default: "",
@@ -239,6 +246,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       uploadsAbandonedAfterMs: parseDuration(values["abandon-uploads"]),
       transfersMax: values["max-transfers"],
       publicAcls: values["public-acls"],
+      ...(values["minio-metrics"] === "public" && { minioMetrics: "public" }),
       allowsHttp: values["allow-http"],
       ...(values["trusted-proxy"].length > 0 && { trustedProxies: values["trusted-proxy"].map(String) }),
       corsOrigins: values["cors-origin"].map(String).filter((origin) => origin !== "none"),

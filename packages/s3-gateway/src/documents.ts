@@ -1,4 +1,6 @@
-/** S3's documents of bucket settings, for programs that read them from another store. */
+/** The documents of S3 and of MinIO, for programs that exchange them with another store. */
+export { seal, unseal } from "./admin/sealed-body.js";
+export { minioEvent, type Notification, s3Event } from "./buckets/event-records.js";
 export { lifecycleRulesOfXml } from "./buckets/lifecycle-operations.js";
 export { notificationRulesOfXml } from "./buckets/notification-operations.js";
 export { bucketTagsOfXml, corsRulesOfXml, publicAccessBlockOfXml } from "./buckets/settings-operations.js";

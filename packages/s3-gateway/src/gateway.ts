@@ -4,6 +4,8 @@ import type { QuorumFs } from "@quorumfs/client";
 import type { PrivateFile } from "@quorumfs/platform";
 import { RefusalAudit, TokenVerifier } from "@quorumfs/security";
 import { Metrics } from "@quorumfs/service/metrics";
+import type { MetricsPage } from "./admin/metrics-page.js";
+import type { MetricsScope } from "./admin/metrics-request.js";
 import type { Credentials } from "./auth/identity.js";
 import { BucketNames } from "./buckets/bucket-names.js";
 import { SettingsCache } from "./buckets/settings-cache.js";
@@ -68,6 +70,12 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   });
   const health = new Health(parts);
   const reports = new Reports({ ...parts, health });
+  let page: Promise<MetricsPage> | undefined;
+  const metricsPage = async (scope: MetricsScope): Promise<string> => {
+    const sources = { fs, health, instruments, readings, clock, server: identity.address };
+    page ??= import("./admin/metrics-page.js").then(({ MetricsPage }) => new MetricsPage(sources));
+    return (await page).text(scope);
+  };
   const handler = new RequestHandler({
     context,
     refusals,
@@ -78,6 +86,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     config,
     needsTls: tls !== undefined && !config.allowsHttp,
     instruments,
+    metricsPage,
   });
   await settings.load();
   const server = await openS3Server({ host, port, tls, handle: (exchange) => handler.handle(exchange), log });
@@ -93,7 +102,8 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const upkeep = new UploadUpkeep({ fs, buckets, uploads, abandonedAfterMs, clock, random, log });
   const address = addressOf(host, server.port);
   const listener = { port: server.port, hasTls: tls !== undefined, names: options.tlsNames ?? [] };
-  await reports.start(gatewayIdentity(config, listener));
+  const identity = gatewayIdentity(config, listener);
+  await reports.start(identity);
   log.info("s3.started", { address });
   return {
     address,

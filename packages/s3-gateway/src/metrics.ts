@@ -28,6 +28,15 @@ export interface InProgress {
 export interface GatewayInstruments {
   readonly inProgress: InProgress;
   recordRequest(request: RequestFigures): void;
+  /** What has been recorded so far, for each operation. */
+  totals(): readonly OperationTotals[];
+}
+
+export interface OperationTotals {
+  readonly operation: string;
+  readonly counts: Readonly<Partial<Record<(typeof outcomes)[number], number>>>;
+  /** For each upper bound in seconds, how many requests had their first byte by then. */
+  readonly firstBytes: readonly (readonly [bound: string, count: number])[];
 }
 
 /** Values maintained elsewhere and read at each scrape. */
@@ -105,6 +114,7 @@ export function gatewayMetrics(metrics: Metrics, readings: () => GatewayReadings
   const errorsOf = new Map<S3ErrorCode, Counter>();
   return {
     inProgress,
+    totals: () => Array.from(seriesOf, ([operation, series]) => totalsOf(operation, series)),
     recordRequest({ operation: name, status, code, firstByteSeconds: firstByte, seconds: totalSeconds }) {
       const operation = knownOperations.has(name) ? name : noOperation;
       let series = seriesOf.get(operation);
@@ -123,6 +133,15 @@ export function gatewayMetrics(metrics: Metrics, readings: () => GatewayReadings
       counter.add();
     },
   };
+}
+
+function totalsOf(operation: string, series: OperationSeries): OperationTotals {
+  const counts = Object.fromEntries(outcomes.map((name, index) => [name, series.outcomes[index]?.value ?? 0]));
+  let sum = 0;
+  const firstBytes = [...secondsBounds, "+Inf"].map(
+    (bound, index) => [String(bound), (sum += series.firstByteSeconds.counts[index] ?? 0)] as const,
+  );
+  return { operation, counts, firstBytes };
 }
 
 function declareReadings(metrics: Metrics, readings: () => GatewayReadings | undefined): void {

@@ -2,9 +2,9 @@
 import { createHmac } from "node:crypto";
 import { BackOff, type Clock, invalidArgument, pause, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
+import { minioEvent, type Notification, s3Event } from "@quorumfs/s3-gateway/documents";
 import type { Reporter } from "../reporter.js";
 import { postJson } from "./adapters/post-json.js";
-import { minioEvent, type Notification, s3Event } from "./event-records.js";
 
 export interface WebhookOptions {
   readonly url: string;
@@ -59,7 +59,7 @@ export class Webhook {
     const events = changes.filter((change) => change.type === "delete" || !change.attributesOnly);
     for (let start = 0; start < events.length; start += recordsMax) {
       const batch = events.slice(start, start + recordsMax);
-      for (const body of format === "minio" ? batch.map(minioEvent) : [s3Event(batch)]) {
+      for (const body of format === "minio" ? batch.map((change) => minioEvent(change)) : [s3Event(batch)]) {
         await this.#send(JSON.stringify(body));
       }
     }

@@ -36,6 +36,7 @@ const bucketActions = {
   "s3:ListBucket": "list",
   "s3:ListBucketVersions": "list",
   "s3:ListBucketMultipartUploads": "list",
+  "s3:ListenBucketNotification": "list",
   "s3:GetBucketLocation": "visible",
   "s3:GetBucketAcl": "visible",
   "s3:GetBucketVersioning": "visible",
@@ -77,6 +78,7 @@ const bucketActions = {
 /** The calls of MinIO's admin API that gateways serve. They are parts of `quorumfs:Operate`. */
 const adminActionNeeds = {
   "admin:ServerInfo": "observe",
+  "admin:Prometheus": "observe",
   "admin:CreateUser": "operate",
   "admin:DeleteUser": "operate",
   "admin:ListUsers": "operate",
@@ -159,8 +161,8 @@ export const foreignActions: readonly string[] = [
   ...["GetBucketLogging", "PutBucketLogging", "PutBucketWebsite", "PutBucketRequestPayment"].map(inS3),
   ...["GetObjectTorrent", "GetObjectVersionTorrent", "RestoreObject", "ForceDeleteBucket"].map(inS3),
   ...["ReplicateObject", "ReplicateDelete", "ReplicateTags", "GetObjectVersionForReplication"].map(inS3),
-  ...["ListenNotification", "ListenBucketNotification"].map(inS3),
-  ...`Heal StorageInfo DataUsageInfo TopLocksInfo Profiling ServerTrace ConsoleLog OBDInfo BandwidthMonitor Prometheus
+  "s3:ListenNotification",
+  ...`Heal StorageInfo DataUsageInfo TopLocksInfo Profiling ServerTrace ConsoleLog OBDInfo BandwidthMonitor
     InspectData ForceUnlock Decommission Rebalance ServerUpdate ServiceRestart ServiceStop ServiceFreeze ConfigUpdate
     LicenseInfo KMSCreateKey KMSKeyStatus ListTemporaryAccounts SetBucketTarget GetBucketTarget ReplicationDiff SetTier
     ListTier ImportBucketMetadata ExportBucketMetadata ExportIAM ImportIAM ListBatchJobs DescribeBatchJob StartBatchJob

@@ -385,7 +385,7 @@ function isAdminItem({ text }: Place): boolean {
 function withImplied(item: Place, named: readonly Action[], isDenial: boolean): readonly Action[] {
   const implied = new Set(named);
   if (named.includes("quorumfs:Operate")) for (const action of adminActions) implied.add(action);
-  if (named.includes("quorumfs:Observe")) implied.add("admin:ServerInfo");
+  if (named.includes("quorumfs:Observe")) implied.add("admin:ServerInfo").add("admin:Prometheus");
   if (isAdminItem(item) && (isDenial || /^admin:\*+$/i.test(item.text))) implied.add("quorumfs:Operate");
   if (isDenial && named.includes("admin:ServerInfo")) implied.add("quorumfs:Observe");
   return [...implied];

@@ -74,7 +74,7 @@ test("a syntax error names its line, and a byte order mark is none", () => {
 });
 
 test("actions of features that are missing here are accepted, and allow nothing", () => {
-  const policies = [policy(allow(["s3:RestoreObject", "s3:ListenBucketNotification"], "*"))];
+  const policies = [policy(allow(["s3:RestoreObject", "s3:ListenNotification"], "*"))];
   expect(ask(user({ policies }), "s3:GetObject", "box/a").outcome).toBe("not allowed");
 });
 

@@ -31,7 +31,6 @@ async function describeCluster(call: AdminCall): Promise<Answer> {
   await call.ask({ task: "info" });
   const status = await fs.status();
   const nodes = status.nodes.filter(({ role }) => role !== "lost");
-  const machineOf = ({ machine, address }: NodeInfo) => machine || address;
   const servers = [...new Set(nodes.map(machineOf))].map((endpoint) => {
     const own = nodes.filter((node) => machineOf(node) === endpoint);
     const up = own.find(({ state }) => state !== "down");
@@ -45,7 +44,7 @@ async function describeCluster(call: AdminCall): Promise<Answer> {
     mode: status.ready ? "online" : "initializing",
     deploymentID: status.clusterId,
     buckets: { count: buckets.length },
-    ...(buckets.length <= countedBucketsMax && (await totalsOf(fs, buckets))),
+    ...(await totalsOf(fs, buckets)),
     backend: {
       backendType: "Erasure",
       onlineDisks,
@@ -57,6 +56,10 @@ async function describeCluster(call: AdminCall): Promise<Answer> {
   });
 }
 
+export function machineOf({ machine, address }: NodeInfo): string {
+  return machine || address;
+}
+
 function driveOf({ address, state, load }: NodeInfo, index: number): object {
   const { diskUsedBytes: usedspace = 0, diskFreeBytes: availspace = 0 } = load ?? {};
   const space = { totalspace: usedspace + availspace, usedspace, availspace };
@@ -64,7 +67,15 @@ function driveOf({ address, state, load }: NodeInfo, index: number): object {
   return { endpoint: address, state: state === "down" ? "offline" : "ok", ...space, ...place };
 }
 
-async function totalsOf(fs: QuorumFs, buckets: readonly string[]): Promise<object> {
+export interface Totals {
+  readonly objects: { readonly count: number };
+  readonly versions: { readonly count: number };
+  readonly usage: { readonly size: number };
+}
+
+/** @returns undefined if there are too many buckets */
+export async function totalsOf(fs: QuorumFs, buckets: readonly string[]): Promise<Totals | undefined> {
+  if (buckets.length > countedBucketsMax) return undefined;
   const turns = new Semaphore({ unitsMax: countsAtOnceMax });
   // A bucket may have been deleted meanwhile.
   const histories = await Promise.allSettled(buckets.map((name) => turns.run(() => fs.buckets.usage(name))));

@@ -10,6 +10,7 @@ import {
   listBuckets,
 } from "../buckets/bucket-operations.js";
 import { bucketLifecycle } from "../buckets/lifecycle-operations.js";
+import { listenToBucket } from "../buckets/listen.js";
 import { getBucketNotification, putBucketNotification } from "../buckets/notification-operations.js";
 import {
   bucketCors,
@@ -253,7 +254,7 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       unsupported("DELETE", parameter, "DeleteBucketConfiguration"),
     ]),
     unsupported("GET", "session", "CreateSession"),
-    unsupported("GET", "events", "ListenBucketNotification"),
+    ["GET", { parameter: "events" }, "ListenBucketNotification", "own", listenToBucket],
     ["GET", { parameter: "list-type", value: "2" }, "ListObjectsV2", "s3:ListBucket", listObjectsV2],
     ["GET", {}, "ListObjects", "s3:ListBucket", listObjectsV1],
     ["POST", {}, "PostObject", "own", postObject],
@@ -346,6 +347,7 @@ export function operationOf(
 
 export const operationNames: readonly string[] = [
   "Health",
+  "Metrics",
   "Preflight",
   "Admin",
   ...stsOperationNames,

@@ -13,6 +13,7 @@ import {
 import type { RefusalAudit, TokenVerifier } from "@quorumfs/security";
 import { isEncrypted, allowsPlaintextDefault } from "@quorumfs/service/http";
 import { adminErrorAnswer, isAdminRequest, quotaAttemptOf } from "../admin/admin-request.js";
+import { admitScraper, type MetricsScope, metricsScopeOf } from "../admin/metrics-request.js";
 import { actingFor } from "../auth/acting-for.js";
 import { authenticate, checkOperationIsSigned } from "../auth/authenticate.js";
 import { RequestAccess } from "../auth/authorize.js";
@@ -26,6 +27,7 @@ import { isSignedV4 } from "../auth/signature-v4.js";
 import { discardBody } from "../body/discard-body.js";
 import { readForm } from "../body/form.js";
 import { openBody } from "../body/request-body.js";
+import { listenersMax, listenToBucket } from "../buckets/listen.js";
 import type { S3GatewayConfig } from "../config.js";
 import type { Exchange } from "../http/adapters/s3-server.js";
 import { type Address, addressOf, bucketOf } from "../http/address.js";
@@ -52,11 +54,18 @@ export interface RequestHandlerOptions {
   readonly refusals: RefusalAudit;
   readonly reports: Pick<Reports, "keyUsed">;
   readonly health: Health;
-  readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins" | "transfersMax" | "trustedProxies">;
+  readonly config: Pick<
+    S3GatewayConfig,
+    "domains" | "corsOrigins" | "transfersMax" | "trustedProxies" | "minioMetrics"
+  >;
+  /** Renders MinIO's page of metrics. */
+  readonly metricsPage: (scope: MetricsScope) => Promise<string>;
   /** If set, requests from other machines must use TLS. */
   readonly needsTls?: boolean;
   readonly instruments: GatewayInstruments;
 }
+
+type Transfer = "uploads" | "downloads" | "listeners";
 
 export class RequestHandler {
   readonly #options: RequestHandlerOptions;
@@ -64,14 +73,18 @@ export class RequestHandler {
   readonly #running: RunningRequests;
   readonly #proxies: readonly IpRange[];
   readonly #proxyWarnings: ProxyWarnings;
-  readonly #transfers: Readonly<Record<"uploads" | "downloads", Shares>>;
+  readonly #transfers: Readonly<Record<Transfer, Shares>>;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
     this.#failures = new FailureLog(options.context);
     this.#proxyWarnings = new ProxyWarnings(options.context);
     const { transfersMax } = options.config;
-    this.#transfers = { uploads: new Shares(transfersMax), downloads: new Shares(transfersMax) };
+    this.#transfers = {
+      uploads: new Shares(transfersMax),
+      downloads: new Shares(transfersMax),
+      listeners: new Shares(listenersMax),
+    };
     this.#running = new RunningRequests(options);
     this.#proxies = (options.config.trustedProxies ?? []).flatMap((range) => parseIpRange(range) ?? []);
   }
@@ -191,6 +204,8 @@ export class RequestHandler {
     }
     let address = addressOf(head, config.domains);
     if (address.bucket === undefined && isStsRequest(head)) return this.#answerSts(exchange, head, requestId, state);
+    const scope = metricsScopeOf(head, address);
+    if (scope) return this.#answerMetrics(exchange, head, scope, state);
     if (isAdminRequest(head, address, context.buckets)) return this.#answerAdmin(exchange, head, state);
     const { bucket = "", isBucketInHost } = address;
     // The bucket may have CORS rules of its own.
@@ -230,6 +245,7 @@ export class RequestHandler {
     this.#running.add(response, { access, onRefused });
     const { clock } = context;
     if (operation.name === "GetObject") state.endDownload = this.#beginTransfer("downloads", access.identity);
+    if (operation.run === listenToBucket) state.endDownload = this.#beginTransfer("listeners", access.identity);
     const beginReadingBody = (): void => {
       if (!state.endUpload) {
         state.endUpload = this.#beginTransfer("uploads", access.identity);
@@ -288,6 +304,23 @@ export class RequestHandler {
     );
   }
 
+  async #answerMetrics(
+    exchange: Exchange,
+    head: RequestHead,
+    scope: MetricsScope,
+    state: RequestState,
+  ): Promise<Answer> {
+    const { context, credentials, config, reports, metricsPage } = this.#options;
+    state.operation = "Metrics";
+    if (config.minioMetrics !== "public") {
+      state.adminCall = { call: head.path };
+      const origin = new RequestOrigin(exchange.request, this.#proxies);
+      reports.keyUsed(admitScraper(head, { credentials, origin, wallMs: context.clock.wallMs() }).name);
+    }
+    const headers = { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" };
+    return { status: 200, headers, body: await metricsPage(scope) };
+  }
+
   async #answerAdmin(exchange: Exchange, head: RequestHead, state: RequestState): Promise<Answer> {
     const { request, response } = exchange;
     const { context, credentials, config, reports } = this.#options;
@@ -324,11 +357,11 @@ export class RequestHandler {
   }
 
   /** @returns the function that ends the transfer */
-  #beginTransfer(kind: "uploads" | "downloads", identity: Identity): () => void {
+  #beginTransfer(kind: Transfer, identity: Identity): () => void {
     const end = this.#transfers[kind].tryTake(sharerOf(identity));
     if (end) return end;
-    const { transfersMax } = this.#options.config;
-    throw new S3Error("SlowDown", `This gateway is at its limit of ${transfersMax} ${kind}. Please try again.`, {
+    const limit = kind === "listeners" ? listenersMax : this.#options.config.transfersMax;
+    throw new S3Error("SlowDown", `This gateway is at its limit of ${limit} ${kind}. Please try again.`, {
       headers: { "Retry-After": 1 },
     });
   }

@@ -17,7 +17,7 @@ import { extractOperation } from "./request-headers.js";
 
 /** Parameters of listings and reads. Clients also send them empty, and with reads that do not use them. */
 const readParameters: ReadonlySet<string> = new Set([
-  ...["prefix", "delimiter", "encoding-type", "fetch-owner", "bucket-region", "list-type"],
+  ...["prefix", "suffix", "delimiter", "encoding-type", "fetch-owner", "bucket-region", "list-type"],
   ...["marker", "start-after", "continuation-token", "key-marker", "version-id-marker"],
   ...["upload-id-marker", "part-number-marker", "max-keys", "max-uploads", "max-parts", "max-buckets"],
 ]);

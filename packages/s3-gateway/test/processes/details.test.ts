@@ -1,5 +1,5 @@
 /** Tests details of S3 that only some clients depend on, using those clients. */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { createHash, createHmac } from "node:crypto";
 import { once } from "node:events";
 import { linkSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
@@ -8,8 +8,9 @@ import { type AddressInfo, connect } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { GetObjectCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
+import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
+import { Client as MinioClient } from "minio";
 import { pack } from "tar-stream";
 import { sample, sha256 } from "../../../local-cluster/test/support/sample.js";
 import { changing } from "../support/changed-requests.js";
@@ -455,9 +456,36 @@ describeProgram("mc")("mc", () => {
     expect(await mc.run("ready", "q")).toContain("is ready");
   });
 
-  test("mc watch, whose request repeats a query parameter, is refused as unsupported", async () => {
-    const said = await mc.run("--json", "watch", `q/${Bucket}`).catch(String);
-    expect(said).toMatch(/NotImplemented|not supported|not implemented/);
+  test("mc watch reports writes and deletes", async () => {
+    const { accessKey, secretKey } = cluster.key;
+    const env = {
+      PATH: process.env["PATH"],
+      HOME: cluster.directory,
+      MC_HOST_q: cluster.url.replace("//", `//${accessKey}:${secretKey}@`),
+    };
+    const watch = spawn("mc", ["--json", "watch", `q/${Bucket}/watched/`], { env });
+    const ended = once(watch, "close");
+    let said = "";
+    watch.stdout.on("data", (text) => (said += text));
+    try {
+      // Nothing shows when it has begun to listen.
+      await cluster.until(
+        "the write is seen",
+        async () => (await put("watched/a b", "abc"), said.includes("Created")),
+        60_000,
+      );
+      await s3("DeleteObject", { Key: "watched/a b" });
+      await cluster.until("the delete is seen", async () => said.includes("s3:ObjectRemoved:Delete"), 60_000);
+    } finally {
+      watch.kill();
+      await ended;
+    }
+    const { events } = JSON.parse(said.split("\n")[0]);
+    expect(events).toMatchObject({
+      path: `${cluster.url}/${Bucket}/watched/a b`,
+      size: 3,
+      type: "s3:ObjectCreated:Put",
+    });
   });
 
   test("cp, mirror, tag and rm send nothing that is refused", async () => {
@@ -471,6 +499,75 @@ describeProgram("mc")("mc", () => {
     await mc.run("rm", "--recursive", "--force", `q/${Bucket}/mc`);
     expect(await mc.run("ls", `q/${Bucket}/mc/`)).toBe("");
   });
+});
+
+describe("minio-js listens to a bucket", () => {
+  const listen = ({ accessKey, secretKey }, prefix: string, events = ["s3:ObjectCreated:*"]) => {
+    const { hostname: endPoint, port } = new URL(cluster.url);
+    const client = new MinioClient({
+      endPoint,
+      port: Number(port),
+      useSSL: false,
+      region: "us-east-1",
+      accessKey,
+      secretKey,
+    });
+    const poller = client.listenBucketNotification(Bucket, prefix, ".jpg", events);
+    const [objects, errors] = [[], []];
+    poller.on("notification", (record) => objects.push(record.s3.object)).on("error", (error) => errors.push(error));
+    return { objects, errors, [Symbol.dispose]: () => poller.stop() };
+  };
+  const until = (what: string, condition) => cluster.until(what, async () => condition(), 60_000);
+
+  test("it gets what matches, and metadata only if it may read; it is refused outside its rights", async () => {
+    const key = await cluster.fs.keys.create("listener", {
+      allow: [`list:${Bucket}/heard/`, `read:${Bucket}/heard/open/`],
+    });
+    const isKnown = () =>
+      cluster.client({ credentials: { accessKeyId: key.accessKey, secretAccessKey: key.secretKey } });
+    await until("the key is known", () =>
+      isKnown()
+        .send(new ListBucketsCommand({}))
+        .then(Boolean, () => false),
+    );
+    using listener = listen(key, "heard/");
+    await until("it listens", async () => (await put("heard/first.jpg", "a"), listener.objects.length > 0));
+    for (const name of ["unheard.jpg", "heard/a.txt", "heard/closed.jpg", "heard/open/a.jpg"]) {
+      await put(name, "a", { Metadata: { owner: "zoe" } });
+    }
+    const others = () => listener.objects.filter((object) => !object.key.includes("first"));
+    await until("both are heard", () => others().length >= 2);
+    expect(
+      Object.fromEntries(others().map((one) => [decodeURIComponent(one.key), one.userMetadata?.["X-Amz-Meta-Owner"]])),
+    ).toStrictEqual({
+      "heard/closed.jpg": undefined,
+      "heard/open/a.jpg": "zoe",
+    });
+
+    using outside = listen(key, "");
+    using ofReads = listen(key, "heard/", ["s3:ObjectAccessed:*"]);
+    await until("both are refused", () => outside.errors.length > 0 && ofReads.errors.length > 0);
+    expect([outside.errors[0].code, ofReads.errors[0].code]).toEqual(["AccessDenied", "InvalidArgument"]);
+  }, 180_000);
+
+  test("the response ends when the right is taken away", async () => {
+    const key = await cluster.fs.keys.create("brief", { allow: [`list:${Bucket}`] });
+    const { hostname: endPoint, port } = new URL(cluster.url);
+    const client = new MinioClient({
+      endPoint,
+      port: Number(port),
+      useSSL: false,
+      region: "us-east-1",
+      accessKey: key.accessKey,
+      secretKey: key.secretKey,
+    });
+    const url = await client.presignedUrl("GET", Bucket, "", 600, { events: "s3:ObjectCreated:*" });
+    let response: Response;
+    await until("it listens", async () => (response = await fetch(url)).ok);
+    const cut = expect(response.text()).rejects.toThrow();
+    await cluster.fs.keys.set("brief", { allow: [`read:${Bucket}`] });
+    await cut;
+  }, 180_000);
 });
 
 describeProgram("chromium")("Chromium", () => {

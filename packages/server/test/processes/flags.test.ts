@@ -132,6 +132,7 @@ const oneMachine: Cases = {
         LocationConstraint: "eu-west-1",
       }),
   ],
+  "minio-metrics": ["public", () => expectStatus(200, { path: "/minio/v2/metrics/cluster" })],
   "public-acls": [
     "honor",
     async () => {

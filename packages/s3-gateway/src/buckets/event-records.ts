@@ -1,4 +1,4 @@
-/** The bodies of a webhook's requests, in S3's form and in MinIO's. */
+/** The events that webhooks and listeners get, in S3's form and in MinIO's. */
 import type { FileChange } from "@quorumfs/client";
 import { s3FactsOf } from "@quorumfs/core";
 
@@ -10,13 +10,13 @@ export function s3Event(changes: readonly Notification[]): object {
 }
 
 /** MinIO sends one record at a time, and repeats its name and its key at the top. */
-export function minioEvent(change: Notification): object {
+export function minioEvent(change: Notification, { omitsMetadata = false } = {}) {
   const { s3, ...record } = s3EventRecord(change);
   const eventName = `s3:${record.eventName}`;
   const object = {
     ...s3.object,
     key: s3.object.key.replaceAll("/", "%2F"),
-    ...(change.type === "put" && minioMetadata(change.attributes)),
+    ...(change.type === "put" && !omitsMetadata && minioMetadata(change.attributes)),
   };
   const minioRecord = {
     ...record,
