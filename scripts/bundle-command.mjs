@@ -24,9 +24,9 @@ const optionalTracing = {
   },
 };
 
-/** `forks`: the modules that a command starts as processes. It looks for them beside its own code. */
+/** `forks`: the modules that a command starts as processes, or instead of itself. It looks for them beside its own code. */
 const commands = [
-  { name: "quorumfs", home: "packages/cli" },
+  { name: "quorumfs", home: "packages/cli", forks: { mc: "mc.js" } },
   { name: "quorumfs-datanode", home: "packages/datanode" },
   { name: "quorumfs-local", home: "packages/local-cluster" },
   { name: "quorumfs-s3", home: "packages/s3-gateway" },

@@ -6,4 +6,5 @@ import { setFlagsFromString } from "node:v8";
 setFlagsFromString("--semi-space-growth-factor=1");
 setFlagsFromString("--heap-growing-percent=300");
 
-await import("../dist/bundle/quorumfs.js");
+// Health checks run the image's `mc` every few seconds, so it loads none of the other commands.
+await (process.argv[2] === "mc" ? import("../dist/bundle/mc.js") : import("../dist/bundle/quorumfs.js"));

@@ -50,6 +50,7 @@ export {
   partSumsOf,
   reservedPrefix,
 } from "./s3/content-facts.js";
+export { contentTypeOfName } from "./s3/content-type.js";
 export { metaPrefix, parseObjectHeaders, standardHeaderSet, unfitForHeader } from "./s3/object-headers.js";
 export { type RunningChecksum, runningChecksum } from "./s3/running-checksum.js";
 export { loadChecksum } from "./s3/wasm-checksums.js";

@@ -280,4 +280,75 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
       ["notify", "wait", "node", "replicate", "doctor"].map((command) => [1, `\`quorumfs ${command}`]),
     );
   });
+
+  test("the image's mc does what the real one does with MinIO, and prints the same", async () => {
+    const script = await readFile(`${clone}packages/server/test/processes/mc-image.sh`, "utf8");
+    const stepsWith = async (store: "minio" | "ours", program: string) => {
+      const cwd = join(directory, `image-${store}`);
+      await mkdir(cwd);
+      const prelude = `real() { command mc --config-dir config "$@"; }
+        check() { echo "> $*"; "$@" 2> errors || echo "failed: $?"; }
+        mc() { echo "> $*"; ${program} --config-dir config "$@" 2> errors || echo "failed: $?"; }`;
+      const URL = `http://${host}:${ports[store]}`;
+      const env = { PATH: process.env["PATH"], HOME: cwd, URL, KEY: root.accessKey, SECRET: root.secretKey };
+      const { stdout } = await promisify(execFile)("bash", ["-c", `${prelude}\n${script}`], { cwd, env });
+      const text = stdout
+        .replaceAll(cwd, "")
+        .replaceAll(URL, "")
+        .replaceAll("`` ->", "Removed")
+        .replaceAll(/^\[.{19} UTC\]|(?<=ID `)\w+|^[┌│└].*\n/gm, "");
+      // Files are copied in parallel.
+      return text.split(/^> /m).map((step) =>
+        step
+          .split("\n")
+          .map((line, index) => (index ? line : `> ${line}`))
+          .sort(),
+      );
+    };
+    const ourMc = `"${process.execPath}" "${clone}packages/cli/bin/quorumfs.js" mc`;
+    const [minio, ours] = await Promise.all([stepsWith("minio", "command mc"), stepsWith("ours", ourMc)]);
+    expect(minio.flat().filter((line) => line.startsWith("failed"))).toHaveLength(11);
+    expect(ours).toEqual(minio);
+  });
+
+  test("the metrics have MinIO's names, and need the token of a key that may see them", async () => {
+    const tokenOf = async (script: string, store: "minio" | "ours" = "ours") =>
+      (await run(script, store)).at(-1).output[0].bearerToken;
+    const scrape = (token: string | undefined, store: "minio" | "ours" = "ours") =>
+      fetch(`http://${host}:${ports[store]}/minio/v2/metrics/cluster`, {
+        headers: token ? { authorization: `Bearer ${token}` } : {},
+      });
+    const generate = "mc admin prometheus generate store";
+    const [token, tokenOfMinio] = [await tokenOf(generate), await tokenOf(generate, "minio")];
+    let page = "";
+    await until("the objects are counted", async () =>
+      (page = await (await scrape(token)).text()).includes("usage_object"),
+    );
+    const typesIn = (text: string) => text.match(/^# TYPE .*/gm);
+    // MinIO has these only once it has counted, or once such a request has occurred.
+    const always = typesIn(page).filter((line) => !/_usage_|_5xx_|_canceled_|_bucket_total/.test(line));
+    expect(typesIn(await (await scrape(tokenOfMinio, "minio")).text())).toEqual(expect.arrayContaining(always));
+    for (const series of [
+      "cluster_health_status",
+      "cluster_nodes_online_total",
+      "cluster_capacity_usable_free_bytes",
+    ]) {
+      expect(page).toMatch(new RegExp(`^minio_${series}\\{server="[^"]+"\\} [1-9]`, "m"));
+    }
+    expect(page).toMatch(/^minio_s3_requests_total\{api="putobject",.*\} [1-9]/m);
+
+    const pair = { accessKey: "scraper", secretKey: "scraper-secret" };
+    await fs.keys.create("scraper", { allow: ["all:*"], pair });
+    const MC_HOST_user = `http://scraper:scraper-secret@${host}:${ports.ours}`;
+    const ourMc = [`${clone}packages/cli/bin/quorumfs.js`, "mc", "--json", "admin", "prometheus", "generate", "user"];
+    const { stdout } = await promisify(execFile)(process.execPath, ourMc, { env: { MC_HOST_user } });
+    const { bearerToken } = JSON.parse(stdout);
+    await until("the key is known", async () =>
+      (await (await scrape(bearerToken)).text()).includes("admin:Prometheus"),
+    );
+    const forged = token.replace(/[^.]+$/, bearerToken.split(".")[2]);
+    for (const refused of [undefined, forged, bearerToken]) expect((await scrape(refused)).status).toBe(403);
+    await run("mc admin policy attach store diagnostics --user scraper");
+    expect((await scrape(bearerToken)).status).toBe(200);
+  });
 });

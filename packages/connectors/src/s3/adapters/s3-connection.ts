@@ -10,12 +10,16 @@ import type { S3Credentials, S3Store } from "../s3-settings.js";
 
 // The largest XML response. It fits a page of 1,000 keys of 1,024 bytes, each byte escaped, with room to spare.
 const documentBytesMax = 8 * 1024 * 1024;
+const refusalBytesMax = 4096;
 
 export interface S3ConnectionOptions extends S3Store {
   /** Empty for requests to the store itself. */
   readonly bucket: string;
   /** Refuses to send anything but GET and HEAD. */
   readonly isReadOnly?: boolean;
+  /** Accepts any certificate. */
+  readonly isInsecure?: boolean;
+  /** With an empty access key, requests are not signed. */
   readonly credentials: S3Credentials;
   /** The longest time without progress. */
   readonly timeoutMs: number;
@@ -53,8 +57,11 @@ export class S3Refusal {
   /** S3's name for the error, such as `NoSuchKey`. Empty if the answer has none. */
   readonly code: string;
   readonly headers: http.IncomingHttpHeaders;
+  /** The start of the body. MinIO's admin API has its errors in JSON. */
+  readonly text: string;
 
-  constructor({ statusCode = 0, headers }: IncomingMessage, code: string) {
+  constructor({ statusCode = 0, headers }: IncomingMessage, code: string, text: string) {
+    this.text = text;
     this.status = statusCode;
     this.code = code;
     this.headers = headers;
@@ -72,14 +79,16 @@ export class S3Connection {
 
   constructor(options: S3ConnectionOptions) {
     this.#options = options;
-    this.#agent = new (options.endpoint.protocol === "https:" ? https : http).Agent({ keepAlive: true });
+    const agentOptions = { keepAlive: true, ...(options.isInsecure && { rejectUnauthorized: false }) };
+    this.#agent = new (options.endpoint.protocol === "https:" ? https : http).Agent(agentOptions);
   }
 
   async call(request: S3Request): Promise<S3Response> {
     const response = await this.#send(request);
-    const document = await this.#documentOf(response);
+    const body = await this.#smallBodyOf(response);
+    const document = documentIn(body);
     // CompleteMultipartUpload can report an error in the body after it has sent the status 200.
-    if ((response.statusCode ?? 0) >= 300 || document?.name === "Error") throw this.#responseError(response, document);
+    if ((response.statusCode ?? 0) >= 300 || document?.name === "Error") throw this.#responseError(response, body);
     return { header: (name) => Buffer.from(String(response.headers[name] ?? ""), "latin1").toString(), document };
   }
 
@@ -87,7 +96,7 @@ export class S3Connection {
   async download(request: Pick<S3Request, "key" | "headers">): Promise<AsyncIterable<Uint8Array>> {
     const response = await this.#send({ ...request, method: "GET" });
     if (response.statusCode === (request.headers?.["range"] ? 206 : 200)) return this.#bodyOf(response);
-    if (response.statusCode !== 200) throw this.#responseError(response, await this.#documentOf(response));
+    if (response.statusCode !== 200) throw this.#responseError(response, await this.#smallBodyOf(response));
     response.destroy();
     throw invalidArgument(`${this.#options.endpoint.origin} does not support ranges`);
   }
@@ -96,7 +105,7 @@ export class S3Connection {
   async open(request: S3Request): Promise<S3Stream> {
     const response = await this.#send(request);
     const { statusCode: status = 0 } = response;
-    if (status >= 300) throw this.#responseError(response, await this.#documentOf(response));
+    if (status >= 300) throw this.#responseError(response, await this.#smallBodyOf(response));
     // Only `set-cookie` can be a list.
     const headers = response.headers as S3Stream["headers"];
     const discard = () => void (request.method === "HEAD" ? response.resume() : response.destroy());
@@ -118,10 +127,8 @@ export class S3Connection {
       ...headers,
       ...(body && { "content-md5": createHash("md5").update(body).digest("base64") }),
     };
-    const signed = aws4.sign(
-      { service: "s3", region, host: endpoint.host, method, path, headers: headersWithMd5, ...(body && { body }) },
-      credentials,
-    );
+    const unsigned = { service: "s3", region, host: endpoint.host, method, path, headers: headersWithMd5 };
+    const signed = credentials.accessKeyId ? aws4.sign({ ...unsigned, ...(body && { body }) }, credentials) : unsigned;
     return new Promise((resolve, reject) => {
       const options = {
         method,
@@ -151,26 +158,27 @@ export class S3Connection {
     }
   }
 
-  /** @returns undefined if the body is not XML, such as the error page of a proxy */
-  async #documentOf(response: IncomingMessage): Promise<XmlElement | undefined> {
+  /** Empty if it is too large for a document. */
+  async #smallBodyOf(response: IncomingMessage): Promise<Buffer> {
     const pieces: Uint8Array[] = [];
     let bytes = 0;
     for await (const piece of this.#bodyOf(response)) {
       bytes += piece.length;
-      if (bytes > documentBytesMax) return undefined;
+      if (bytes > documentBytesMax) return Buffer.alloc(0);
       pieces.push(piece);
     }
-    return documentIn(Buffer.concat(pieces));
+    return Buffer.concat(pieces);
   }
 
-  #responseError(response: IncomingMessage, document: XmlElement | undefined): QuorumError {
+  #responseError(response: IncomingMessage, body: Buffer): QuorumError {
+    const document = documentIn(body);
     const { statusCode = 0, statusMessage } = response;
     const name = textOf(document, "Code");
     const reason = name === "" ? `${statusCode} ${statusMessage}` : `${name}: ${textOf(document, "Message")}`;
     return new QuorumError({
       code: codeOf(statusCode, name),
       message: `${this.#options.endpoint.origin} answered ${reason}`,
-      cause: new S3Refusal(response, name),
+      cause: new S3Refusal(response, name, body.toString("utf8", 0, refusalBytesMax)),
     });
   }
 

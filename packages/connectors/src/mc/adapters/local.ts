@@ -1,0 +1,78 @@
+/** This machine's side of `mc`: its files, its output, and its time. */
+import { createReadStream, createWriteStream } from "node:fs";
+import { mkdir, readdir, realpath, rename, rm, stat } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { invalidArgument, noop } from "@quorumfs/core";
+import { isMissing, localError } from "@quorumfs/platform";
+
+export { setTimeout as sleep } from "node:timers/promises";
+
+export interface Entry {
+  /** Relative to what was listed, with slashes. */
+  readonly path: string;
+  readonly size: number;
+  readonly modifiedMs: number;
+}
+
+/** Resolves once the text is written. If the reader has left, as `grep -q` does, the command goes on. */
+export function print(text: string | Uint8Array, stream: NodeJS.WriteStream = process.stdout): Promise<void> {
+  if (stream.listenerCount("error") === 0) stream.on("error", noop);
+  return new Promise((resolve, reject) => {
+    stream.write(text, (error?: NodeJS.ErrnoException | null) =>
+      !error || error.code === "EPIPE" || error.code === "ERR_STREAM_DESTROYED" ? resolve() : reject(error),
+    );
+  });
+}
+
+/** @returns undefined if nothing is there */
+export async function statLocal(path: string): Promise<Entry | "folder" | undefined> {
+  try {
+    const found = await stat(path);
+    return found.isDirectory() ? "folder" : { path: "", size: found.size, modifiedMs: found.mtimeMs };
+  } catch (cause) {
+    if (isMissing(cause)) return undefined;
+    throw localError(`cannot read ${path}`, cause);
+  }
+}
+
+/** Follows links, which is how Kubernetes mounts the files of a ConfigMap. */
+export async function* walkLocal(root: string, above: readonly string[] = []): AsyncGenerator<Entry> {
+  const real = await realpath(root);
+  if (above.includes(real)) throw invalidArgument(`${root} is a link to a directory above it`);
+  for (const name of (await readdir(root)).sort()) {
+    const found = await statLocal(join(root, name));
+    if (found === "folder") {
+      for await (const one of walkLocal(join(root, name), [...above, real]))
+        yield { ...one, path: `${name}/${one.path}` };
+    } else if (found) yield { ...found, path: name };
+  }
+}
+
+export function readLocal(path: string): AsyncIterable<Uint8Array> {
+  return path === "-" || path === "/dev/stdin" ? process.stdin : createReadStream(path);
+}
+
+/** A download that fails leaves the file as it was. */
+export async function writeLocal(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+  const draft = `${path}.${process.pid}.part`;
+  await makeDirectory(dirname(path));
+  try {
+    await pipeline(content, createWriteStream(draft));
+    await rename(draft, path);
+  } finally {
+    await removeLocal(draft);
+  }
+}
+
+export async function makeDirectory(path: string): Promise<void> {
+  await mkdir(path, { recursive: true });
+}
+
+export function removeLocal(path: string): Promise<void> {
+  return rm(path, { force: true });
+}
+
+export function isoTimeOf(wallMs: number): string {
+  return new Date(wallMs).toISOString();
+}

@@ -1,0 +1,147 @@
+/** `mc anonymous`, which earlier clients call `mc policy`. It edits the bucket's policy, and keeps other statements. */
+import { invalidArgument, isRecord } from "@quorumfs/core";
+import { readSmallStream } from "@quorumfs/platform";
+import { S3Refusal } from "../s3/adapters/s3-connection.js";
+import { print, readLocal } from "./adapters/local.js";
+import type { Invocation, McCommand } from "./command.js";
+import { recordOf, type Remote } from "./remote.js";
+
+type Statement = Readonly<Record<string, unknown>>;
+type Place = Pick<Remote, "bucket" | "key">;
+
+const policyBytesMax = 1024 * 1024;
+const query = { policy: "" };
+const permissions = ["private", "none", "download", "upload", "public"];
+const writing = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:ListMultipartUploadParts", "s3:PutObject"];
+/** What comes with any access to objects, and is of no use without it. */
+const supporting = ["s3:GetBucketLocation", "s3:ListBucketMultipartUploads"];
+
+const namesOf = (verb: string) => [`anonymous ${verb}`, `policy ${verb}`];
+
+export const anonymousCommands: readonly McCommand[] = [
+  {
+    names: namesOf("set"),
+    operands: "private|download|upload|public ALIAS/BUCKET[/PREFIX]",
+    run: ([permission = "", operand = ""], mc) => setPermission(permission, operand, mc),
+  },
+  {
+    names: namesOf("get"),
+    operands: "ALIAS/BUCKET[/PREFIX]",
+    async run([operand], mc) {
+      const remote = await mc.remote(operand, "bucket");
+      const permission = permissionOf(statementsOf(await policyOf(remote)), remote);
+      await mc.say(`Access permission for \`${operand}\` is \`${permission}\``, { bucket: operand, permission });
+    },
+  },
+  {
+    names: namesOf("set-json"),
+    operands: "FILE ALIAS/BUCKET",
+    async run([file = "", operand], mc) {
+      await (await mc.bucket(operand)).connection.call({ method: "PUT", query, body: await readPolicy(file) });
+      await mc.say(`Access permission for \`${operand}\` is set from \`${file}\``, { bucket: operand });
+    },
+  },
+  {
+    names: namesOf("get-json"),
+    operands: "ALIAS/BUCKET",
+    run: async ([operand], mc) => print(`${JSON.stringify(await policyOf(await mc.bucket(operand)))}\n`),
+  },
+];
+
+export function readPolicy(file: string): Promise<Buffer> {
+  return readSmallStream(readLocal(file), { name: file, bytesMax: policyBytesMax });
+}
+
+async function setPermission(permission: string, operand: string, mc: Invocation): Promise<void> {
+  if (!permissions.includes(permission))
+    throw invalidArgument(`the permission must be one of ${permissions.join(", ")}`);
+  const remote = await mc.remote(operand.replace(/\*$/, ""), "bucket");
+  const policy = await policyOf(remote);
+  const all = [...withoutAccess(statementsOf(policy), remote), ...statementsFor(permission, remote)];
+  const Statement = [...new Map(all.map((statement) => [JSON.stringify(statement), statement])).values()];
+  const body = Buffer.from(JSON.stringify({ Version: "2012-10-17", ...policy, Statement }));
+  await remote.connection.call(Statement.length > 0 ? { method: "PUT", query, body } : { method: "DELETE", query });
+  const shown = permissionOf(Statement, remote);
+  await mc.say(`Access permission for \`${operand}\` is set to \`${shown}\``, { bucket: operand, permission: shown });
+}
+
+function policyOf(remote: Remote): Promise<Statement> {
+  return remote.read({ method: "GET", query }).then(recordOf, (thrown: unknown) => {
+    if (S3Refusal.of(thrown)?.code === "NoSuchBucketPolicy") return {};
+    throw thrown;
+  });
+}
+
+function statementsOf(policy: Statement): Statement[] {
+  return listOf(policy["Statement"]).filter(isRecord);
+}
+
+function statementsFor(permission: string, place: Place): Statement[] {
+  const [reads, writes] = ["download", "upload"].map((one) => permission === one || permission === "public");
+  const allow = (Action: readonly string[], resource: string, more = {}): Statement[] =>
+    Action.length > 0 ? [{ Effect: "Allow", Principal: { AWS: ["*"] }, Action, Resource: [resource], ...more }] : [];
+  const { bucketArn, objectsArn } = arnsOf(place);
+  const lists = reads ? ["s3:ListBucket"] : [];
+  const ofPrefix = { Condition: { StringEquals: { "s3:prefix": [place.key] } } };
+  const common = supporting.slice(0, writes ? 2 : reads ? 1 : 0);
+  return [
+    ...allow(place.key === "" ? [...common, ...lists] : common, bucketArn),
+    ...allow(place.key === "" ? [] : lists, bucketArn, ofPrefix),
+    ...allow([...(reads ? ["s3:GetObject"] : []), ...(writes ? writing : [])], objectsArn),
+  ];
+}
+
+/** Takes away what everybody may do with exactly this prefix. */
+function withoutAccess(statements: readonly Statement[], place: Place): Statement[] {
+  const { bucketArn, objectsArn } = arnsOf(place);
+  const remaining = statements.flatMap((statement): Statement[] => {
+    if (!isForEverybody(statement)) return [statement];
+    const Resource = listOf(statement["Resource"]).filter((resource) => resource !== objectsArn);
+    if (Resource.length === 0) return statement["Resource"] === undefined ? [statement] : [];
+    if (!Resource.includes(bucketArn)) return [{ ...statement, Resource }];
+    const { Condition } = statement;
+    if (Condition === undefined && place.key === "" && statement["Action"] !== undefined) {
+      const Action = listOf(statement["Action"]).filter((action) => action !== "s3:ListBucket");
+      return Action.length > 0 ? [{ ...statement, Action, Resource }] : [];
+    }
+    const equals = isRecord(Condition) && isRecord(Condition["StringEquals"]) ? Condition["StringEquals"] : {};
+    const prefixes = listOf(equals["s3:prefix"]);
+    if (!isRecord(Condition) || !prefixes.includes(place.key)) return [{ ...statement, Resource }];
+    const others = prefixes.filter((prefix) => prefix !== place.key);
+    const narrowed = { ...Condition, StringEquals: { ...equals, "s3:prefix": others } };
+    return others.length > 0 ? [{ ...statement, Resource, Condition: narrowed }] : [];
+  });
+  const isSupport = (one: Statement) =>
+    isForEverybody(one) && listOf(one["Action"] ?? "*").every((action) => supporting.includes(String(action)));
+  return remaining.some((one) => isForEverybody(one) && !isSupport(one))
+    ? remaining
+    : remaining.filter((one) => !isSupport(one));
+}
+
+/** As MinIO's client names it: by the longest prefix that covers the place. */
+function permissionOf(statements: readonly Statement[], place: Place): string {
+  const { objectsArn } = arnsOf(place);
+  const open = statements.filter((one) => isForEverybody(one) && one["Condition"] === undefined);
+  const [closest] = open
+    .flatMap((one) => listOf(one["Resource"]).map(String))
+    .filter((resource) => resource.endsWith("*") && objectsArn.startsWith(resource.slice(0, -1)))
+    .sort((a, b) => b.length - a.length);
+  const actions = open
+    .filter((one) => listOf(one["Resource"]).includes(closest))
+    .flatMap((one) => listOf(one["Action"]));
+  const [reads, writes] = [actions.includes("s3:GetObject"), actions.includes("s3:PutObject")];
+  if (reads || writes) return reads && writes ? "public" : reads ? "download" : "upload";
+  return statements.length > 0 ? "custom" : "private";
+}
+
+function isForEverybody({ Effect, Principal }: Statement): boolean {
+  return Effect === "Allow" && listOf(isRecord(Principal) ? Principal["AWS"] : Principal).includes("*");
+}
+
+function arnsOf({ bucket, key }: Place) {
+  return { bucketArn: `arn:aws:s3:::${bucket}`, objectsArn: `arn:aws:s3:::${bucket}/${key}*` };
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return value === undefined ? [] : [value].flat();
+}

@@ -1,0 +1,162 @@
+/** `mc cp` and `mc mirror`, between local files and buckets, or between buckets. */
+import { basename, join, resolve } from "node:path";
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { contentTypeOfName, metaPrefix, standardHeaderSet } from "@quorumfs/platform";
+import type { S3Headers } from "../s3/s3-client.js";
+import { type Entry, print, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
+import type { Invocation, McCommand } from "./command.js";
+import { forEach } from "./for-each.js";
+import type { Remote } from "./remote.js";
+
+/** An operand. Paths are relative to it as a folder; the empty path is the operand itself, as a file. */
+interface Place {
+  readonly isLocal: boolean;
+  /** Its last part. */
+  readonly name: string;
+  file(): Promise<Entry | undefined>;
+  isFolder(): Promise<boolean>;
+  walk(): AsyncIterable<Entry>;
+  nameOf(path: string): string;
+  read(path: string): Promise<{ readonly content: AsyncIterable<Uint8Array>; readonly headers: S3Headers }>;
+  write(path: string, content: AsyncIterable<Uint8Array>, headers: S3Headers, size: number): Promise<unknown>;
+  remove(path: string): Promise<void>;
+}
+
+export const copyCommands: readonly McCommand[] = [
+  {
+    names: ["cp"],
+    operands: "SOURCE... TARGET",
+    flags: ["recursive", "attr"],
+    async run(operands, mc) {
+      const target = await placeOf(operands.at(-1) ?? "", mc);
+      const isIntoFolder = mc.has("recursive") || (await target.isFolder());
+      if (operands.length > 2 && !isIntoFolder) throw invalidArgument("for several sources, end the target with /");
+      for (const operand of operands.slice(0, -1)) {
+        const source = await sourceOf(operand, target, mc);
+        const file = await source.file();
+        if (file) await copy({ source, target, entry: file, to: isIntoFolder ? source.name : "" }, mc);
+        else if (!(await source.isFolder())) throw missing(operand);
+        else if (!mc.has("recursive")) throw invalidArgument(`\`${operand}\` is a folder, which needs --recursive`);
+        else {
+          // With a slash at its end, a folder stands for what is in it.
+          const below = operand.endsWith("/") ? "" : `${source.name}/`;
+          await forEach(source.walk(), (entry) => copy({ source, target, entry, to: below + entry.path }, mc));
+        }
+      }
+    },
+  },
+  {
+    names: ["mirror"],
+    operands: "SOURCE TARGET",
+    flags: ["overwrite", "remove", "attr"],
+    async run([from = "", to = ""], mc) {
+      const target = await placeOf(to, mc);
+      const source = await sourceOf(from, target, mc);
+      if (!(await source.isFolder())) throw missing(from, "is no folder");
+      const extras = new Map<string, Entry>();
+      if (!target.isLocal || (await statLocal(to))) for await (const one of target.walk()) extras.set(one.path, one);
+      await forEach(source.walk(), async (entry) => {
+        const existing = extras.get(entry.path);
+        extras.delete(entry.path);
+        if (existing && existing.size === entry.size && existing.modifiedMs >= entry.modifiedMs) return;
+        if (!existing || mc.has("overwrite")) return copy({ source, target, entry, to: entry.path }, mc);
+        await print(`mc: \`${target.nameOf(entry.path)}\` is kept; --overwrite replaces it\n`, process.stderr);
+      });
+      await forEach(mc.has("remove") ? extras.keys() : [], async (path) => {
+        await target.remove(path);
+        await mc.say(`Removed \`${target.nameOf(path)}\``, { target: target.nameOf(path) });
+      });
+    },
+  },
+];
+
+/** The type that goes with the name, and the `NAME=VALUE;...` of `--attr`. */
+export function headersOf(name: string, mc: Invocation, ofSource: S3Headers = {}): S3Headers {
+  const attributes = (mc.text("attr")?.match(/[^;]+/g) ?? []).map((pair) => {
+    const [, given, value = ""] = /^\s*([\w-]+)=(.*)$/s.exec(pair) ?? [];
+    if (given === undefined) throw invalidArgument("--attr takes NAME=VALUE;NAME=VALUE");
+    const header = given.toLowerCase();
+    return [
+      standardHeaderSet.has(header) || header.startsWith("x-amz-") ? header : metaPrefix + header,
+      value,
+    ] as const;
+  });
+  const type = contentTypeOfName(name) ?? "application/octet-stream";
+  return { "content-type": type, ...ofSource, ...Object.fromEntries(attributes) };
+}
+
+async function copy(job: { source: Place; target: Place; entry: Entry; to: string }, mc: Invocation): Promise<void> {
+  const { source, target, entry, to } = job;
+  const names = { source: source.nameOf(entry.path), target: target.nameOf(to) };
+  const { content, headers } = await source.read(entry.path);
+  await target.write(to, content, headersOf(names.source, mc, headers), entry.size);
+  await mc.say(`\`${names.source}\` -> \`${names.target}\``, { ...names, size: entry.size });
+}
+
+/** Between two local paths, one is probably an alias that was never set. */
+async function sourceOf(operand: string, target: Place, mc: Invocation): Promise<Place> {
+  const source = await placeOf(mc.find(operand) ? operand : resolve(operand), mc);
+  if (source.isLocal && target.isLocal) throw invalidArgument("neither side has an alias; add one with `mc alias set`");
+  return source;
+}
+
+async function placeOf(operand: string, mc: Invocation): Promise<Place> {
+  return mc.find(operand) ? remotePlace(await mc.remote(operand, "bucket")) : localPlace(operand);
+}
+
+function localPlace(root: string): Place {
+  const nameOf = (path: string): string => {
+    if (path.split("/").includes("..")) throw invalidArgument(`the key ${path} would leave ${root}`);
+    return join(root, path);
+  };
+  return {
+    isLocal: true,
+    name: basename(root),
+    file: () => statLocal(root).then((found) => (found === "folder" ? undefined : found)),
+    isFolder: async () => root.endsWith("/") || (await statLocal(root)) === "folder",
+    walk: () => walkLocal(root),
+    nameOf,
+    read: (path) => Promise.resolve({ content: readLocal(nameOf(path)), headers: {} }),
+    write: (path, content) => writeLocal(nameOf(path), content),
+    remove: (path) => removeLocal(nameOf(path)),
+  };
+}
+
+function remotePlace(remote: Remote): Place {
+  const { key, folder, objects } = remote;
+  const keyOf = (path: string) => (path === "" ? key : folder + path);
+  return {
+    isLocal: false,
+    name: key.split("/").findLast(Boolean) ?? remote.bucket,
+    async file() {
+      const head = key === folder ? undefined : await objects.head(key);
+      return head && { path: "", size: head.size, modifiedMs: 0 };
+    },
+    // A key that may only write cannot list.
+    isFolder: () => remote.isFolder().catch((thrown: unknown) => unlessDenied(thrown)),
+    async *walk() {
+      for await (const entry of remote.list(folder)) {
+        if (!entry.path.endsWith("/")) yield { ...entry, path: entry.path.slice(folder.length) };
+      }
+    },
+    nameOf: (path) => remote.nameOf(keyOf(path)),
+    async read(path) {
+      const { body, headers } = await remote.connection.open({ method: "GET", key: keyOf(path) });
+      const kept = Object.entries(headers)
+        .filter(([name]) => standardHeaderSet.has(name) || name.startsWith(metaPrefix))
+        .map(([name, value = ""]) => [name, Buffer.from(value, "latin1").toString()] as const);
+      return { content: body, headers: Object.fromEntries(kept) };
+    },
+    write: (path, content, headers, size) => remote.upload(keyOf(path), content, headers, size),
+    remove: (path) => objects.delete(keyOf(path)),
+  };
+}
+
+function unlessDenied(thrown: unknown): false {
+  if (QuorumError.from(thrown).code === "permission_denied") return false;
+  throw thrown;
+}
+
+function missing(operand: string, what = "does not exist"): QuorumError {
+  return new QuorumError({ code: "not_found", message: `\`${operand}\` ${what}` });
+}
