@@ -11,6 +11,7 @@ import { onMountedVolume } from "./adapters/mounted-volume.js";
 import { stopGraceMs } from "./adapters/role-process.js";
 import { addressAt, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
 import { flags } from "./flags.js";
+import { SecretExchange } from "./minio/adapters/secret-exchange.js";
 import { systemFiles } from "./minio/adapters/system-files.js";
 import { parseMinioCommand } from "./minio/command.js";
 import { type MinioSettings, translateMinio, urlOf } from "./minio/settings.js";
@@ -63,13 +64,15 @@ function homeDirectory(): string {
 async function start(config: ServerConfig): Promise<Running> {
   const { self, listen, logDirectory, logLevel, logFormat } = config;
   const directory = await DataDirectory.open(config);
-  const secret = ClusterSecret.read(directory.secretFile);
   const log = createLog({ component: "server", directory: logDirectory, level: logLevel, console: logFormat });
   for (const warning of directory.warnings) log.warn(...warning);
-  const exposure = exposureWarning(directory.secretFile);
-  if (exposure) log.warn("secret.exposed", { reason: exposure });
   for (const reason of config.minio?.notices ?? []) log.warn("server.minio-setting", { reason });
   if (config.volumeNotice) log.warn("server.volume", { reason: config.volumeNotice });
+  const exchange = config.sharedRoot && new SecretExchange(config.sharedRoot, { config, directory, log });
+  if (directory.lacksSecret) await exchange?.obtain();
+  const secret = ClusterSecret.read(directory.secretFile);
+  const exposure = exposureWarning(directory.secretFile);
+  if (exposure) log.warn("secret.exposed", { reason: exposure });
   void keepBallast(config.dataDirectory, log);
   const onReady = (disks: string | undefined) =>
     process.stdout.write(`${disks ? `storage ${disks}\n` : ""}${overview(config, directory)}`);
@@ -88,6 +91,7 @@ async function start(config: ServerConfig): Promise<Running> {
       "/healthz": healthRoute(() => "serving"),
       "/readyz": readyz,
       [handshakePath]: handshakeRoute(secret, () => server.state),
+      ...exchange?.routes((root) => server.admitsRoot(root)),
     },
     log,
   });
@@ -109,10 +113,13 @@ function overview({ self, superNodes, s3Port, minio }: ServerConfig, directory: 
   const consolePeer = superNodes.includes(self) ? self : first;
   if (minio) {
     const { host, port = self.port + portOffsets.console } = minio.console;
+    const s3Url = urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host });
     return [
-      `s3 ${urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host })}`,
+      `s3 ${s3Url}`,
       ...(port === "off" ? [] : [`console ${urlOf(minio, { host, port, machine: consolePeer.host })}`]),
       `login quorumfs login ${addressAt(consolePeer)}`,
+      // Test containers that were written for MinIO wait for this line.
+      `API: ${s3Url}`,
       `ready ${addressAt(self)}\n`,
     ].join("\n");
   }

@@ -6,6 +6,7 @@ import { parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, Secret } from "@quorumfs/service/flags";
 import type { Settings } from "@quorumfs/service/settings";
 import { type ownFlags, passedFlags, type Role } from "./flags.js";
+import type { RootUser } from "./minio/root-user.js";
 import { type MinioSettings, urlOf } from "./minio/settings.js";
 
 /** A machine of the cluster. */
@@ -41,8 +42,10 @@ export interface ServerConfig extends LogConfig {
   /** The number of copies for a new cluster, and the number that `--rebalance` raises it to. */
   readonly replicas: number;
   readonly rebalances: boolean;
-  /** Undefined: the machine is alone, and keeps a secret of its own. */
+  /** Undefined: the machine keeps the secret in its data directory. */
   readonly secretFile: string | undefined;
+  /** Set if the machines share no secret file: they pass the secret to those that know this root user. */
+  readonly sharedRoot?: RootUser | undefined;
   readonly firstKey: { readonly accessKey: string; readonly secretKey: Secret } | undefined;
   readonly buckets: readonly string[];
   readonly tlsNames: readonly string[];
@@ -93,9 +96,8 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   const { supernodes, replicas = Math.min(3, domains), "secret-file": secretFile } = values;
   const duplicate = peers.map((peer) => addressAt(peer)).find((address, index, all) => all.indexOf(address) !== index);
   if (duplicate !== undefined) throw invalidArgument(`--peers lists ${duplicate} twice`);
-  if (!isAlone && secretFile === undefined) {
-    const need = minio ? "several machines need QUORUMFS_SECRET_FILE" : "--peers needs --secret-file";
-    throw invalidArgument(`${need}: run \`quorumfs secret > secret\`, and copy it to all machines`);
+  if (!isAlone && secretFile === undefined && !minio) {
+    throw invalidArgument("--peers needs --secret-file: run `quorumfs secret > secret`, and copy it to all machines");
   }
   if (![1, 3, 5].includes(supernodes)) throw invalidArgument(`--supernodes must be 1, 3 or 5, got ${supernodes}`);
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > domains) {
@@ -127,6 +129,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     replicas,
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),
+    sharedRoot: isAlone || secretFile !== undefined ? undefined : minio?.root,
     firstKey: firstKeyOf(values),
     buckets: listOf(values.buckets).map((name) => (checkBucketName(name), name)),
     tlsNames: parseTlsNames(values["tls-name"]),

@@ -23,6 +23,8 @@ import { tendDisks } from "./disks/tend-disks.js";
 import type { Role } from "./flags.js";
 import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
 import { prepareLaunch } from "./launcher.js";
+import { FolderBuckets } from "./minio/adapters/folder-buckets.js";
+import { isCurrentRoot, type RootUser } from "./minio/root-user.js";
 import { deliverEvents } from "./minio/webhooks.js";
 import { dataNodeObstacle, readinessObstacle, runsOnMachine, shortTimeout } from "./readiness.js";
 import { rebalanceIfNew } from "./rebalance.js";
@@ -74,12 +76,15 @@ export class Server {
   #gatewayWithoutToken: Supervised | undefined;
   #loggedAtMs = 0;
   #deliveries: Promise<unknown> | undefined;
+  readonly #folders: FolderBuckets | undefined;
 
   constructor(options: ServerOptions) {
     const { config, secret, directory } = options;
     this.#options = options;
     this.#access = new ClusterAccess({ endpoints: endpointsOf(config), key: secret.key, directory });
     this.#health = new SharedCheck(() => this.#checkHealth(), options.clock);
+    const drive = config.minio?.bucketDirectory;
+    this.#folders = drive === undefined ? undefined : new FolderBuckets(drive, options);
   }
 
   /**
@@ -95,6 +100,13 @@ export class Server {
     const { config, directory } = this.#options;
     const { isEmpty, clusterId } = directory;
     return { address: addressAt(config.self), peers: config.peers.map((peer) => addressAt(peer)), isEmpty, clusterId };
+  }
+
+  /** Whether the secret may go to a machine that knows this root user. Before the first layout, there is no root yet. */
+  async admitsRoot(root: RootUser): Promise<boolean> {
+    if (this.#options.directory.isEmpty) return true;
+    const cluster = await this.#access.client();
+    return (await cluster.status(shortTimeout)).layout === undefined || isCurrentRoot(cluster, root);
   }
 
   /** Runs until {@link close}. @throws QuorumError `invalid_argument` if a process rejects its settings */
@@ -120,6 +132,7 @@ export class Server {
     onReady(await this.#diskTolerance().catch(() => undefined));
     void this.#reportForeignPeers();
     this.#deliveries = this.#deliverEvents(await this.#access.client());
+    void this.#folders?.follow(await this.#access.client(), signal);
     void rebalanceIfNew(await this.#access.client(), { ...this.#options, signal });
     while (!signal.aborted) {
       if (this.#waitingFor === undefined) await once(this.#changes.next, "abort");
@@ -293,6 +306,7 @@ export class Server {
         // The disks must be able to rebuild the data directory before the first object is stored.
         await this.#options.directory.disks?.tend(() => Promise.resolve(undefined), log);
         await createKeyAndBuckets(cluster, config, log);
+        await this.#folders?.scan(cluster);
       }
       this.#bootstrap.abort();
       const localProcesses = { self: config.self, hasSuperNode: runs("supernode"), hasDataNode: runs("datanode") };

@@ -22,6 +22,7 @@ const contents = {
   "half/public.crt": "",
   "old2/.minio.sys/format.json": "{}",
   "folders/full/file": "",
+  "folders/in-git/.gitkeep": "",
   "ours/cluster-id": "1",
   "several/_server/files": "",
   "before1/_quorumfs/cluster-id": "1",
@@ -97,6 +98,7 @@ test.each([
   ["REGION_NAME=eu-west-1", "--region=eu-west-1"],
   ["SERVER_URL=https://s3.example.com", "--public-url=https://s3.example.com"],
   ["API_STALE_UPLOADS_EXPIRY=24h", "--abandon-uploads=24h"],
+  ["PROMETHEUS_AUTH_TYPE=public", "--minio-metrics=public"],
   ["BROWSER=off", "--console-port=off"],
   ["BROWSER=F", "--console-port=off"],
   ["CONSOLE_ADDRESS=localhost:9001 BROWSER_REDIRECT_URL=https://ui.example.com", "--console-name=ui.example.com"],
@@ -128,7 +130,8 @@ test.each([
   ["server ~/several", user, "one of several drives"],
   ["server ~/data{1..4}", user, "like {1...4}"],
   ["server ~/data{1...99999999}", user, "at most 10000"],
-  ["server http://minio{1...4}/data", user, "QUORUMFS_SECRET_FILE"],
+  ["server ~/old{1...2}", user, "Only a volume is left"],
+  ["server ~/data", "PROMETHEUS_AUTH_TYPE=none", "jwt or public"],
   ["server http://minio1/a http://minio2/b", user, "--peers minio1,minio2"],
   ["server http://localhost:900{1...4}/data", user, "differ in their drives or ports"],
   ["server https://minio{1...4}/data", user, "HTTPS needs public.crt"],
@@ -168,7 +171,7 @@ test.each([
 });
 
 test("other settings are named, unless they are turned off or mean nothing", async () => {
-  const named = "COMPRESSION_ENABLE=on NEW=1 NOTIFY_KAFKA_BROKERS=a PROMETHEUS_AUTH_TYPE=public WORM=off";
+  const named = "COMPRESSION_ENABLE=on NEW=1 NOTIFY_KAFKA_BROKERS=a PROMETHEUS_URL=a WORM=off";
   const silent = "UPDATE=off SERVICE_HOST=a PORT_9000_TCP=a AUDIT_WEBHOOK_ENABLE_A=off AUDIT_WEBHOOK_ENDPOINT_A=a";
   const { minio } = await configOf("server ~/data --ftp address=:21", `${user} ${named} ${silent}`);
   const names = named.split(" ").map((pair) => `MINIO_${pair.split("=")[0]}`);
@@ -187,6 +190,12 @@ test("the hosts of drives become peers, and of directories on one file system th
   expect(config.minio.notices).toEqual([expect.stringContaining("without parity"), expect.stringContaining("copies")]);
 });
 
+test("machines pass their secret on only if they have no secret file", async () => {
+  expect(await configOf("server http://minio{1...4}~/data")).toHaveProperty("sharedRoot.accessKey", "admin");
+  expect((await configOf("server http://minio{1...4}~/data --secret-file s")).sharedRoot).toBeUndefined();
+  expect((await configOf("server ~/data")).sharedRoot).toBeUndefined();
+});
+
 test("several drives are disks, and the server works beside them", async () => {
   const config = await configOf("server ~/disk{1...4}");
   expect(config).toMatchObject({ replicas: 3, hasWorkingDirectory: true, disks: { length: 4 } });
@@ -201,7 +210,7 @@ test("of several directories, the one that 0.3.0 has used stays the only one", a
 
 test("empty directories in the drive become buckets, and others are named", async () => {
   const { minio } = await configOf("server ~/folders");
-  expect(minio.buckets).toEqual([{ name: "empty" }]);
+  expect(minio.buckets).toEqual([{ name: "empty" }, { name: "in-git" }]);
   expect(minio.notices).toEqual([expect.stringContaining("folders/full are not served")]);
 });
 

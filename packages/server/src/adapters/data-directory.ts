@@ -26,6 +26,7 @@ export class DataDirectory {
   #clusterId = "";
   #isEmpty = false;
   #hasBegunFounding = false;
+  #lacksSecret = false;
 
   private constructor(config: ServerConfig) {
     this.#config = config;
@@ -52,6 +53,16 @@ export class DataDirectory {
   /** Empty until the machine has contacted its cluster. */
   get clusterId(): string {
     return this.#clusterId;
+  }
+
+  /** Whether the machine has yet to get the secret from its peers. */
+  get lacksSecret(): boolean {
+    return this.#lacksSecret;
+  }
+
+  async storeSecret(text: string): Promise<void> {
+    await doubledFile(this.secretFile).write(`${text}\n`);
+    this.#lacksSecret = false;
   }
 
   path(...names: readonly string[]): string {
@@ -147,6 +158,7 @@ export class DataDirectory {
     const secret = doubledFile(this.secretFile, this.#repairs);
     if (secretFile !== undefined || (await secret.read()) !== undefined) return;
     if (!this.#isEmpty) throw invalidArgument("this machine belongs to a cluster; name its secret with --secret-file");
-    await secret.write(`${ClusterSecret.generate(systemRandom())}\n`);
+    if (this.#config.sharedRoot) this.#lacksSecret = true;
+    else await this.storeSecret(ClusterSecret.generate(systemRandom()));
   }
 }

@@ -39,7 +39,7 @@ export async function askPeer(peer: Peer, secret: ClusterSecret): Promise<PeerAn
   return state.address === address ? state : { address, failure: `is answered by ${state.address}` };
 }
 
-async function fetchText(url: string): Promise<string> {
+export async function fetchText(url: string): Promise<string> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     get(url, { agent: false, signal: AbortSignal.timeout(timeoutMs) }, resolve).on("error", reject);
   });

@@ -26,6 +26,8 @@ export interface Drives {
   readonly needsTls: boolean;
   /** Empty directories in the drive, which MinIO takes for buckets. */
   readonly buckets: readonly string[];
+  /** The drive in which later directories become buckets too. Unset if the server makes directories of its own there. */
+  readonly bucketDirectory: string | undefined;
   readonly notices: readonly string[];
 }
 
@@ -33,8 +35,9 @@ export interface Drives {
 export function refuseMinioData(directory: string, files: LocalFiles): void {
   if (!files.list(directory)?.includes(".minio.sys")) return;
   throw invalidArgument(
-    `${directory} holds MinIO's data, which QuorumFS cannot read and has not touched; keep MinIO running on it, ` +
-      "start QuorumFS on an empty directory, and copy everything with `quorumfs import URL`",
+    `${directory} holds MinIO's data, which QuorumFS cannot read and has not touched; start QuorumFS on an empty ` +
+      "directory, and any MinIO or its fork Silo on this one, and copy everything with `quorumfs import URL`. " +
+      'The steps and a Compose file are in docs/FROM-MINIO.md, under "Only a volume is left"',
   );
 }
 
@@ -69,9 +72,8 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   const isDataDirectory = single !== undefined && has(single, "cluster-id");
   const hasOwnFiles = single === undefined ? paths.some((path) => has(path, "records")) : isDataDirectory;
   const drive = single ?? first;
-  const folders = hasOwnFiles ? [] : (files.list(drive) ?? []).filter(isBucketName);
-  const entriesIn = (name: string) => files.list(join(drive, name))?.length;
-  const unserved = folders.filter((name) => (entriesIn(name) ?? 0) > 0);
+  const folders = hasOwnFiles ? [] : foldersIn(drive, files);
+  const unserved = folders.filter(({ isEmpty }) => !isEmpty);
   const workingName = `quorumfs-server-${hash("sha256", first).slice(0, 12)}`;
   return {
     dataDirectory:
@@ -84,9 +86,10 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
     peers,
     port: drives[0]?.port || undefined,
     needsTls: drives[0]?.scheme === "https:",
-    buckets: folders.filter((name) => entriesIn(name) === 0),
+    buckets: folders.flatMap(({ name, isEmpty }) => (isEmpty ? name : [])),
+    bucketDirectory: isDataDirectory ? undefined : single,
     notices: [
-      ...unserved.map((name) => `the files in ${join(drive, name)} are not served; upload them with an S3 client`),
+      ...unserved.map(({ name }) => unservedNotice(join(drive, name))),
       ...(single === undefined && isOneVolume ? [`${paths.join(", ")} are on one file system, and fail together`] : []),
       ...(single !== undefined && paths.length > 1
         ? [`of ${paths.join(", ")}, only ${single} is used, without parity`]
@@ -96,6 +99,18 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
         : []),
     ],
   };
+}
+
+/** The directories that have the name of a bucket. Hidden files such as `.gitkeep` are only placeholders. */
+export function foldersIn(drive: string, files: LocalFiles): { readonly name: string; readonly isEmpty: boolean }[] {
+  return (files.list(drive) ?? []).filter(isBucketName).flatMap((name) => {
+    const entries = files.list(join(drive, name));
+    return entries ? { name, isEmpty: entries.every((entry) => entry.startsWith(".")) } : [];
+  });
+}
+
+export function unservedNotice(directory: string): string {
+  return `the files in ${directory} are not served; upload them with an S3 client`;
 }
 
 type Drive = Readonly<Record<"scheme" | "host" | "port" | "path", string>>;

@@ -83,6 +83,14 @@ export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log):
   if (existing.enabled !== root.isEnabled) await keys[root.isEnabled ? "enable" : "disable"](keyName);
 }
 
+/** Whether this user and password are in force. The settings of a machine that was not restarted may be outdated. */
+export async function isCurrentRoot({ keys }: QuorumFs, { accessKey, secretKey }: RootUser): Promise<boolean> {
+  const key = (await keys.list()).find(({ name }) => name === keyName);
+  if (!key?.enabled || !key.pairs.some((pair) => pair.accessKey === accessKey)) return false;
+  const { changed } = await keys.set(keyName, { pair: { accessKey, secretKey: secretKey.reveal() }, dryRun: true });
+  return changed.length === 0;
+}
+
 /** As in MinIO, a new password keeps the root user's service accounts. But anybody could use the default one. */
 async function isOtherRoot(keys: QuorumFs["keys"], { pairs }: AccessKeyInfo, pair: KeyPair): Promise<boolean> {
   if (pairs.every(({ accessKey }) => accessKey !== pair.accessKey)) return true;

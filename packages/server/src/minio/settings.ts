@@ -20,6 +20,8 @@ export interface MinioSettings {
   readonly scheme: "http" | "https";
   readonly root: RootUser;
   readonly buckets: readonly DefaultBucket[];
+  /** Directories that are made in it become buckets. */
+  readonly bucketDirectory: string | undefined;
   readonly webhooks: readonly WebhookTarget[];
   readonly roles: readonly OpenIdRole[];
   /** One machine of several that lacks the variables must not end the logins of the whole cluster. */
@@ -71,6 +73,10 @@ export function translateMinio(
   const [certificate, key] = certificates.pair ?? [];
   const origins = variables.take("API_CORS_ALLOW_ORIGIN")?.match(/[^\s,]+/g) ?? [];
   const consoleName = consoleNameOf(variables);
+  const metricsAuth = variables.take("PROMETHEUS_AUTH_TYPE")?.toLowerCase();
+  if (metricsAuth !== undefined && metricsAuth !== "jwt" && metricsAuth !== "public") {
+    throw invalidArgument("MINIO_PROMETHEUS_AUTH_TYPE must be jwt or public");
+  }
   const ours = {
     "data-dir": drives.dataDirectory,
     disks: drives.disks.join(","),
@@ -87,6 +93,7 @@ export function translateMinio(
     "cors-origin": corsOriginsOf(origins, context.environment).join(","),
     region: variables.take("SITE_REGION", "REGION_NAME", "REGION"),
     "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
+    "minio-metrics": metricsAuth === "jwt" ? "token" : metricsAuth,
     "log-level": flags.quiet === "true" ? "warn" : undefined,
     "log-format": flags.json === "true" ? "json" : undefined,
   };
@@ -96,6 +103,7 @@ export function translateMinio(
   const consolePort = variables.takeSwitch("BROWSER") ? page?.port : "off";
   const notices = [
     ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
+    ...(metricsAuth === "jwt" && consolePort !== "off" ? [ownMetricsNotice] : []),
     ...drives.notices,
     ...certificates.notices,
     ...origins.flatMap((one) => (one.includes("?") ? `the CORS origin ${one} matches no page` : [])),
@@ -114,6 +122,7 @@ export function translateMinio(
       scheme,
       root,
       buckets,
+      bucketDirectory: drives.bucketDirectory,
       webhooks,
       roles,
       keepsRoles: drives.peers.length > 0 && !mentionsOpenId(variables),
@@ -125,6 +134,9 @@ export function translateMinio(
 
 const defaultUserNotice =
   "the root user and its password are minioadmin, which everybody knows; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD";
+
+const ownMetricsNotice =
+  "MINIO_PROMETHEUS_AUTH_TYPE protects only the S3 port; /metrics on the console's port needs no token";
 
 /** The URL of a service that listens on `host`, for clients that reach this machine as `machine`. */
 export function urlOf({ scheme }: MinioSettings, at: { host: string; port: number; machine: string }): string {

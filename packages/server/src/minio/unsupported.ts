@@ -19,7 +19,6 @@ const protections: Advice = [
     /^STORAGE_CLASS_STANDARD$/,
     "a number of drives that may fail; choose it with --replicas and `quorumfs bucket set --store`",
   ],
-  [/^PROMETHEUS_AUTH_TYPE$/, "metrics that need a token; QuorumFS serves /metrics without one, also in the console"],
   [/^BROWSER_HSTS_/, "Strict-Transport-Security; let a proxy send that header"],
   [/^NOTIFY_WEBHOOK_CLIENT_/, "a client certificate for a webhook; use MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN"],
   [/^CERT_PASSWD$/, "an encrypted private key; decrypt the file, and make it readable only by this user"],
@@ -27,16 +26,13 @@ const protections: Advice = [
 ];
 
 /** Values that ask for no protection. */
-const unprotected: Readonly<Record<string, string>> = {
-  STORAGE_CLASS_STANDARD: "EC:0",
-  PROMETHEUS_AUTH_TYPE: "public",
-};
+const unprotected: Readonly<Record<string, string>> = { STORAGE_CLASS_STANDARD: "EC:0" };
 
 const hints: Advice = [
   [/^NOTIFY_WEBHOOK_QUEUE_/, "events wait in the bucket's change feed"],
   [/^NOTIFY_WEBHOOK_/, "a target needs both MINIO_NOTIFY_WEBHOOK_ENABLE=on and MINIO_NOTIFY_WEBHOOK_ENDPOINT"],
   [/^NOTIFY_/, "notifications go only to webhooks"],
-  [/^PROMETHEUS_/, "each process serves /metrics, with other names than MinIO's"],
+  [/^PROMETHEUS_/, "the console draws its charts without Prometheus"],
   [/^COMPRESS/, "objects are stored as they are"],
   [/^(STORAGE_CLASS|ERASURE)_/, "see `quorumfs bucket set --store`"],
   [/^(LOGGER|LOG)_/, "logs go to standard error and to --log-dir"],

@@ -9,7 +9,13 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { GetBucketLocationCommand, ListBucketsCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import {
+  DeleteBucketCommand,
+  GetBucketLocationCommand,
+  ListBucketsCommand,
+  PutObjectCommand,
+  S3Client,
+} from "@aws-sdk/client-s3";
 import { connect, logIn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { waitUntil } from "@quorumfs/local-cluster";
@@ -96,6 +102,7 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "quorumfs-image-"));
   for (const name of ["bin", "data/made"]) await mkdir(join(directory, name), { recursive: true });
   await symlink(`${clone}packages/server/bin/quorumfs-server.js`, `${directory}/bin/quorumfs-server`);
+  await symlink(`${clone}packages/cli/bin/quorumfs.js`, `${directory}/bin/quorumfs`);
   await writeFile(`${directory}/password`, `${root.secretKey}\n`);
   await once(receiver.listen(0, "127.0.0.1"), "listening");
   port = await freePorts({ host: "127.0.0.1", count: 183, random: systemRandom() });
@@ -153,13 +160,36 @@ test.each([
   expect([await anonymous("PUT", `${bucket}/a`), await anonymous("GET", `${bucket}/a`)]).toEqual([write, read]);
 });
 
-test("the health checks with mc pass, and its other commands say where to run them", async () => {
-  const url = `http://localhost:${port + 181}`;
-  expect((await inImage(`mc alias set own ${url} a b && mc ready own`)).stdout).toBe("own is ready\n");
-  expect((await inImage("mc ready local --insecure", { MC_HOST_local: url })).stdout).toBe("local is ready\n");
+test("the health checks with mc pass, and what it lacks fails with nothing done", async () => {
+  const local = {
+    MINIO_API_PORT_NUMBER: port + 181,
+    MINIO_ROOT_USER: root.accessKey,
+    MINIO_ROOT_PASSWORD: root.secretKey,
+  };
+  const { stdout } = await inImage("mc ready local --insecure && mc ping local --count 1 && mc ls local", local);
+  expect(stdout).toMatch(/^The cluster 'local' is ready\n.*status=ok\n.* closed\/$/m);
   await expect(inImage("mc ready other")).rejects.toThrow("no alias other");
-  await expect(inImage("mc mb local/a")).rejects.toThrow("mc's own image");
-});
+  await expect(inImage("mc admin heal local")).rejects.toThrow("lacks this form of `admin heal`");
+  await expect(inImage("mc rm -r --force --older-than 7d local/site", local)).rejects.toThrow("lacks --older-than");
+  expect(await anonymous("GET", "site/a")).toBe(200);
+}, 60_000);
+
+test(
+  "a directory that is made after the start becomes a bucket, once",
+  async () => {
+    const has = (name: string) => async () =>
+      (await send(new ListBucketsCommand({}))).Buckets.some(({ Name }) => Name === name);
+    const until = (name: string) =>
+      waitUntil({ what: name, condition: has(name), timeoutMs: startMs, clock: systemClock() });
+    await inImage("mkdir data/late && touch data/late/.gitkeep");
+    await until("late");
+    await send(new DeleteBucketCommand({ Bucket: "late" }));
+    await inImage("mkdir data/later");
+    await until("later");
+    expect(await has("late")()).toBe(false);
+  },
+  startMs,
+);
 
 test("the root user administers the cluster, and --access-key does not", async () => {
   await using cluster = await connectAs();

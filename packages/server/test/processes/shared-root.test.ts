@@ -1,0 +1,98 @@
+/** Three servers that share only MinIO's root user, as in MinIO's own Compose file and chart. */
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { S3 } from "@aws-sdk/client-s3";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { silentLog } from "@quorumfs/core";
+import { waitUntil } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { Secret } from "@quorumfs/service/settings";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { SecretExchange } from "../../src/minio/adapters/secret-exchange.js";
+
+jest.setTimeout(400_000);
+
+const [first, second] = ["minioadmin", "a better password"];
+const machines = new Map<number, Program>();
+const object = { Bucket: "notes", Key: "a" };
+let directory: string;
+let port: number;
+
+const hostOf = (number: number) => `127.0.0.${number}`;
+const secretOf = (number: number) => readFileSync(join(directory, `${number}/secret`), "utf8").trim();
+
+function start(number: number, password: string): Program {
+  const drives = `http://127.0.0.{1...3}:${port + 181}${directory}/data{1...2}`;
+  // These stand in for the container's own name and volume.
+  const own = ["--host", hostOf(number), "--address", `${hostOf(number)}:${port + 181}`];
+  const program = new Program(
+    `${clone}packages/server/bin/quorumfs-server.js`,
+    ["server", drives, ...own, "--data-dir", join(directory, String(number)), "--port", String(port)],
+    { HOME: directory, MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD: password, MINIO_BROWSER: "off" },
+  );
+  machines.set(number, program);
+  return program;
+}
+
+async function stop(number: number): Promise<void> {
+  machines.get(number).signal("SIGTERM");
+  await machines.get(number).ended;
+}
+
+async function withS3<Result>(number: number, password: string, use: (s3: S3) => Promise<Result>): Promise<Result> {
+  const credentials = { accessKeyId: "minioadmin", secretAccessKey: password };
+  const endpoint = `http://${hostOf(number)}:${port + 181}`;
+  const s3 = new S3({ endpoint, region: "us-east-1", forcePathStyle: true, credentials });
+  return use(s3).finally(() => s3.destroy());
+}
+
+/** What a new machine with this password is told. */
+function askForSecret(number: number, password: string) {
+  const root = { accessKey: "minioadmin", secretKey: new Secret(password), isEnabled: true, isDefault: false };
+  return new SecretExchange(root, { config: undefined, directory: undefined, log: silentLog }).ask({
+    host: hostOf(number),
+    port,
+  });
+}
+
+beforeAll(async () => {
+  buildOnce();
+  directory = mkdtempSync(join(tmpdir(), "quorumfs-shared-root-"));
+  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  await Promise.all([...machines.keys()].map(stop));
+  rmSync(directory, { recursive: true, force: true });
+});
+
+test("they found one cluster with a random secret, and warn that the default password admits machines", async () => {
+  await Promise.all([3, 2, 1].map((number) => start(number, first).said(/^API: http:/m)));
+  expect(secretOf(1)).toMatch(/^qfs-secret-[\da-f]{64}$/);
+  expect([secretOf(2), secretOf(3)]).toEqual([secretOf(1), secretOf(1)]);
+  expect(machines.get(1).stderr).toMatch(/warn.*server\.secret-shared.*default password/i);
+  await withS3(1, first, (s3) => s3.createBucket({ Bucket: object.Bucket }));
+  await withS3(2, first, (s3) => s3.putObject({ ...object, Body: "Bring milk." }));
+});
+
+test("a new password on one machine splits nothing, and the old one no longer gets the secret anywhere", async () => {
+  await stop(2);
+  await start(2, second).said(/^ready /m);
+  const read = () => withS3(3, second, async (s3) => (await s3.getObject(object)).Body.transformToString());
+  const condition = () => read().then(Boolean, () => false);
+  await waitUntil({ what: "the new password works", condition, timeoutMs: 120_000, clock: systemClock() });
+  expect(await read()).toBe("Bring milk.");
+  expect(await askForSecret(2, first)).toHaveProperty("failure", expect.stringContaining("has another MINIO_ROOT"));
+  // This machine still has the old password in its settings.
+  expect(await askForSecret(3, first)).toHaveProperty("failure", expect.stringContaining("password replaced"));
+});
+
+test("the first machine, once it has lost its volume, joins with the new password and founds nothing", async () => {
+  await stop(1);
+  rmSync(join(directory, "1"), { recursive: true });
+  await start(1, second).said("server.joining");
+  expect(secretOf(1)).toBe(secretOf(2));
+});
