@@ -2394,9 +2394,10 @@ interface Gateways {
    * For gateways: does a task with the rights of the caller, whose signature the gateway has checked. Resolves once
    * the gateways that are connected enforce it, or after waiting 10 seconds for one.
    *
+   * @param caller undefined stands for this client's own access key, which needs no gateway
    * @throws QuorumError `permission_denied`, `invalid_argument`, `unavailable`, `unknown_outcome`
    */
-  administer(caller: AdminCaller, request: AdminRequest, options?: OperationOptions): Promise<AdminResult>;
+  administer(caller: AdminCaller | undefined, request: AdminRequest, options?: OperationOptions): Promise<AdminResult>;
 }
 interface ShareOptions extends OperationOptions {
   /** How long the link works, in milliseconds: 1 second to 7 days. Default: 24 hours. */

@@ -87,9 +87,10 @@ export interface Gateways {
    * For gateways: does a task with the rights of the caller, whose signature the gateway has checked. Resolves once
    * the gateways that are connected enforce it, or after waiting 10 seconds for one.
    *
+   * @param caller undefined stands for this client's own access key, which needs no gateway
    * @throws QuorumError `permission_denied`, `invalid_argument`, `unavailable`, `unknown_outcome`
    */
-  administer(caller: AdminCaller, request: AdminRequest, options?: OperationOptions): Promise<AdminResult>;
+  administer(caller: AdminCaller | undefined, request: AdminRequest, options?: OperationOptions): Promise<AdminResult>;
 }
 
 export interface ShareOptions extends OperationOptions {
@@ -131,8 +132,8 @@ export function gatewaysOf(control: ControlPlane): Gateways {
       await control.channel.unary(AccessServiceService.reportGateway, request, toCallOptions(options));
     },
     async administer(caller, { name = "", names = [], ...fields }, options = {}) {
-      const claimedAddresses = [...(caller.claimedAddresses ?? [])];
-      const request = { ...fields, caller: { ...caller, claimedAddresses }, name, names: [...names] };
+      const claimedAddresses = [...(caller?.claimedAddresses ?? [])];
+      const request = { ...fields, caller: caller && { ...caller, claimedAddresses }, name, names: [...names] };
       const call = { title: fields.task, ...toCallOptions(options) };
       const { obstacle, keys, documents, ...rest } = await control.command(
         AccessServiceService.administer,

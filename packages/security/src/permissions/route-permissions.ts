@@ -97,8 +97,8 @@ const stateQuery = {
 };
 
 export const routePermissions = {
-  // The handler checks the rights of the gateway's caller. A gateway knows that caller's secret, so it gains nothing.
-  "/quorumfs.v1.AccessService/Administer": { nodes: ["gateway"] },
+  // The handler checks the rights of a key, or of a gateway's caller. A gateway knows that one's secret anyway.
+  "/quorumfs.v1.AccessService/Administer": "each request",
   "/quorumfs.v1.AccessService/ConfirmAccessKeys": { nodes: ["gateway"] },
   "/quorumfs.v1.AccessService/CreateAccessKey": operate,
   "/quorumfs.v1.AccessService/CreateLink": {

@@ -1,6 +1,7 @@
 /**
  * Serves MinIO's admin API for the gateways. A gateway may not operate the cluster, and says only who has signed the
- * request; what that caller may do is decided here, by the keys as they are now.
+ * request; what that caller may do is decided here, by the keys as they are now. A key can also ask for itself, as it
+ * does in the console, and gets exactly what it would get through a gateway.
  */
 import {
   type AdminAction,
@@ -9,6 +10,8 @@ import {
   decideFor,
   invalidArgument,
   may,
+  notAllowed,
+  type Principal,
   QuorumError,
   requireAction,
   type Route,
@@ -66,13 +69,14 @@ export function administerRoute(options: AdminRouteOptions): Route {
   });
   return unaryRoute(AccessServiceService.administer, async (request, context) => {
     checkCallersCluster(context, settings.state.clusterId);
+    const sharer = sharerOf(callerOf(context.principal, request.caller, options));
     const task = tasks.get(request.task);
+    if (!task && context.principal?.kind === "key") throw notAllowed(context.principal, "to make an unknown call");
     if (!task) throw invalidArgument("the SuperNode does not know this call; upgrade it");
     const run = async () => {
-      const caller = callerOf(request.caller, options);
+      const caller = callerOf(context.principal, request.caller, options);
       return task({ ...options, request, caller, by: describeCaller(context.principal, auditNameOf(caller)) });
     };
-    const sharer = sharerOf(callerOf(request.caller, options));
     // A quota is one write, which then waits for the DataNodes.
     const outcome = await calls.run(sharer, () =>
       request.task === "set-quota" ? run() : turns.run(run, context.signal),
@@ -87,7 +91,14 @@ export function administerRoute(options: AdminRouteOptions): Route {
   });
 }
 
-function callerOf(given: AdminCaller | undefined, { knownKeys, settings }: AdminRouteOptions): AdminCall["caller"] {
+function callerOf(
+  principal: Principal | undefined,
+  given: AdminCaller | undefined,
+  { knownKeys, settings }: AdminRouteOptions,
+): AdminCall["caller"] {
+  if (principal?.kind === "key" && !given) return principal;
+  if (principal?.kind !== "gateway" && principal?.kind !== "trusted")
+    throw notAllowed(principal, "to do what nodes do");
   if (!given) throw invalidArgument("the call names no caller");
   const { accessKey, sessionToken, address, claimedAddresses, isEncrypted, userAgent, referer } = given;
   const key = knownKeys.find(accessKey);

@@ -4088,7 +4088,7 @@ export const AccessServiceService = {
   },
   /**
    * A call of MinIO's admin API, which a gateway has authenticated. The rights of that caller decide, not the
-   * gateway's. Answers a change once the gateways enforce it.
+   * gateway's. An access key names no caller, and asks for itself. Answers a change once the gateways enforce it.
    */
   administer: {
     path: "/quorumfs.v1.AccessService/Administer" as const,
@@ -4172,7 +4172,7 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
   confirmAccessKeys: handleUnaryCall<ConfirmAccessKeysRequest, ConfirmAccessKeysResponse>;
   /**
    * A call of MinIO's admin API, which a gateway has authenticated. The rights of that caller decide, not the
-   * gateway's. Answers a change once the gateways enforce it.
+   * gateway's. An access key names no caller, and asks for itself. Answers a change once the gateways enforce it.
    */
   administer: handleUnaryCall<AdministerRequest, AdministerResponse>;
   /** Each S3 gateway calls this every 3 seconds. */
@@ -4398,7 +4398,7 @@ export interface AccessServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * A call of MinIO's admin API, which a gateway has authenticated. The rights of that caller decide, not the
-   * gateway's. Answers a change once the gateways enforce it.
+   * gateway's. An access key names no caller, and asks for itself. Answers a change once the gateways enforce it.
    */
   administer(
     request: AdministerRequest,
