@@ -14,6 +14,8 @@ export interface ConsoleConfig {
   readonly names?: readonly string[];
   /** With a certificate, also serves plain HTTP to other machines. Default false. */
   readonly allowsHttp?: boolean;
+  /** The login that the server's settings have created, which the login page names. Default: none. */
+  readonly login?: "first-key" | "root-user" | undefined;
 }
 
 /** The validated settings, with defaults filled in. */

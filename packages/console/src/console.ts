@@ -5,6 +5,7 @@ import { allowsPlaintextDefault, serveHttp } from "@quorumfs/service/http";
 import type { Metrics } from "@quorumfs/service/metrics";
 import { Connection } from "./connection.js";
 import { accessRoutes } from "./routes/access.js";
+import { accountRoutes } from "./routes/account.js";
 import { auditRoutes } from "./routes/audit.js";
 import { bucketPageRoutes } from "./routes/bucket.js";
 import { bucketRoutes } from "./routes/buckets.js";
@@ -14,6 +15,7 @@ import { contentRoutes } from "./routes/content.js";
 import { fileRoutes } from "./routes/files.js";
 import { jobRoutes } from "./routes/jobs.js";
 import { keyRoutes } from "./routes/keys.js";
+import { linkRoutes, shareRoutes } from "./routes/links.js";
 import { maintenanceRoutes } from "./routes/maintenance.js";
 import { metricsHandlers } from "./routes/metrics.js";
 import { selectionRoutes } from "./routes/selection.js";
@@ -33,7 +35,7 @@ export interface ConsoleOptions {
   readonly config: ConsoleConfig;
   /** `host:port` of the cluster's SuperNodes. */
   readonly endpoints: readonly string[];
-  /** The SuperNode's own network. With `security` it has every right, so it is used only for public information. */
+  /** The SuperNode's own network. With `security` it has every right, so it never reads a file for anybody. */
   readonly network: Network;
   /** Set for a cluster with TLS. */
   readonly security?: ConsoleSecurity | undefined;
@@ -58,6 +60,8 @@ export interface ConsoleSecurity {
   readonly tlsMode: "optional" | "required";
   /** The machines share a secret, as those of `quorumfs-server` do. */
   readonly hasSecret?: boolean;
+  /** 32 secret bytes, the same on all machines, that seal share links. Without them, links need an S3 gateway. */
+  readonly linkKey?: Uint8Array | undefined;
 }
 
 /** A running console. */
@@ -84,7 +88,7 @@ const idleTimeoutMs = 120_000;
  * @throws QuorumError `invalid_argument` if a non-loopback address has no token; `unavailable` if no port is free
  */
 export async function startConsole(options: ConsoleOptions): Promise<Console> {
-  const { endpoints, network, security, tls, clock, log } = options;
+  const { endpoints, network, security, tls, clock, random, log } = options;
   const { host, port, token, names } = checkConsoleConfig(options.config, { needsKey: security !== undefined });
   const byKey = security && keyAuthentication(options, security);
   const authentication = byKey ?? tokenAuthentication(options, token);
@@ -106,29 +110,33 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
     "GET /healthz": async () => ({ status: "serving" }),
   };
   const hasSecret = security?.hasSecret ?? false;
+  const linkKey = security?.linkKey;
+  const links = linkKey && ownLogin && linkRoutes({ linkKey, login: ownLogin, own: connection, random, log });
   const handler = requestHandler({
     authentication,
     page: new Page(options.pageDirectory ?? defaultPageDirectory),
     routes: {
-      ...sessionRoutes({ authentication, version: options.version, hasSecret }),
+      ...sessionRoutes({ authentication, version: options.version, hasSecret, login: options.config.login }),
       ...signOns,
       ...streamRoutes,
       ...clusterRoutes,
-      ...clientRoutes({ hasAuthority: security !== undefined }),
+      ...clientRoutes({ hasAuthority: security !== undefined, linkKey }),
       ...bucketRoutes,
       ...bucketPageRoutes,
       ...keyRoutes,
       ...accessRoutes,
+      ...accountRoutes(random),
       ...auditRoutes,
       ...fileRoutes,
       ...contentRoutes(),
-      ...selectionRoutes(options.random),
+      ...shareRoutes({ linkKey, random, log }),
+      ...selectionRoutes(random),
       ...jobRoutes,
       ...maintenanceRoutes({ ...options, hasSecret }),
       ...workloadRoutes,
     },
     openRoutes,
-    publicRoutes: { ...publicRoutes, ...signOns, ...(security && authorityRoutes(security.authority)) },
+    publicRoutes: { ...publicRoutes, ...signOns, ...links, ...(security && authorityRoutes(security.authority)) },
     clock,
     log,
   });

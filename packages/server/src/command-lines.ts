@@ -50,6 +50,7 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
           : "",
         "console-host": minio?.console.host ?? listen,
         "console-port": minio?.console.port ?? self.port + portOffsets.console,
+        "console-login": minio?.root.isEnabled ? "root-user" : config.firstKey ? "first-key" : "",
       };
     case "datanode":
       return {

@@ -6,6 +6,7 @@
  * | `GET /api/access` | | {@link AccessDocuments} |
  * | `PUT /api/access/policy` | {@link PolicyView} | 204; 400 with the place of the mistake |
  * | `PUT /api/access/group` | {@link GroupView} | 204 |
+ * | `POST /api/access/group/enabled` | `{ name, enabled }` | 204 |
  * | `DELETE /api/access/policy?name`, `DELETE /api/access/group?name` | | 204; 412 while it is in use |
  * | `POST /api/access/check` | {@link CheckRequest} | {@link CheckAnswer} |
  * | `GET /api/access/reach?bucket` | | a list of {@link ReachView} |
@@ -16,6 +17,8 @@ import type { AccessRule } from "./keys.js";
 export interface AccessDocuments {
   readonly groups: readonly GroupView[];
   readonly policies: readonly PolicyView[];
+  /** MinIO's policies that are not stored yet. One is stored when a key or a group gets it. */
+  readonly readyMade: readonly PolicyView[];
   /** The names of all actions. */
   readonly actions: readonly string[];
 }

@@ -95,6 +95,10 @@ export interface StoredView {
 
 /** How S3 clients reach the cluster. */
 export interface ClientsView {
+  /** False if no gateway runs, or all their URLs seem to be for the inside of the server's network. */
+  readonly isReachable: boolean;
+  /** The console itself can serve the share links of this login. */
+  readonly servesLinks: boolean;
   /** The name under which the console serves the certificate of the cluster's authority; null without TLS. */
   readonly authorityFile: string | null;
   /** One for each URL of a running gateway. If none is running, there is one with a placeholder. */

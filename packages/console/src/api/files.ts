@@ -4,16 +4,21 @@
  * | request | body | answer |
  * |---|---|---|
  * | `GET /api/files?bucket&prefix&after&limit&delimiter&past` | | {@link FilePage}; `past` is a {@link PastView} |
+ * | `GET /api/files?…&past=versions&afterVersion` | | the same, with an entry for each {@link StoredVersion} |
  * | `GET /api/files/stat?bucket&path` | | {@link FileStat} |
  * | `GET /api/files/content?bucket&path&versionId` | | the bytes, as an attachment; `Range` works |
+ * | `GET /api/files/preview?bucket&path` | | the same, with the `previewType` of {@link FileStat} |
  * | `PUT /api/files/content?bucket&path` | the bytes | 200 or 201 {@link StoredFile}; `If-None-Match: *`, `If-Match: "VERSION"` |
  * | `DELETE /api/files/content?bucket&path` | | {@link DeletedFile}; `If-Match: "VERSION"` |
  * | `POST /api/files/delete` | {@link DeleteRequest} | {@link DeleteReport} |
  * | `POST /api/files/restore` | {@link RestoreRequest} | {@link BulkReport} |
+ * | `POST /api/files/purge?bypassGovernance=true` | {@link RestoreRequest} | {@link BulkReport}; deletes those versions for good |
+ * | `POST /api/files/legal-hold?bucket&path` | `{ versionId, legalHold }` | 204 |
  * | `POST /api/files/move` | {@link MoveRequest} | {@link BulkReport} |
  * | `GET /api/files/versions?bucket&path&after` | | {@link VersionPage} |
  * | `POST /api/files/metadata?bucket&path` | {@link MetadataRequest} | 204 |
  * | `POST /api/files/share?bucket&path` | {@link ShareRequest} | {@link ShareView} |
+ * | `GET /shared?link`, `PUT /shared?link` | | a share link that the console serves; needs no login |
  * | `POST /api/files/archive` | {@link ArchiveRequest} | 201 {@link ArchiveTicket} |
  * | `GET /api/files/archive?id` | | a ZIP file, as an attachment |
  */
@@ -25,6 +30,8 @@ export interface FilePage {
   readonly prefix: string;
   /** In byte order of path. A directory entry replaces everything below it. */
   readonly entries: readonly FileEntry[];
+  /** The access key may list only a part of the folder, so it may have entries that no page shows. */
+  readonly isPartial: boolean;
   /** Pass this as `after` to get the next page. Null on the last page. */
   readonly nextAfter: string | null;
 }
@@ -41,8 +48,17 @@ export interface PastVersion {
   readonly changedAtMs: number | null;
 }
 
+/** A version or a delete marker. Those of one file come newest first. */
+export interface StoredVersion {
+  readonly versionId: string;
+  readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
+  /** Pass that of a page's last entry as `afterVersion`. */
+  readonly sequence: number;
+}
+
 export type FileEntry =
-  | ({ readonly kind: "file"; readonly past?: PastVersion } & FileView)
+  | ({ readonly kind: "file"; readonly past?: PastVersion; readonly stored?: StoredVersion } & FileView)
   /** Its path ends with `/`. */
   | { readonly kind: "directory"; readonly path: string };
 
@@ -65,15 +81,22 @@ export interface VoteView {
   readonly durability: Durability;
 }
 
-export interface FileStat {
+export interface LockView {
+  readonly retention: { readonly mode: string; readonly untilMs: number } | null;
+  readonly legalHold: boolean;
+}
+
+export interface FileStat extends LockView {
   readonly bucket: string;
   readonly file: FileView;
   readonly attributes: Readonly<Record<string, string>>;
   /** The attributes that people set, and the S3 tags. */
   readonly metadata: readonly Pair[];
   readonly tags: readonly Pair[];
-  readonly retention: { readonly mode: string; readonly untilMs: number } | null;
-  readonly legalHold: boolean;
+  /** Null in a bucket without versions. */
+  readonly versionId: string | null;
+  /** Set for a PDF file, a video or a sound, such as `video/mp4`. */
+  readonly previewType: string | null;
   readonly vote: VoteView;
 }
 
@@ -119,7 +142,7 @@ export interface ArchiveTicket {
 }
 
 /** One version of a file, or a delete marker. */
-export interface VersionView extends FileView {
+export interface VersionView extends FileView, LockView {
   readonly versionId: string;
   readonly isLatest: boolean;
   readonly isDeleteMarker: boolean;
@@ -158,8 +181,10 @@ export interface Pair {
 }
 
 export interface ShareRequest {
-  /** At most 7 days. */
+  /** At most 7 days through a gateway, and 100 years through the console. */
   readonly validMs: number;
+  /** What serves the link. Default: a gateway, unless only the console can. */
+  readonly through?: "gateway" | "console";
   /** A link for writing the file instead of reading it. */
   readonly upload?: boolean;
 }

@@ -12,6 +12,7 @@
  * (paths, messages, addresses, zones) may contain any character, so never render them as HTML.
  */
 export type * from "./access.js";
+export type * from "./account.js";
 export type * from "./activity.js";
 export type * from "./audit.js";
 export type * from "./bucket.js";

@@ -21,6 +21,10 @@ export interface KeyList {
 
 export interface KeyView {
   readonly name: string;
+  /** Its access key if somebody has chosen that, and otherwise its name. */
+  readonly userName: string;
+  /** What its user calls a service account. */
+  readonly label: string | null;
   readonly rules: readonly AccessRule[];
   readonly groups: readonly string[];
   readonly policies: readonly string[];
@@ -45,6 +49,8 @@ export interface KeyRequest {
   readonly rules?: readonly AccessRule[];
   readonly groups?: readonly string[];
   readonly policies?: readonly string[];
+  /** Becomes the only secret. A new key gets its name as its access key. */
+  readonly password?: string;
   /** Only for a new key. */
   readonly parent?: string;
   /** An empty text removes the limit. */

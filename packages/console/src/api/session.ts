@@ -23,10 +23,14 @@ export interface About {
   readonly keyNeeded?: boolean;
   /** The cluster has a secret, from which the page can derive an access key. */
   readonly hasSecret?: boolean;
+  /** The login that the server's settings have created: `--access-key`, or MinIO's root user. */
+  readonly login?: "first-key" | "root-user" | undefined;
   /** This request has valid credentials, or needs none. */
   readonly authorised: boolean;
   /** The user who is logged in, in a cluster with TLS. */
   readonly key?: OwnKey;
+  /** What that user calls itself. */
+  readonly userName?: string;
   /** Why this browser's single sign-on has just failed. */
   readonly signOnFailure?: string;
 }

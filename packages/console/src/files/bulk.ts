@@ -17,11 +17,32 @@ export function deleteFiles(client: QuorumFs, request: DeleteRequest, signal: Ab
   );
 }
 
-export function restoreFiles(client: QuorumFs, request: RestoreRequest, signal: AbortSignal): Promise<BulkReport> {
+/** Deletes each version for good, unless it is locked or its file has changed. Both count as `precondition_failed`. */
+export function purgeVersions(
+  client: QuorumFs,
+  request: RestoreRequest & { readonly bypassGovernance: boolean },
+  signal: AbortSignal,
+): Promise<BulkReport> {
+  const { bucket, bypassGovernance } = request;
   return changeEach(request.files, changesAtOnce, ({ path, versionId, currentVersion }) => {
-    const condition = currentVersion === 0 ? { ifAbsent: true } : { ifVersion: currentVersion };
-    return client.restore(`${request.bucket}/${path}`, { versionId, ...condition, signal });
+    // Without a condition, the id "null" could name a version that has been written since.
+    const options = { versionId, ...conditionOn(currentVersion), bypassGovernance, signal };
+    return client.delete(`${bucket}/${path}`, options).catch((thrown: unknown) => {
+      const { code, message, details } = QuorumError.from(thrown);
+      if (details.locked) throw new QuorumError({ code: "precondition_failed", message, cause: thrown });
+      if (code !== "not_found") throw thrown;
+    });
   });
+}
+
+export function restoreFiles(client: QuorumFs, request: RestoreRequest, signal: AbortSignal): Promise<BulkReport> {
+  return changeEach(request.files, changesAtOnce, ({ path, versionId, currentVersion }) =>
+    client.restore(`${request.bucket}/${path}`, { versionId, ...conditionOn(currentVersion), signal }),
+  );
+}
+
+function conditionOn(currentVersion: number) {
+  return currentVersion === 0 ? { ifAbsent: true } : { ifVersion: currentVersion };
 }
 
 /** Copies and then deletes, as `quorumfs mv` does: a file can end up under both names, but never under neither. */

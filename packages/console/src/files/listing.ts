@@ -10,9 +10,16 @@ export interface FolderQuery {
   readonly prefix: string;
   readonly delimiter: string;
   readonly after: string;
+  /** Continues a listing of versions within the file `after`. */
+  readonly afterVersionId: string | undefined;
   readonly pageSize: number;
-  /** `deleted` lists the deleted files, a time in ms the files as they were then, and undefined the current ones. */
-  readonly past: PastView | undefined;
+  /**
+   * `deleted` lists the deleted files, a time in ms the files as they were then, `versions` every version and delete
+   * marker, and undefined the current files.
+   */
+  readonly past: PastView | "versions" | undefined;
+  /** Called before the first entry if the access key may list only a part of the folder. */
+  readonly onPartial: () => void;
   readonly signal: AbortSignal;
 }
 
@@ -31,6 +38,7 @@ export async function* folderEntries(client: QuorumFs, query: FolderQuery): Asyn
     if (hasYielded || QuorumError.from(thrown).code !== "permission_denied") throw thrown;
     const prefixes = await allowedPrefixes(client, query);
     if (prefixes.length === 0) throw thrown;
+    query.onPartial();
     yield* entriesWithin(client, query, prefixes);
   }
 }
@@ -78,7 +86,15 @@ async function* entriesWithin(
   }
 }
 
-async function* entriesOf(client: QuorumFs, { bucket, past, ...options }: FolderQuery): AsyncGenerator<FileEntry> {
+async function* entriesOf(client: QuorumFs, query: FolderQuery): AsyncGenerator<FileEntry> {
+  const { bucket, past, prefix, delimiter, after, afterVersionId, pageSize, signal } = query;
+  const options = { prefix, delimiter, after, pageSize, signal };
+  if (past === "versions") {
+    for await (const entry of client.versions(bucket, { ...options, ...(afterVersionId && { afterVersionId }) })) {
+      yield entry.kind === "prefix" ? { kind: "directory", path: entry.path } : versionEntry(entry);
+    }
+    return;
+  }
   if (past === undefined) {
     for await (const entry of client.list(bucket, options)) {
       yield entry.kind === "file" ? { kind: "file", ...fileView(entry) } : { kind: "directory", path: entry.path };
@@ -100,6 +116,11 @@ async function* entriesOf(client: QuorumFs, { bucket, past, ...options }: Folder
     if (!entry.isDeleteMarker) yield pastEntry(entry, latest);
     latest = undefined;
   }
+}
+
+function versionEntry(version: VersionInfo): FileEntry {
+  const { versionId, isLatest, isDeleteMarker, sequence } = version;
+  return { kind: "file", ...fileView(version), stored: { versionId, isLatest, isDeleteMarker, sequence } };
 }
 
 function pastEntry(version: VersionInfo, latest: VersionInfo): FileEntry {

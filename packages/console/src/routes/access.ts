@@ -1,5 +1,6 @@
-import { actions, parseAccessRule } from "@quorumfs/core";
+import { actions, parseAccessRule, QuorumError } from "@quorumfs/core";
 import type { AccessDocuments, CheckAnswer, ReachView, RevokeReport } from "../api/index.js";
+import { readyMadePolicies, storeReadyMade } from "../ready-made-policies.js";
 import { readFields, required, textList, textMap } from "./fields.js";
 import { ruleTexts } from "./keys.js";
 import type { Routes } from "./route.js";
@@ -8,7 +9,7 @@ export const accessRoutes: Routes = {
   "GET /api/access": async ({ client, signal }): Promise<AccessDocuments> => {
     const { access } = await client();
     const [groups, policies] = await Promise.all([access.groups({ signal }), access.policies({ signal })]);
-    return { groups: groups.map(withParsedRules), policies, actions };
+    return { groups: groups.map(withParsedRules), policies, readyMade: readyMadePolicies(policies), actions };
   },
   "PUT /api/access/policy": async (context) => {
     const fields = await readFields(context, ["name", "policy"]);
@@ -23,9 +24,20 @@ export const accessRoutes: Routes = {
   },
   "PUT /api/access/group": async (context) => {
     const fields = await readFields(context, ["name", "rules", "policies"]);
-    const { access } = await context.client();
+    const cluster = await context.client();
     const group = { allow: ruleTexts(fields), policies: textList(fields, "policies") ?? [] };
-    await access.setGroup(required(fields.text("name"), "name"), group, { signal: context.signal });
+    await storeReadyMade(cluster, group.policies, context.signal);
+    await cluster.access.setGroup(required(fields.text("name"), "name"), group, { signal: context.signal });
+    context.response.statusCode = 204;
+  },
+  "POST /api/access/group/enabled": async (context) => {
+    const { signal } = context;
+    const fields = await readFields(context, ["name", "enabled"]);
+    const [name, enabled] = [required(fields.text("name"), "name"), required(fields.flag("enabled"), "enabled")];
+    const { access } = await context.client();
+    const group = (await access.groups({ signal })).find((one) => one.name === name);
+    if (!group) throw new QuorumError({ code: "not_found", message: "there is no such group" });
+    await access.setGroup(name, { ...group, disabled: !enabled }, { signal });
     context.response.statusCode = 204;
   },
   "DELETE /api/access/group": async ({ client, query, response, signal }) => {

@@ -1,22 +1,54 @@
 /** What S3 clients need: the address of a gateway, and the certificate to trust. */
+import type { IncomingMessage } from "node:http";
+import type { KeyPair } from "@quorumfs/core";
 import { authorityFileName, clientCommands } from "@quorumfs/diagnostics";
+import { isEncrypted } from "@quorumfs/service/http";
 import type { ClientsView } from "../api/index.js";
-import type { Routes } from "./route.js";
+import { isReachable } from "../views/s3-reach.js";
+import type { RequestContext, Routes } from "./route.js";
 
-export function clientRoutes({ hasAuthority }: { readonly hasAuthority: boolean }): Routes {
+export function clientRoutes(options: {
+  readonly hasAuthority: boolean;
+  readonly linkKey: Uint8Array | undefined;
+}): Routes {
+  const { hasAuthority, linkKey } = options;
   const authorityFile = hasAuthority ? authorityFileName : undefined;
   const placeholder = `${hasAuthority ? "https" : "http"}://GATEWAY:9000`;
   return {
-    "GET /api/clients": async ({ client, signal }): Promise<ClientsView> => {
-      const gateways = await (await client()).gateways.list({ signal });
-      const running = new Set(gateways.filter(({ state }) => state === "up").map(({ url }) => url));
+    "GET /api/clients": async (context): Promise<ClientsView> => {
+      const gateways = await runningGateways(context);
+      const running = new Set(gateways.map(({ url }) => url));
       const urls = running.size > 0 ? [...running] : [placeholder];
       return {
         authorityFile: authorityFile ?? null,
         endpoints: urls.map((url) => ({ url, commands: clientCommands({ url, authorityFile }) })),
+        isReachable: gateways.some((gateway) => gateway.isReachable),
+        servesLinks: linkKey !== undefined && linkPairOf(context) !== undefined,
       };
     },
   };
+}
+
+export async function runningGateways({ client, request, signal }: RequestContext) {
+  const cluster = await client();
+  const [gateways, nodes] = await Promise.all([cluster.gateways.list({ signal }), cluster.nodes({ signal })]);
+  const { localPort, remoteAddress } = request.socket;
+  const arrival = { origin: originOf(request), localPort, remoteAddress };
+  const addresses = nodes.map(({ address }) => address);
+  return gateways
+    .filter(({ state }) => state === "up")
+    .map((gateway) => ({ url: gateway.url, isReachable: isReachable(gateway, addresses, arrival) }));
+}
+
+/** Behind a proxy that ends TLS, only the header Origin has the right scheme. `serveHttp` has checked its host. */
+export function originOf(request: IncomingMessage): string {
+  return request.headers.origin ?? `${isEncrypted(request) ? "https" : "http"}://${request.headers.host}`;
+}
+
+/** The login that a link of the console would hold; undefined for a session, which ends too soon. */
+export function linkPairOf({ viewer }: RequestContext): KeyPair | undefined {
+  const key = viewer().connection.login?.key;
+  return key && !key.sessionToken ? { accessKey: key.accessKey, secretKey: key.secretKey } : undefined;
 }
 
 /** The certificate holds nothing secret, so it needs no login. */

@@ -3,15 +3,18 @@
  * directions, and a disconnect on either side cancels the other.
  *
  * Contents are untrusted, so they must never run in the console's origin: they are served as untyped, sandboxed
- * attachments.
+ * attachments. A preview has a type, but only one of a few that no browser treats as a page, whatever
+ * type is stored.
  */
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { QuorumFs, ReadResult } from "@quorumfs/client";
 import { invalidArgument, QuorumError, Shares } from "@quorumfs/core";
+import { contentTypeOfName } from "@quorumfs/platform";
 import { piecesOf, Refusal } from "@quorumfs/service/http";
 import type { DeletedFile, StoredFile } from "../api/index.js";
+import { pdfHeaders, previewTypeOf } from "../files/preview.js";
 import { fileView, voteView } from "../views/file-view.js";
 import type { RequestContext, Routes } from "./route.js";
 
@@ -33,6 +36,7 @@ export function contentRoutes(): Routes {
   const downloads = transferLimit(downloadsMax);
   return {
     "GET /api/files/content": (context) => downloads.run(context.sharer, () => download(context)),
+    "GET /api/files/preview": (context) => downloads.run(context.sharer, () => download(context, { isPreview: true })),
     "PUT /api/files/content": (context) => uploads.run(context.sharer, () => upload(context)),
     "DELETE /api/files/content": remove,
   };
@@ -44,16 +48,22 @@ export function transferLimit(transfersMax: number): Shares {
   return new Shares(transfersMax, { message, details: { retryAfterMs } });
 }
 
-async function download(context: RequestContext): Promise<undefined> {
+export async function download(context: RequestContext, { isPreview = false } = {}): Promise<undefined> {
   const { request, response, signal } = context;
   const name = fileNameOf(context);
   const client = await context.client();
   const result = await readRange(client, name, request, { versionId: context.query.text("versionId"), signal });
   const { file, offset, length, body } = result;
+  // Any other file stays an attachment.
+  const previewType = isPreview ? previewTypeOf(file) : undefined;
   try {
-    response.setHeader("Content-Type", "application/octet-stream");
+    response.setHeader("Content-Type", previewType ?? "application/octet-stream");
     response.setHeader("Content-Disposition", attachmentHeader(file.path));
     response.setHeader("Content-Security-Policy", "sandbox; default-src 'none'");
+    if (previewType === "application/pdf") {
+      response.setHeader("Content-Disposition", attachmentHeader(file.path).replace("attachment", "inline"));
+      for (const [header, value] of Object.entries(pdfHeaders)) response.setHeader(header, value);
+    }
     response.setHeader("Content-Length", length);
     response.setHeader("Accept-Ranges", "bytes");
     response.setHeader("ETag", versionTag(file.version));
@@ -105,7 +115,7 @@ export async function readRange(
   return readWhole();
 }
 
-async function upload(context: RequestContext): Promise<StoredFile> {
+export async function upload(context: RequestContext): Promise<StoredFile> {
   const { request, response, query, signal } = context;
   const bucket = query.required("bucket");
   const name = fileNameOf(context);
@@ -113,7 +123,9 @@ async function upload(context: RequestContext): Promise<StoredFile> {
   const condition = conditionOf(request);
   const client = await context.client();
   if (condition.kind !== "none" && (size ?? Infinity) > precheckBytes) await precheck(client, name, condition, signal);
+  const type = contentTypeOf(name, request);
   const stored = await client.put(name, bytesOf(request), {
+    ...(type !== undefined && { attributes: { "content-type": type } }),
     ...(size !== undefined && { size }),
     ...(condition.kind === "absent" && { ifAbsent: true }),
     ...(condition.kind === "version" && { ifVersion: condition.version }),
@@ -183,6 +195,14 @@ async function precheck(client: QuorumFs, name: string, condition: Condition, si
     message: currentVersion === 0 ? `${name} does not exist` : `${name} is at version ${currentVersion}`,
     details: { currentVersion },
   });
+}
+
+/** The name comes first, because browsers ask their system, and Windows calls a CSV file an Excel sheet. */
+function contentTypeOf(name: string, { headers }: IncomingMessage): string | undefined {
+  const sent = headers["content-type"] ?? "";
+  // These two are what programs send when they know nothing.
+  const isVague = /^application\/(octet-stream|x-www-form-urlencoded)\b/i.test(sent);
+  return contentTypeOfName(name) ?? (!isVague && /^[\w.+-]+\/[ -~]{1,200}$/.test(sent) ? sent : undefined);
 }
 
 function sizeOf({ headers }: IncomingMessage): number | undefined {

@@ -1,19 +1,11 @@
 import { attributesMax, QuorumError, s3TagsAttribute } from "@quorumfs/core";
 import { Fields } from "@quorumfs/service/http";
-import type {
-  Explanation,
-  FileEntry,
-  FilePage,
-  FileStat,
-  Pair,
-  ShareView,
-  VersionPage,
-  VersionView,
-} from "../api/index.js";
+import type { Explanation, FileEntry, FilePage, FileStat, Pair, VersionPage, VersionView } from "../api/index.js";
 import { folderEntries } from "../files/listing.js";
 import { metadataOf, withMetadata } from "../files/metadata.js";
+import { previewTypeOf } from "../files/preview.js";
 import { explanationView } from "../views/explanation-view.js";
-import { fileView, voteView } from "../views/file-view.js";
+import { fileView, lockView, voteView } from "../views/file-view.js";
 import { fileNameOf } from "./content.js";
 import { readFields, required } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
@@ -27,14 +19,15 @@ export const fileRoutes: Routes = {
   "GET /api/files": listFolder,
   "GET /api/files/stat": async (context): Promise<FileStat> => {
     const stat = await (await context.client()).stat(fileNameOf(context), { signal: context.signal });
-    const { bucket, attributes, lock } = stat.file;
+    const { bucket, attributes, versionId = null } = stat.file;
     return {
       bucket,
       file: fileView(stat.file),
       attributes,
       ...metadataOf(attributes),
-      retention: lock?.retention ? { mode: lock.retention.mode, untilMs: lock.retention.until.getTime() } : null,
-      legalHold: lock?.legalHold ?? false,
+      ...lockView(stat.file),
+      versionId,
+      previewType: previewTypeOf(stat.file) ?? null,
       vote: voteView(stat),
     };
   },
@@ -42,12 +35,11 @@ export const fileRoutes: Routes = {
     explanationView(await (await context.client()).explain(fileNameOf(context), { signal: context.signal })),
   "GET /api/files/versions": listVersions,
   "POST /api/files/metadata": changeMetadata,
-  "POST /api/files/share": async (context): Promise<ShareView> => {
-    const fields = await readFields(context, ["validMs", "upload"]);
-    const validMs = required(fields.whole("validMs", Number.MAX_SAFE_INTEGER), "validMs");
-    const options = { validMs, upload: fields.flag("upload") ?? false, signal: context.signal };
-    const { url, expiresAt, key } = await (await context.client()).share(fileNameOf(context), options);
-    return { url, expiresAtMs: expiresAt.getTime(), key };
+  "POST /api/files/legal-hold": async (context) => {
+    const fields = await readFields(context, ["versionId", "legalHold"]);
+    const change = { versionId: fields.text("versionId"), legalHold: required(fields.flag("legalHold"), "legalHold") };
+    await (await context.client()).lock(fileNameOf(context), { ...change, signal: context.signal });
+    context.response.statusCode = 204;
   },
 };
 
@@ -55,7 +47,8 @@ async function listFolder({ client, query, signal }: RequestContext): Promise<Fi
   const bucket = query.required("bucket");
   const prefix = query.text("prefix") ?? "";
   const limit = query.whole("limit", entriesMax) ?? entriesDefault;
-  // In a versioned bucket, `past` asks for the deleted files ("deleted"), or for the files at an earlier time (in ms).
+  const past = (["deleted", "versions"] as const).find((name) => name === query.text("past")) ?? query.whole("past");
+  let isPartial = false;
   const listing = folderEntries(await client(), {
     bucket,
     prefix,
@@ -63,15 +56,18 @@ async function listFolder({ client, query, signal }: RequestContext): Promise<Fi
     after: query.text("after") ?? "",
     // Fetch one extra entry to learn whether there is another page.
     pageSize: limit + 1,
-    past: query.text("past") === "deleted" ? "deleted" : query.whole("past"),
+    afterVersionId: query.text("afterVersion"),
+    past,
+    onPartial: () => (isPartial = true),
     signal,
   });
   const entries: FileEntry[] = [];
   for await (const entry of listing) {
-    if (entries.length === limit) return { bucket, prefix, entries, nextAfter: entries.at(-1)?.path ?? null };
+    if (entries.length === limit)
+      return { bucket, prefix, entries, isPartial, nextAfter: entries.at(-1)?.path ?? null };
     entries.push(entry);
   }
-  return { bucket, prefix, entries, nextAfter: null };
+  return { bucket, prefix, entries, isPartial, nextAfter: null };
 }
 
 async function listVersions({ client, query, signal }: RequestContext): Promise<VersionPage> {
@@ -89,7 +85,7 @@ async function listVersions({ client, query, signal }: RequestContext): Promise<
     if (entry.kind !== "version" || entry.path !== path) break;
     if (versions.length === versionsPerPage) return { versions, nextAfter };
     const { versionId, isLatest, isDeleteMarker, sequence } = entry;
-    versions.push({ ...fileView(entry), versionId, isLatest, isDeleteMarker });
+    versions.push({ ...fileView(entry), ...lockView(entry), versionId, isLatest, isDeleteMarker });
     // Unlike the version id "null", the sequence still marks the position after that version has been purged.
     nextAfter = String(sequence);
   }

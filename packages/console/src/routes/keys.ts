@@ -3,11 +3,13 @@ import { clusterRights, formatAccessRule, invalidArgument, rights } from "@quoru
 import { Fields } from "@quorumfs/service/http";
 import { wallDate } from "../adapters/wall-date.js";
 import type { KeyList, KeySecret, KeyView } from "../api/index.js";
+import { storeReadyMade } from "../ready-made-policies.js";
 import { keyView } from "../views/key-view.js";
 import { readFields, required, textList, textMap } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
 
 const rulesMax = 1000;
+const passwordCharsMin = 8;
 /** Time to copy a new secret before the session ends with the old one. */
 const ownGraceMsMin = 60_000;
 const allRights = [...rights, "bypass", ...clusterRights] as const;
@@ -15,23 +17,35 @@ const allRights = [...rights, "bypass", ...clusterRights] as const;
 export const keyRoutes: Routes = {
   "GET /api/keys": async (context): Promise<KeyList> => ({ keys: await listKeys(await context.client(), context) }),
   "POST /api/keys": async (context): Promise<KeySecret> => {
-    const { name, allow, expiresAt, grants } = await readKeyRequest(context);
+    const { name, allow, expiresAt, grants, password } = await readKeyRequest(context);
+    const cluster = await context.client();
+    await storeReadyMade(cluster, grants.policies, context.signal);
+    const pair = password !== undefined && { pair: { accessKey: name, secretKey: password } };
     // "never" is the default for a new key, so only a date is passed on.
-    const options = { allow, ...grants, ...(typeof expiresAt === "object" && { expiresAt }), signal: context.signal };
-    const created = await (await context.client()).keys.create(name, options);
+    const options = {
+      allow,
+      ...grants,
+      ...pair,
+      ...(typeof expiresAt === "object" && { expiresAt }),
+      signal: context.signal,
+    };
+    const created = await cluster.keys.create(name, options);
     context.response.statusCode = 201;
     return secretOf(created);
   },
   "POST /api/keys/change": async (context) => {
-    const { name, allow, expiresAt, grants } = await readKeyRequest(context);
+    const { name, allow, expiresAt, grants, password } = await readKeyRequest(context);
+    const cluster = await context.client();
+    await storeReadyMade(cluster, grants.policies, context.signal);
     // A request without rules leaves the key's rules as they are.
     const hasGrants = Object.values(grants).some((grant) => grant !== undefined);
     const change = {
       allow: hasGrants || allow?.length ? allow : undefined,
       ...grants,
       ...(expiresAt && { expiresAt }),
+      ...(password !== undefined && { pair: { accessKey: await accessKeyOf(name, context), secretKey: password } }),
     };
-    await (await context.client()).keys.set(name, { ...change, signal: context.signal });
+    await cluster.keys.set(name, { ...change, signal: context.signal });
     context.response.statusCode = 204;
   },
   "POST /api/keys/enabled": async (context) => {
@@ -68,6 +82,25 @@ async function isOwnKey(name: string, { client, viewer, signal }: RequestContext
   return keys.some((key) => key.name === name && key.pairs.some(({ accessKey }) => accessKey === own));
 }
 
+async function accessKeyOf(name: string, { client, signal }: RequestContext): Promise<string> {
+  const key = (await (await client()).keys.list({ signal })).find((one) => one.name === name);
+  if (key?.trust) throw invalidArgument("a role has no password");
+  return key?.pairs[0]?.accessKey ?? name;
+}
+
+/** @throws QuorumError `invalid_argument`; the cluster checks the rest */
+export function passwordOf(fields: Fields): string | undefined {
+  const password = fields.text("password");
+  // The login drops such blanks, since they often come with a pasted secret.
+  if (password === undefined || (password.length >= passwordCharsMin && password === password.trim())) return password;
+  throw invalidArgument(`a password has at least ${passwordCharsMin} characters, and no blank at either end`);
+}
+
+/** 0 means that the key never expires. It is read separately, because `whole` accepts only numbers from 1. */
+export function validMsOf(fields: Fields): number | undefined {
+  return fields.number("validMs") === 0 ? 0 : fields.whole("validMs", Number.MAX_SAFE_INTEGER);
+}
+
 function secretOf({ name, accessKey, secretKey }: NewAccessKey): KeySecret {
   return { name, accessKey, secretKey };
 }
@@ -82,12 +115,13 @@ async function readKeyRequest(context: RequestContext) {
     "parent",
     "limit",
     "trust",
+    "password",
   ]);
-  // 0 means that the key never expires. It is read separately, because `whole` accepts only numbers from 1.
-  const validMs = fields.number("validMs") === 0 ? 0 : fields.whole("validMs", Number.MAX_SAFE_INTEGER);
+  const validMs = validMsOf(fields);
   const expiresAt = validMs ? wallDate(context.clock.wallMs() + validMs) : ("never" as const);
   return {
     name: required(fields.text("name"), "name"),
+    password: passwordOf(fields),
     allow: fields.unchecked("rules") === undefined ? undefined : ruleTexts(fields),
     grants: {
       groups: textList(fields, "groups"),

@@ -7,7 +7,7 @@ import { invalidArgument, type Random } from "@quorumfs/core";
 import { Fields, Refusal } from "@quorumfs/service/http";
 import type { ArchiveRequest, ArchiveTicket, BulkReport, DeleteReport } from "../api/index.js";
 import { archiveFilesMax, checkArchive, openArchive } from "../files/archive.js";
-import { deleteFiles, moveFiles, restoreFiles } from "../files/bulk.js";
+import { deleteFiles, moveFiles, purgeVersions, restoreFiles } from "../files/bulk.js";
 import type { Viewer } from "../viewer.js";
 import { attachmentHeader, transferLimit } from "./content.js";
 import { readFields, required } from "./fields.js";
@@ -29,6 +29,7 @@ export function selectionRoutes(random: Random): Routes {
   return {
     "POST /api/files/delete": deleteSelection,
     "POST /api/files/restore": restoreSelection,
+    "POST /api/files/purge": purgeSelection,
     "POST /api/files/move": moveSelection,
     "POST /api/files/archive": (context) =>
       archives.run(context.sharer, async (): Promise<ArchiveTicket> => {
@@ -65,11 +66,22 @@ async function deleteSelection(context: RequestContext): Promise<DeleteReport> {
 }
 
 async function restoreSelection(context: RequestContext): Promise<BulkReport> {
-  const request = await readSelection(context, ["path", "versionId", "currentVersion"], (file) => ({
+  return restoreFiles(await context.client(), await readVersions(context), context.signal);
+}
+
+async function purgeSelection(context: RequestContext): Promise<BulkReport> {
+  const request = {
+    ...(await readVersions(context)),
+    bypassGovernance: context.query.text("bypassGovernance") === "true",
+  };
+  return purgeVersions(await context.client(), request, context.signal);
+}
+
+function readVersions(context: RequestContext) {
+  return readSelection(context, ["path", "versionId", "currentVersion"], (file) => ({
     versionId: required(file.text("versionId"), "versionId"),
     currentVersion: required(file.number("currentVersion"), "currentVersion"),
   }));
-  return restoreFiles(await context.client(), request, context.signal);
 }
 
 async function moveSelection(context: RequestContext): Promise<BulkReport> {

@@ -2,7 +2,7 @@ import type { About } from "../api/index.js";
 import type { Authentication } from "../server/authentication.js";
 import { expiredCookie } from "../server/cookie.js";
 import { Fields, readJson } from "@quorumfs/service/http";
-import { ownKeyView } from "../views/key-view.js";
+import { ownKeyView, userNameOf } from "../views/key-view.js";
 import type { Routes } from "./route.js";
 import { takeSignOnFailure } from "./sign-on.js";
 
@@ -21,13 +21,15 @@ export function sessionRoutes(options: {
   /** The SuperNode's version. */
   readonly version: string;
   readonly hasSecret: boolean;
+  readonly login: About["login"];
 }): Routes {
-  const { authentication, version, hasSecret } = options;
+  const { authentication, version, hasSecret, login } = options;
   const { needs } = authentication;
   const loginRequirements = {
     tokenNeeded: needs === "token",
     ...(needs === "key" && { keyNeeded: true }),
     ...(hasSecret && { hasSecret }),
+    ...(login && { login }),
   };
   const loginFields = needs === "key" ? ["accessKey", "secretKey"] : ["token"];
   return {
@@ -48,12 +50,13 @@ export function sessionRoutes(options: {
       // The page calls this when its stream has ended, which may be because the access key was revoked.
       if (!status && !(await session.recheck())) return loggedOut;
       const key = status && ownKeyView(status);
+      const accessKey = session.viewer.connection.login?.key?.accessKey;
       return {
         version,
         clusterId: status?.clusterId ?? null,
         ...loginRequirements,
         authorised: true,
-        ...(key && { key }),
+        ...(key && { key, userName: key.person ?? userNameOf(key.name, accessKey) }),
       };
     },
     "POST /api/login": async ({ request, response, clock, signal }) => {

@@ -5,10 +5,11 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { SignOn } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { Fields, isEncrypted, readJson } from "@quorumfs/service/http";
+import { Fields, readJson } from "@quorumfs/service/http";
 import type { SignOnRoles, SignOnStart } from "../api/index.js";
 import { expiredCookie, newCookie, readCookie } from "../server/cookie.js";
 import type { KeyAuthentication } from "../server/key-authentication.js";
+import { originOf } from "./clients.js";
 import { required } from "./fields.js";
 import type { Routes } from "./route.js";
 
@@ -26,8 +27,7 @@ export function signOnRoutes(signOn: () => SignOn, authentication: KeyAuthentica
     "GET /api/login/roles": async (): Promise<SignOnRoles> => ({ roles: await signOn().roles() }),
     "POST /api/login/begin": async ({ request, response, clock }): Promise<SignOnStart> => {
       const fields = new Fields(await readJson(request, clock), ["role", "page"]);
-      // Behind a proxy that ends TLS, only this header has the right scheme. `serveHttp` has checked its host.
-      const { host, origin = `${isEncrypted(request) ? "https" : "http"}://${host}` } = request.headers;
+      const origin = originOf(request);
       const { role, ticket, url } = await signOn().begin(required(fields.text("role"), "role"), origin + callbackPath);
       const value = encode([role, ticket, checkedPage(fields.text("page"))].join(" "));
       response.setHeader("Set-Cookie", newCookie(request, value, signOnSeconds, "signOn"));

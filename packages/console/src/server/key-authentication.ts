@@ -265,7 +265,7 @@ class CookieSession {
  * The browser's address, and whether it uses TLS, as the cluster is told. The browser's user could choose the headers,
  * so the addresses in those can only take rights away. A socket that is closed already has no address.
  */
-function addressOf(request: IncomingMessage): string | undefined {
+export function addressOf(request: IncomingMessage): string | undefined {
   const { remoteAddress } = request.socket;
   if (remoteAddress === undefined) return undefined;
   const claims = claimedAddressesIn(request.headers);

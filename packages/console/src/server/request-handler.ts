@@ -151,7 +151,9 @@ function sendFailure(
 ): void {
   // The client has disconnected: it needs no answer, and errors that this caused are not faults.
   if (response.destroyed) return;
-  const { method, url } = request;
+  const { method } = request;
+  // A share link is a secret.
+  const url = request.url?.replace(/\blink=.*/, "link=");
   if (error.code === "internal")
     options.log.error("console.request-failed", { method, url: url?.slice(0, 200), error });
   // Drop the content headers that the route has set; they do not apply to the error.

@@ -5,6 +5,8 @@ import type { KeyView, OwnKey } from "../api/index.js";
 export function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
   return {
     name: key.name,
+    userName: userNameOf(key.name, key.pairs[0]?.accessKey),
+    label: key.label ?? null,
     rules: key.allow.map(parseAccessRule),
     groups: key.groups ?? [],
     policies: key.policies ?? [],
@@ -17,6 +19,14 @@ export function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
     lastUsedAtMs: key.lastUsedAt?.getTime() ?? null,
     pairs: key.pairs.map(({ accessKey, expiresAt }) => ({ accessKey, expiresAtMs: expiresAt?.getTime() ?? null })),
   };
+}
+
+/**
+ * People know a key by the access key that they have chosen for it, such as MinIO's root user `admin`, whose key is
+ * named `root`. A generated access key means nothing to them.
+ */
+export function userNameOf(name: string, accessKey: string | undefined): string {
+  return accessKey === undefined || /^[A-Z\d]{16,}$/.test(accessKey) ? name : accessKey;
 }
 
 function stateOf({ name, enabled, expiresAt, pairs }: AccessKeyInfo, nowMs: number): KeyView["state"] {

@@ -39,6 +39,7 @@ beforeAll(async () => {
   buildOnce();
   cluster = await startSecureCluster([], ["disk-a", "disk-b"]);
   ({ admin } = cluster);
+  await admin.keys.set("admin", { allow: ["all,bypass,observe,operate:*"] });
   browser = await launchChromium();
   await cluster.startGateway();
   await admin.notificationTargets.add("indexer");
@@ -286,7 +287,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     const [download] = await Promise.all([page.waitForEvent("download"), activate(oldest.getByRole("link"))]);
     expect(await readFile(await download.path(), "utf8")).toBe("first");
     await look("file");
-    await activate(oldest.getByRole("button"));
+    await activate(oldest.getByRole("button", { name: /^Restore/ }));
     await submit("Restore");
     await see("first", page.locator(".preview"));
   });
@@ -374,6 +375,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await look("limited-folder");
     await follow(bucket);
     await see("1 item");
+    await see("This folder is listed only in part");
     await pressOnRow("2026/", "Enter");
     await pressOnRow("plan.txt", "Enter");
     await see("current", panel("History"));
@@ -397,13 +399,14 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
   test("creates download and upload links that stop working when their key is disabled", async () => {
     await open(`files/${bucket}/2026/`);
     await command("Share", "plan.txt");
-    await choose("1 hour");
+    await field("The link ends after").fill("90");
+    await field("Unit").selectOption("minutes");
     await look("share");
     await submit("Create link");
     const link = await textOf("Link");
     await look("share-link");
     await submit("Done");
-    expect(link).toContain("X-Amz-Expires=3600");
+    expect(link).toContain("X-Amz-Expires=5400");
     expect(await fetchLink(link)).toBe("200 as agreed");
     await press("Upload link");
     await field("File name").fill("answer.txt");
@@ -541,6 +544,81 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await admin.put(`${bucket}/locked.txt`, "x");
     await open(`files/${bucket}/locked.txt`);
     await see(/^until .* in governance mode$/);
+  });
+
+  test("places and lifts a legal hold, and removes a retained version only with an override", async () => {
+    await press("Place legal hold");
+    await submit("Place");
+    await see(/· held ·/, panel("History"));
+    await expectAccessible(page, "file-held");
+    await press("Lift legal hold");
+    await submit("Lift");
+    await activate(panel("History").getByRole("button", { name: /^Remove version/ }));
+    await press("Remove", dialog());
+    await dialog()
+      .getByRole("alert")
+      .getByText(/retained|retention/)
+      .waitFor();
+    await choose("Override a retention in governance mode");
+    await look("version-remove");
+    await submit("Remove");
+    await see("This file has no versions.");
+  });
+
+  test("deletes versions for good, but no current one while an older one is locked", async () => {
+    const pathsOfVersions = async () => {
+      const paths = [];
+      for await (const { path } of admin.versions(bucket, { prefix: "old/" })) paths.push(path.slice(4));
+      return paths.join();
+    };
+    await admin.buckets.setSettings(bucket, { objectLock: {} });
+    await until(
+      "new files are not retained",
+      async () => !(await admin.put(`${bucket}/probe`, "")).file.lock?.retention,
+    );
+    for (const path of ["gone", "held", "live", "live"]) await admin.put(`${bucket}/old/${path}`, path);
+    await admin.lock(`${bucket}/old/held`, { legalHold: true });
+    for (const path of ["gone", "held"]) await admin.delete(`${bucket}/old/${path}`);
+    await open(`files/${bucket}/?deleted`);
+    await command("Delete", "old/");
+    await see("This deletes 4 versions");
+    await submit("Delete");
+    await see("Deleted 2 of 4 versions. Kept 2 versions of files that are locked");
+    expect(await pathsOfVersions()).toBe("held,held,live,live");
+    await open(`files/${bucket}/old/`);
+    await command("Delete", "live");
+    await choose("Delete all versions, for good");
+    await see("This deletes 2 versions (8 B) for everyone, and cannot be undone.");
+    await expectAccessible(page, "delete-versions");
+    await submit("Delete");
+    expect(await pathsOfVersions()).toBe("held,held");
+  });
+
+  test("warns before it deletes a folder that is listed only in part, and empties and deletes a versioned bucket", async () => {
+    const name = `${bucket}-scratch`;
+    await admin.buckets.create(name, { versioning: "enabled" });
+    for (const path of ["team/own/a", "team/own/a", "team/other/b"]) await admin.put(`${name}/${path}`, "x");
+    await logIn(await cluster.keyFor(`tidier-${screen.width}`, `delete:${name}`, `list:${name}/team/own/`));
+    await open(`files/${name}/`);
+    await command("Delete", "team/");
+    await see("Files that it may not list are not counted, and stay.");
+    await look("delete-partial");
+    await submit("Delete");
+    await see("Deleted 1 file. There may be more that you may not list.");
+
+    await logIn(cluster.adminKey);
+    await open(`buckets/${name}`);
+    await press("Empty");
+    await see("This deletes 4 versions");
+    await field("Type the bucket's name").fill(bucket);
+    await press("Delete", dialog());
+    expect(await dialog().locator("progress").isHidden()).toBe(true);
+    await field("Type the bucket's name").fill(name);
+    await look("bucket-emptying");
+    await submit("Delete");
+    await press("Delete");
+    await submit("Delete");
+    await see(`Deleted bucket ${name}`);
   });
 
   soakTest("shows 100 of many buckets, and finds the others by name", async () => {

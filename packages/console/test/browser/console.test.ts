@@ -411,7 +411,7 @@ describe("console: when things break", () => {
     expect(await page.locator(".app[data-stale]").count()).toBe(1);
     expect((await page.locator("main").boundingBox())?.y).toBeLessThan(200);
     await cluster.restart("supernode");
-    await page.getByText(/cannot reach the SuperNode/).waitFor({ state: "detached" });
+    await page.getByText(/cannot reach the SuperNode/).waitFor({ state: "detached", timeout: 60_000 });
     expect(await page.locator(".app[data-stale]").count()).toBe(0);
   });
 

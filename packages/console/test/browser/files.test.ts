@@ -4,12 +4,19 @@ import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { Semaphore } from "@quorumfs/core";
-import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import {
+  type LocalCluster,
+  startCluster,
+  temporaryDirectory,
+  type TemporaryDirectory,
+  waitUntil,
+} from "@quorumfs/local-cluster";
+import { systemClock } from "@quorumfs/platform";
 import { unzipSync } from "fflate";
 import type { Browser, CDPSession, Locator, Page } from "playwright-core";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { buildOnce } from "../../../local-cluster/test/support/built.js";
-import { expectAccessibleOnAllScreens, pressByKeyboard, screens, useScreen } from "./accessibility.js";
+import { expectAccessibleOnAllScreens, pressByKeyboard, saveScreenshot, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
@@ -92,6 +99,23 @@ async function writeLocal(files: Readonly<Record<string, string>>): Promise<stri
 async function choose(button: string, files: Readonly<Record<string, string>>): Promise<void> {
   const [chooser] = await Promise.all([page.waitForEvent("filechooser"), press(button)]);
   await chooser.setFiles(await writeLocal(files));
+}
+
+/** A script for the page, which gives the bytes of a short WebM file that is 300 px wide. */
+const recordVideo = `new Promise((resolve) => {
+  const canvas = document.createElement("canvas");
+  const recorder = new MediaRecorder(canvas.captureStream(), { mimeType: "video/webm;codecs=vp8" });
+  const drawing = setInterval(() => canvas.getContext("2d").fillRect(Math.random() * 300, 50, 9, 9), 20);
+  const parts = [];
+  recorder.ondataavailable = ({ data }) => parts.push(data) && new Blob(parts).size > 1000 && recorder.stop();
+  recorder.onstop = async () => resolve(clearInterval(drawing) ?? [...new Uint8Array(await new Blob(parts).arrayBuffer())]);
+  recorder.start(100);
+})`;
+
+/** One second as a WAV file: one channel, with 8,000 samples of one byte. */
+function silence(): Buffer {
+  const head = "52494646641f000057415645666d74201000000001000100401f0000401f00000100080064617461401f0000";
+  return Buffer.concat([Buffer.from(head, "hex"), Buffer.alloc(8000, 128)]);
 }
 
 const limitUploads = (uploadThroughput: number): Promise<unknown> =>
@@ -214,6 +238,9 @@ describe(`on a screen of ${screen.width} px`, () => {
     }
     await tray().getByText("120 of 120 files uploaded").waitFor({ timeout: 120_000 });
     await see(/^3 items/);
+    expect((await client.stat(`files/${home}/dropped/single.txt`)).file.attributes).toEqual({
+      "content-type": "text/plain",
+    });
     expect(await Promise.all(paths.map((path) => contentOf(`${home}/dropped/${path}`)))).toEqual(paths);
   });
 
@@ -252,6 +279,11 @@ describe(`on a screen of ${screen.width} px`, () => {
     await press(`Retry ${home}/video.bin`);
     await see("1 of 1 file uploaded");
     expect(await contentOf(`${home}/video.bin`)).toHaveLength(5e6);
+    await open("flat/");
+    const [table, finished] = [await page.locator("table.files").boundingBox(), await tray().boundingBox()];
+    expect(finished.y).toBeGreaterThanOrEqual(table.y + table.height);
+    await open("nested/");
+    await saveScreenshot(page, "tray-finished");
     await press("Clear finished");
     await tray().waitFor({ state: "hidden" });
   });
@@ -272,7 +304,44 @@ describe(`on a screen of ${screen.width} px`, () => {
     }
     await expectAccessible("preview");
     await open("shown/zeros");
-    await see("neither text nor an image");
+    await see("This kind of file has no preview.");
+  });
+
+  test("plays video and sound, shows a PDF file, and runs no script of a file", async () => {
+    const script = "<script>localStorage.ran = 'yes'</script>";
+    const files = {
+      "clip.webm": Buffer.from(await page.evaluate<number[]>(recordVideo)),
+      "tone.wav": silence(),
+      "paper.pdf": await page.pdf({ pageRanges: "1" }),
+      "broken.mp4": script,
+      "page.html": script,
+      "page.pdf": script,
+      "active.svg": `<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9">${script}</svg>`,
+    };
+    for (const [name, content] of Object.entries(files)) await client.put(`files/shown/${name}`, content);
+    for (const [name, isLoaded] of [
+      ["clip.webm", "document.querySelector('video')?.videoWidth === 300"],
+      ["tone.wav", "document.querySelector('audio')?.duration === 1"],
+    ]) {
+      await open(`shown/${name}`);
+      const condition = () => page.evaluate<boolean>(isLoaded);
+      await waitUntil({ what: `${name} is loaded`, condition, timeoutMs: 60_000, clock: systemClock() });
+    }
+    await expectAccessible("preview-sound");
+    for (const name of ["page.pdf", "paper.pdf"]) {
+      await open(`shown/${name}`);
+      const frame = await (await page.getByTitle(`Preview of shown/${name}`).elementHandle())?.contentFrame();
+      await frame?.waitForURL(/files\/preview/);
+      expect(await frame?.evaluate("document.contentType")).toBe("application/pdf");
+    }
+    await expectAccessible("preview-pdf");
+    await open("shown/broken.mp4");
+    await see("This browser cannot play the file.");
+    await open("shown/active.svg");
+    await page.getByAltText("Preview of shown/active.svg").waitFor();
+    await open("shown/page.html");
+    await see(script);
+    expect(await page.evaluate("localStorage.ran")).toBeUndefined();
   });
 
   test("a click with Shift selects a range", async () => {

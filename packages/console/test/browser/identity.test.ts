@@ -29,7 +29,7 @@ async function submit(name: string): Promise<void> {
 
 beforeAll(async () => {
   buildOnce();
-  [cluster, browser] = await Promise.all([startSignOnCluster(), launchChromium()]);
+  [cluster, browser] = await Promise.all([startSignOnCluster(["--console-login", "root-user"]), launchChromium()]);
   ({ page: operator, problems } = await openPage(browser));
   // The small screen is the harder one.
   await useScreen(operator, screens[1]);
@@ -46,9 +46,10 @@ test("while the provider is down, its button says so, and a key logs in", async 
     await open("keys");
     await press(operator, "Continue with company");
     await see("The identity provider does not answer");
+    await see("MINIO_ROOT_USER and MINIO_ROOT_PASSWORD");
     await expectAccessible(operator, "sign-on");
-    await field("Access key").fill(cluster.adminKey.accessKey);
-    await field("Secret key").fill(cluster.adminKey.secretKey);
+    await field("User name").fill(cluster.adminKey.accessKey);
+    await field("Password").fill(cluster.adminKey.secretKey);
     await press(operator, "Log in");
     await see("Create a key");
   } finally {
@@ -149,6 +150,60 @@ test("an operator creates a policy, a group and a user, and sees which statement
   await see("Yes: allowed by statement 1 (Read) of policy office.");
   await expectAccessible(operator, "check");
   expect(problems).toEqual([]);
+});
+
+test("a user with a password and a ready-made policy creates a service account, and changes the password", async () => {
+  await cluster.admin.keys.create("root", {
+    allow: ["operate:*"],
+    pair: { accessKey: "chief", secretKey: "a password" },
+  });
+  await open("keys");
+  await press(operator, "Create a user");
+  await field("Name").fill("anna");
+  await field("Password").fill("first password");
+  await field("readwrite").check();
+  await field("readers").check();
+  await expectAccessible(operator, "password-user");
+  await submit("Create user");
+  await operator.getByRole("rowheader", { name: "chief key root" }).waitFor();
+  await expectAccessible(operator, "users");
+
+  const { page, problems: ofUser } = await openPage(browser);
+  const logIn = async (password: string) => {
+    await page.getByLabel("User name").fill("anna");
+    await page.getByLabel("Password", { exact: true }).fill(password);
+    await press(page, "Log in");
+    await see("Logged in as anna", page);
+  };
+  await page.goto(cluster.site);
+  await logIn("first password");
+  await page.getByRole("link", { name: "My account" }).click();
+  await press(page, "Create a service account");
+  await page.getByLabel("Name").fill("notebook");
+  await press(page, "Create service account");
+  await press(page, "Done");
+  await page.getByLabel("Delete notebook").waitFor();
+  await expectAccessible(page, "account");
+  await press(page, "Change password");
+  await page.getByLabel("Current password").fill("first password");
+  for (const input of await page.getByLabel("New password").all()) await input.fill("second password");
+  await press(page, "Change and log out");
+  await logIn("second password");
+  expect(ofUser).toEqual([]);
+  await page.close();
+});
+
+test("disables and enables a group", async () => {
+  const mayWrite = async () =>
+    (await cluster.admin.access.check({ who: "anna", action: "PutObject", resource: "home/a" })).allowed;
+  await open("keys/groups");
+  await press(operator, "Disable readers");
+  await submit("Disable");
+  await operator.getByLabel("Enable readers").waitFor();
+  expect(await mayWrite()).toBe(false);
+  await press(operator, "Enable readers");
+  await operator.getByLabel("Disable readers").waitFor();
+  expect(await mayWrite()).toBe(true);
 });
 
 test("editing a role keeps what was not changed, and its client secret", async () => {

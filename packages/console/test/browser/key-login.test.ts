@@ -11,7 +11,7 @@ import { isInstalled } from "../../../../scripts/test-programs.mjs";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
-import { expectAccessibleOnAllScreens } from "./accessibility.js";
+import { expectAccessible, expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
@@ -105,6 +105,20 @@ test("a view-only key gets no controls for deleting, downloading or changing the
   await page.getByRole("button", { name: "Add a node" }).click();
   await dialog.getByText("Only a DataNode").click();
   await dialog.getByText(/^quorumfs-datanode --join qfs1-\S+@127/).waitFor();
+  await page.close();
+});
+
+test("without a gateway, a share link leads to the console, and can last a month", async () => {
+  const { page } = await openPage(browser);
+  await page.goto(`${cluster.url}/#/files/builds/logs/one`);
+  await logIn(page, cluster.adminKey);
+  await page.getByRole("button", { name: "Share" }).click();
+  await page.getByLabel("The link ends after").fill("30");
+  await page.getByLabel("It leads to").waitFor();
+  await expectAccessible(page, "share-console");
+  await page.getByRole("button", { name: "Create link" }).click();
+  const link = await page.getByRole("group", { name: "Link" }).locator("pre").innerText();
+  expect([new URL(link).origin, await (await fetch(link)).text()]).toEqual([cluster.url, "1"]);
   await page.close();
 });
 

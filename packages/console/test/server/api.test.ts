@@ -5,6 +5,7 @@ import type {
   ApiError,
   BucketList,
   BucketView,
+  BulkReport,
   ClusterView,
   EventPage,
   Explanation,
@@ -153,6 +154,68 @@ describe("api: files", () => {
     expect((await content("docs/a.txt")).status).toBe(404);
     const absent = (await ask(url, "/api/files/explain?bucket=files&path=docs/a.txt")).json as Explanation;
     expect(absent.verdict).toBe("absent");
+  });
+
+  test.each([
+    ["index.html", "application/octet-stream", "text/html"],
+    ["table.CSV", "application/vnd.ms-excel", "text/csv"],
+    ["scene.glb", "model/gltf-binary", "model/gltf-binary"],
+    ["unknown", "application/octet-stream", undefined],
+    ["odd", "no type", undefined],
+  ])("the upload %s, sent as %s, gets the type %s", async (name, sent, type) => {
+    await put(`typed/${name}`, "x", { "Content-Type": sent });
+    const { file } = await (await cluster.client()).stat(`files/typed/${name}`);
+    expect(file.attributes["content-type"]).toBe(type);
+  });
+
+  test.each([
+    ["a.pdf", "text/html", "application/pdf"],
+    ["a.mp4", "image/svg+xml", "video/mp4"],
+    ["sound", "Audio/MPEG; rate=1", "audio/mpeg"],
+    ["a.html", "text/html", null],
+    ["a.svg", "image/svg+xml", null],
+    ["video", "video/x+xml", null],
+  ])("the preview of %s, stored as %s, has the type %s", async (name, stored, previewType) => {
+    await (await cluster.client()).put(`files/shown/${name}`, "<html>", { attributes: { "content-type": stored } });
+    const query = `?bucket=files&path=shown/${name}`;
+    expect((await ask(url, `/api/files/stat${query}`)).json).toMatchObject({ previewType });
+    const { status, headers } = await ask(url, `/api/files/preview${query}`, { headers: { Range: "bytes=1-" } });
+    const isPdf = previewType === "application/pdf";
+    expect(status).toBe(206);
+    expect(headers).toMatchObject({
+      "content-type": previewType ?? "application/octet-stream",
+      "x-content-type-options": "nosniff",
+      "content-disposition": expect.stringMatching(isPdf ? /^inline;/ : /^attachment;/),
+      "content-security-policy": expect.stringMatching(isPdf ? /^default-src 'none';/ : /^sandbox;/),
+    });
+  });
+
+  test("lists all versions in pages, and deletes them for good unless their file has changed", async () => {
+    const client = await cluster.client();
+    await client.buckets.create("kept", { versioning: "enabled" });
+    for (const path of ["a", "a", "a", "b"]) await client.put(`kept/${path}`, path);
+    await client.delete("kept/b");
+    const entries = [];
+    for (let position = ""; ;) {
+      const page = (await ask(url, `/api/files?bucket=kept&past=versions&limit=2${position}`)).json as FilePage;
+      entries.push(...page.entries);
+      if (page.nextAfter === null) break;
+      position = `&after=${page.nextAfter}&afterVersion=${entries.at(-1).stored.sequence}`;
+    }
+    expect(entries.map(({ path, stored }) => path + (stored.isDeleteMarker ? "-" : "")).join()).toBe("a,a,a,b-,b");
+    const purge = async (versions, currentVersion: number) => {
+      const files = versions.map(({ path, stored: { versionId } }) => ({ path, versionId, currentVersion }));
+      const { failures } = (await askJson(url, "/api/files/purge", "POST", { bucket: "kept", files }))
+        .json as BulkReport;
+      return failures.map(({ code }) => code);
+    };
+    const [newest, middle, oldest, marker, deleted] = entries;
+    expect(await purge([oldest], middle.version)).toEqual(["precondition_failed"]);
+    expect(await purge([oldest], 0)).toEqual(["precondition_failed"]);
+    expect((await ask(url, "/api/buckets?bucket=kept", { method: "DELETE" })).status).toBe(412);
+    expect([...(await purge([oldest, middle], newest.version)), ...(await purge([deleted], 0))]).toEqual([]);
+    expect([...(await purge([newest], newest.version)), ...(await purge([marker], 0))]).toEqual([]);
+    expect((await ask(url, "/api/buckets?bucket=kept", { method: "DELETE" })).status).toBe(204);
   });
 
   test("the pages of a listing together contain every file", async () => {

@@ -1,13 +1,16 @@
-/** Single sign-on, the browser's address, and the API for policies, on real processes with a real provider. */
+/** Single sign-on, the browser's address, and the API for policies, users and links, on real processes with a real provider. */
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { temporaryDirectory, type TemporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { ask } from "../support/ask.js";
+import { ask, askRaw } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";
 import { startSignOnCluster } from "../support/sign-on-cluster.js";
 
 let cluster: Awaited<ReturnType<typeof startSignOnCluster>>;
+let home: TemporaryDirectory;
 let operator: ReturnType<typeof browser>;
 
 const elsewhere = "127.0.0.2";
@@ -52,11 +55,16 @@ async function signedOn(subject: string, options = {}) {
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startSignOnCluster();
+  home = await temporaryDirectory("quorumfs-home-");
+  await writeFile(join(home.path, "secret"), "0123456789abcdef".repeat(4), { mode: 0o600 });
+  cluster = await startSignOnCluster(["--secret-file", join(home.path, "secret")]);
   operator = await withKey(cluster.adminKey);
 }, buildTimeoutMs + 120_000);
 
-afterAll(() => cluster?.[Symbol.asyncDispose]());
+afterAll(async () => {
+  await cluster?.[Symbol.asyncDispose]();
+  await home?.remove();
+});
 
 test("a condition on the address must hold for the browser, for its cookie elsewhere, and for its workload", async () => {
   await cluster.admin.buckets.create("office");
@@ -117,6 +125,8 @@ test("a refused folder shows what may be listed in it, although the key may writ
   const list = (prefix: string) => send(`GET /api/files?bucket=desk&prefix=${prefix}`);
   await until("the DataNode knows the key", async () => (await list("home/")).status === 200);
   expect((await list("")).json.entries?.map(({ path }) => path)).toEqual(["home/", "in/", "note-1"]);
+  expect([(await list("")).json.isPartial, (await list("home/")).json.isPartial]).toEqual([true, false]);
+  expect((await list("&delimiter=")).json).toMatchObject({ isPartial: true });
   expect((await list("in/")).status).toBe(403);
 });
 
@@ -276,4 +286,185 @@ test("a Deny on aws:SecureTransport goes by the browser's connection", async () 
     async () => (await upload(cluster.url.replace("http:", "https:"))) === 200,
   );
   expect(await upload(cluster.url)).toBe(403);
+});
+
+async function newUser(name: string, grants: object) {
+  const password = `${name}'s password`;
+  const { status, text } = await operator("POST /api/keys", { name, password, ...grants });
+  expect(status < 300 || text).toBe(true);
+  return withKey({ accessKey: name, secretKey: password });
+}
+
+test("a user with a password and a ready-made policy looks after itself", async () => {
+  const readyMade = async () => (await operator("GET /api/access")).json.readyMade.map(({ name }) => name);
+  expect(await readyMade()).toEqual(["consoleAdmin", "diagnostics", "readonly", "readwrite", "writeonly"]);
+  expect(
+    (await operator("POST /api/keys", { name: "anna", password: "ends with a blank ", policies: [] })).status,
+  ).toBe(400);
+  const anna = await newUser("anna", { policies: ["readwrite"] });
+  expect(await readyMade()).not.toContain("readwrite");
+  const limit = policyOf({ Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::home/*" });
+  const { json: secret } = await anna("POST /api/account/keys", { label: "backup", limit, validMs: 3_600_000 });
+  expect((await anna("GET /api/account")).json).toMatchObject({
+    hasPassword: true,
+    serviceAccounts: [{ label: "backup", parent: "anna", limit, expiresAtMs: expect.any(Number) }],
+  });
+  const account = await withKey(secret);
+  await cluster.admin.put("home/common", "x");
+  const file = "/api/files/content?bucket=home&path=common";
+  await until("the DataNode knows the key", async () => (await account(`GET ${file}`)).status === 200);
+  expect([(await account(`PUT ${file}`, "y")).status, (await anna(`PUT ${file}`, "y")).status]).toEqual([403, 200]);
+
+  const change = (current: string) => anna("POST /api/account/password", { current, password: "a better one" });
+  expect([(await change("a guess")).status, (await change("anna's password")).status]).toEqual([400, 204]);
+  const logIn = async (secretKey: string) =>
+    (await browser()("POST /api/login", { accessKey: "anna", secretKey })).status;
+  expect([await logIn("anna's password"), await logIn("a better one")]).toEqual([403, 204]);
+  expect((await change("anna's password")).status).toBe(401);
+  await operator("POST /api/keys/change", { name: "anna", password: "from the operator" });
+  const again = await withKey({ accessKey: "anna", secretKey: "from the operator" });
+  expect((await again(`DELETE /api/account/keys?accessKey=${secret.accessKey}`)).status).toBe(204);
+  expect((await again("GET /api/account")).json.serviceAccounts).toEqual([]);
+});
+
+test("nobody gains rights through service accounts or groups", async () => {
+  const deny = policyOf({ Effect: "Deny", Action: "admin:CreateServiceAccount" });
+  await operator("PUT /api/access/policy", { name: "no-accounts", policy: deny });
+  await operator("PUT /api/access/group", { name: "crew", rules: [], policies: ["writeonly"] });
+  const [bert, dora] = [await newUser("bert", { groups: ["crew"] }), await newUser("dora", { groups: ["crew"] })];
+  const { json: secret } = await bert("POST /api/account/keys", { label: "job" });
+  const account = await withKey(secret);
+  const others = {
+    account,
+    denied: await newUser("carl", { policies: ["no-accounts"] }),
+    withRules: await newUser("emil", { rules: [{ rights: ["read"], bucket: "home" }] }),
+    person: await signedOn("u6"),
+  };
+  for (const [who, send] of Object.entries(others)) {
+    expect([who, (await send("POST /api/account/keys", { label: "more" })).status]).toEqual([who, 403]);
+  }
+  const change = { current: secret.secretKey, password: "a password" };
+  expect((await account("POST /api/account/password", change)).status).toBe(403);
+  expect((await dora(`DELETE /api/account/keys?accessKey=${secret.accessKey}`)).status).toBe(403);
+  expect((await dora("GET /api/account")).json.serviceAccounts).toEqual([]);
+  for (const [line, body] of [
+    ["POST /api/keys/change", { name: "bert", policies: ["consoleAdmin"] }],
+    ["PUT /api/access/group", { name: "crew", rules: [], policies: ["consoleAdmin"] }],
+    ["POST /api/access/group/enabled", { name: "crew", enabled: true }],
+  ] as const) {
+    expect([line, (await bert(line, body)).status]).toEqual([line, 403]);
+  }
+  // Only a gateway may name the caller.
+  const asked = cluster.admin.gateways.administer({ accessKey: "bert", isEncrypted: true }, { task: "list-accounts" });
+  await expect(asked).rejects.toThrow("to do what nodes do");
+
+  const uploads = async () =>
+    (await Promise.all([bert, account].map((send) => send("PUT /api/files/content?bucket=home&path=crew", "x"))))
+      .map(({ status }) => status)
+      .join();
+  await until("both may upload", async () => (await uploads()) === "200,200");
+  await operator("POST /api/access/group/enabled", { name: "crew", enabled: false });
+  await until("both are refused", async () => (await uploads()) === "403,403");
+  expect((await bert("POST /api/account/keys", { label: "more" })).status).toBe(403);
+  await operator("POST /api/access/group/enabled", { name: "crew", enabled: true });
+  await until("both may upload again", async () => (await uploads()) === "200,200");
+});
+
+test("a version goes only with the right to purge, without a hold, and with bypass if it is retained", async () => {
+  await cluster.admin.buckets.create("vault", { versioning: "enabled" });
+  await cluster.admin.buckets.setSettings("vault", {
+    objectLock: { defaultRetention: { mode: "governance", days: 1 } },
+  });
+  const writer = await withKey(await cluster.keyFor("writer", "read,write,delete,list:vault"));
+  const officer = await withKey(await cluster.keyFor("officer", "all,bypass:vault"));
+  const owner = await withKey(await cluster.keyFor("owner", "all:vault"));
+  const query = "?bucket=vault&path=a";
+  await until(
+    "the DataNode knows the keys",
+    async () => (await owner(`PUT /api/files/content${query}`, "x")).status === 200,
+  );
+  const stat = async () => (await owner(`GET /api/files/stat${query}`)).json;
+  const { versionId } = await stat();
+  const hold = async (send, legalHold: boolean) =>
+    (await send(`POST /api/files/legal-hold${query}`, { versionId, legalHold })).status;
+  const purge = async (send, bypass = false) => {
+    const files = [{ path: "a", versionId, currentVersion: (await stat()).file.version }];
+    return (await send(`POST /api/files/purge?bypassGovernance=${bypass}`, { bucket: "vault", files })).json.failures;
+  };
+  expect([await hold(writer, true), await hold(writer, false)]).toEqual([204, 403]);
+  expect((await owner(`GET /api/files/versions${query}`)).json.versions).toMatchObject([{ legalHold: true }]);
+  expect(await purge(officer, true)).toMatchObject([
+    { code: "precondition_failed", message: expect.stringContaining("hold") },
+  ]);
+  expect(await hold(owner, false)).toBe(204);
+  expect(await purge(writer)).toMatchObject([{ code: "permission_denied" }]);
+  expect(await purge(owner)).toMatchObject([{ code: "precondition_failed" }]);
+  expect(await purge(owner, true)).toHaveLength(1);
+  expect(await purge(officer, true)).toEqual([]);
+});
+
+test("the console serves links of any lifetime, under its published port, and only while their key may", async () => {
+  await cluster.admin.buckets.create("shelf");
+  await cluster.admin.put("shelf/page.html", "<p>shared");
+  const all = { Action: "s3:*", Resource: "arn:aws:s3:::shelf/*" };
+  const setPolicy = (...denied: object[]) =>
+    cluster.admin.access.setPolicy(
+      "shelf",
+      policyOf({ Effect: "Allow", ...all }, ...denied.map((Condition) => ({ Effect: "Deny", ...all, Condition }))),
+    );
+  await setPolicy({ IpAddress: { "aws:SourceIp": elsewhere } });
+  const key = await cluster.admin.keys.create("librarian", { policies: ["shelf"] });
+  const send = await withKey(key);
+  const share = (request: object, file = "shelf&path=page.html", by = send) => {
+    const headers = { ...by.cookieHeader(), "Content-Type": "application/json", Host: "localhost:19001" };
+    return ask(cluster.url, `/api/files/share?bucket=${file}`, {
+      method: "POST",
+      headers,
+      body: JSON.stringify(request),
+    });
+  };
+  const linkOf = async (...args: Parameters<typeof share>) => {
+    const { url } = (await share(...args)).json as { url: string };
+    expect(url).toMatch(/^http:\/\/localhost:19001\/shared\?link=[\w-]+$/);
+    return url.slice(url.indexOf("/shared"));
+  };
+  const status = async (link: string, options = {}) => (await askRaw(cluster.url, link, options)).status;
+  const validMs = 400 * 86_400_000;
+  const [brief, link] = [await linkOf({ validMs: 1000 }), await linkOf({ validMs })];
+  expect(Buffer.from(link.slice(link.indexOf("=") + 1), "base64url").toString()).not.toContain(key.secretKey);
+  await until("the DataNode knows the key", async () => (await status(link)) === 200);
+  expect(await askRaw(cluster.url, `${link}&path=other`)).toMatchObject({
+    text: "<p>shared",
+    headers: {
+      "content-type": "application/octet-stream",
+      "content-security-policy": expect.stringMatching(/^sandbox/),
+    },
+  });
+  const put = { method: "PUT", body: "an answer" };
+  const upload = await linkOf({ validMs, upload: true }, "shelf&path=answer.txt");
+  expect([await status(upload, put), await status(upload), await status(link, put)]).toEqual([200, 403, 403]);
+  expect((await cluster.admin.stat("shelf/answer.txt")).file).toMatchObject({
+    size: 9,
+    attributes: { "content-type": "text/plain" },
+  });
+  expect([
+    await status(link.slice(0, -2)),
+    await status("/shared"),
+    await status(link, { localAddress: elsewhere }),
+  ]).toEqual([403, 403, 403]);
+  await until("the brief link has expired", async () =>
+    (await askRaw(cluster.url, brief)).text.includes("has expired"),
+  );
+
+  expect((await share({ validMs }, "home&path=common")).status).toBe(403);
+  expect((await share({ validMs, through: "gateway" })).status).toBe(400);
+  expect((await share({ validMs, through: "console" }, "home&path=u7/a", await signedOn("u7"))).status).toBe(400);
+  await setPolicy({ StringEquals: { "s3:authType": "REST-QUERY-STRING" } });
+  expect(await status(link)).toBe(403);
+  await setPolicy();
+  await until("the link works again", async () => (await status(link)) === 200);
+  await cluster.admin.keys.rotate("librarian", { graceMs: 0 });
+  expect(await status(link)).toBe(403);
+  await cluster.admin.keys.delete("librarian");
+  expect(await status(upload, put)).toBe(403);
 });

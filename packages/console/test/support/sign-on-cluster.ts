@@ -2,8 +2,8 @@ import { client, startProvider } from "../../../security/test/support/provider.j
 import { startSecureCluster } from "./secure-cluster.js";
 
 /** A cluster whose role `company` gives each member of `/employees` a folder in the bucket `home`. */
-export async function startSignOnCluster() {
-  const cluster = await startSecureCluster();
+export async function startSignOnCluster(superNodeArgs: readonly string[] = []) {
+  const cluster = await startSecureCluster(superNodeArgs);
   // For a browser, this is another site than the provider's 127.0.0.1.
   const site = cluster.url.replace("127.0.0.1", "localhost");
   const provider = await startProvider([cluster.url, site].map((origin) => `${origin}/login/callback`));

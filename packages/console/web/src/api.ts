@@ -6,6 +6,7 @@ import { signal } from "alien-signals";
 import type {
   About,
   AccessDocuments,
+  AccountView,
   ApiError,
   ArchiveRequest,
   ArchiveTicket,
@@ -41,6 +42,8 @@ import type {
   LoginRequest,
   MetadataRequest,
   MoveRequest,
+  OwnAccountRequest,
+  PasswordRequest,
   PastView,
   PlanView,
   PolicyView,
@@ -138,9 +141,15 @@ export const api = {
   enableKey: (name: string, enabled: boolean) => send<undefined>("POST", "keys/enabled", {}, { name, enabled }),
   rotateKey: (name: string, graceMs: number) => send<KeySecret>("POST", "keys/rotate", {}, { name, graceMs }),
   deleteKey: (name: string) => send<undefined>("DELETE", "keys", { name }),
+  account: (signal: AbortSignal) => get<AccountView>("account", {}, signal),
+  createOwnAccount: (request: OwnAccountRequest) => send<KeySecret>("POST", "account/keys", {}, request),
+  deleteOwnAccount: (accessKey: string) => send<undefined>("DELETE", "account/keys", { accessKey }),
+  changePassword: (request: PasswordRequest) => send<undefined>("POST", "account/password", {}, request),
   accessDocuments: (signal?: AbortSignal) => get<AccessDocuments>("access", {}, signal),
   setPolicy: (policy: PolicyView) => send<undefined>("PUT", "access/policy", {}, policy),
   setGroup: (group: GroupView) => send<undefined>("PUT", "access/group", {}, group),
+  enableGroup: (name: string, enabled: boolean) =>
+    send<undefined>("POST", "access/group/enabled", {}, { name, enabled }),
   deleteDocument: (kind: "policy" | "group", name: string) => send<undefined>("DELETE", `access/${kind}`, { name }),
   checkAccess: (request: CheckRequest) => send<CheckAnswer>("POST", "access/check", {}, request),
   reach: (bucket: string, signal: AbortSignal) => get<readonly ReachView[]>("access/reach", { bucket }, signal),
@@ -153,7 +162,8 @@ export const api = {
       after?: string;
       limit?: number;
       delimiter?: string;
-      past?: PastView | undefined;
+      past?: PastView | "versions" | undefined;
+      afterVersion?: number | undefined;
     },
     signal?: AbortSignal,
   ) => get<FilePage>("files", query, signal),
@@ -163,6 +173,9 @@ export const api = {
     get<VersionPage>("files/versions", { ...file, after }, signal),
   changeMetadata: (file: FileName, request: MetadataRequest) =>
     send<undefined>("POST", "files/metadata", file, request),
+  setLegalHold: (file: FileName, request: { versionId: string | undefined; legalHold: boolean }) =>
+    send<undefined>("POST", "files/legal-hold", file, request),
+  previewUrl: (file: FileName) => apiUrl("files/preview", file),
   share: (file: FileName, request: ShareRequest) => send<ShareView>("POST", "files/share", file, request),
   createFolder: (folder: FileName) => send<StoredFile>("PUT", "files/content", folder),
   contentUrl: (file: FileName & { readonly versionId?: string | undefined }) => apiUrl("files/content", file),
@@ -173,6 +186,8 @@ export const api = {
     ).arrayBuffer(),
   deleteFiles: (request: DeleteRequest) => send<DeleteReport>("POST", "files/delete", {}, request),
   restoreFiles: (request: RestoreRequest) => send<BulkReport>("POST", "files/restore", {}, request),
+  purgeVersions: (request: RestoreRequest, { bypassGovernance }: { bypassGovernance: boolean }) =>
+    send<BulkReport>("POST", "files/purge", { bypassGovernance: String(bypassGovernance) }, request),
   moveFiles: (request: MoveRequest) => send<BulkReport>("POST", "files/move", {}, request),
   archiveUrl: async (request: ArchiveRequest) =>
     apiUrl("files/archive", { ...(await send<ArchiveTicket>("POST", "files/archive", {}, request)) }),
@@ -255,7 +270,7 @@ export function uploadFile(options: {
   const transfer = new XMLHttpRequest();
   transfer.open("PUT", api.contentUrl(options.file));
   for (const [name, value] of Object.entries(consoleHeader)) transfer.setRequestHeader(name, value);
-  transfer.setRequestHeader("Content-Type", "application/octet-stream");
+  transfer.setRequestHeader("Content-Type", options.content.type || "application/octet-stream");
   if (options.ifAbsent) transfer.setRequestHeader("If-None-Match", "*");
   transfer.upload.addEventListener("progress", (event) => options.onProgress(event.loaded));
   const result = new Promise<StoredFile>((resolve, reject) => {

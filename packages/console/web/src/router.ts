@@ -2,7 +2,18 @@
 import { signal } from "alien-signals";
 import type { PastView } from "../../src/api/index.js";
 
-const viewNames = ["overview", "files", "buckets", "nodes", "layout", "keys", "audit", "events", "workload"] as const;
+const viewNames = [
+  "overview",
+  "files",
+  "buckets",
+  "nodes",
+  "layout",
+  "keys",
+  "audit",
+  "events",
+  "workload",
+  "account",
+] as const;
 export type ViewName = (typeof viewNames)[number];
 
 export interface Route {

@@ -134,7 +134,7 @@ await runBinary({
         address,
         clusterId,
         security: activeTls,
-        hasSecret: secret !== undefined,
+        secret,
         certificate,
         metrics,
       }));

@@ -32,6 +32,11 @@ export const consoleFlags = {
     default: false,
     describe: "With TLS, also serve the console to other machines over HTTP, for example behind a proxy",
   },
+  "console-login": {
+    choices: ["key", "first-key", "root-user"],
+    default: "key",
+    describe: "Login that the console asks for; quorumfs-server sets first-key or root-user if it has created one",
+  },
   "console-cert": {
     type: "string",
     describe: "File with a certificate that browsers know, for the console; read again when it changes",

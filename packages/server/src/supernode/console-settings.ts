@@ -11,6 +11,7 @@ export interface ConsoleSettings {
   readonly token: Secret | undefined;
   readonly names: readonly string[];
   readonly allowsHttp: boolean;
+  readonly login: ConsoleConfig["login"];
   /** Undefined: use the SuperNode's own certificate, if the cluster has TLS. */
   readonly certificate: CertificateSettings | undefined;
 }
@@ -29,6 +30,7 @@ export interface ConsoleFlags {
   readonly tokenFile: string | undefined;
   readonly names: readonly string[];
   readonly allowsHttp?: boolean;
+  readonly login?: ConsoleConfig["login"];
   /** File paths. */
   readonly certificate: string | undefined;
   readonly key: string | undefined;
@@ -52,8 +54,16 @@ export function consoleSettings(flags: ConsoleFlags): ConsoleSettings | undefine
   // `needsKey` assumes a login by access key, which skips the check for a missing token for now.
   const { host, port, token } = checkConsoleConfig(config, { needsKey: true });
   const certificate = certificateSettings(flags);
-  const { allowsHttp = false } = flags;
-  return { host, port, token: token === undefined ? undefined : new Secret(token), names, allowsHttp, certificate };
+  const { allowsHttp = false, login } = flags;
+  return {
+    host,
+    port,
+    token: token === undefined ? undefined : new Secret(token),
+    names,
+    allowsHttp,
+    login,
+    certificate,
+  };
 }
 
 /** {@link consoleSettings} from the command line. Reads the token file. */
@@ -65,6 +75,7 @@ export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): Cons
     tokenFile: values["console-token-file"] === undefined ? undefined : readToken(values["console-token-file"]),
     names: values["console-name"].map(String),
     allowsHttp: values["console-allow-http"],
+    login: values["console-login"] === "key" ? undefined : values["console-login"],
     certificate: values["console-cert"],
     key: values["console-key"],
   });
@@ -85,6 +96,6 @@ function certificateSettings({ certificate, key }: ConsoleFlags): CertificateSet
   throw invalidArgument("--console-cert and --console-key must be given together");
 }
 
-export function consoleConfig({ host, port, names, token, allowsHttp }: ConsoleSettings): ConsoleConfig {
-  return { host, port, names, allowsHttp, token: token?.reveal() };
+export function consoleConfig({ host, port, names, token, allowsHttp, login }: ConsoleSettings): ConsoleConfig {
+  return { host, port, names, allowsHttp, login, token: token?.reveal() };
 }

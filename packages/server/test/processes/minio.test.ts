@@ -206,6 +206,11 @@ test("the root user logs in to the console over plain HTTP", async () => {
   const login = await fetch(`${api}/login`, { method: "POST", headers, body: JSON.stringify(root) });
   const [cookie = ""] = login.headers.get("set-cookie")?.split(";") ?? [];
   expect(await (await fetch(`${api}/keys`, { headers: { cookie } })).text()).toContain('"root"');
+  const about = await (await fetch(`${api}/about`, { headers: { cookie } })).json();
+  expect(about).toMatchObject({ login: "root-user", userName: root.accessKey });
+  const request = { method: "POST", headers: { ...headers, cookie }, body: JSON.stringify({ validMs: 600_000 }) };
+  const { url } = (await (await fetch(`${api}/files/share?bucket=site&path=a`, request)).json()) as { url: string };
+  expect([new URL(url).hostname, await (await fetch(url)).text()]).toEqual([outerHost, "x"]);
 });
 
 describeProgram("mc")("the real mc", () => {

@@ -17,6 +17,10 @@ import { note } from "../ui/state.js";
 
 const programs = ["aws", "rclone", "mc"] as const;
 
+const insideText =
+  "This is the address inside the server's network. Behind a published port or a proxy, put in the outer one, " +
+  "or give that to the server as --public-url or MINIO_SERVER_URL.";
+
 /** One line with the S3 address. Hidden while no gateway is running. */
 export function s3Address(): HTMLElement {
   const url = computed(() => nearest(runningUrls()));
@@ -57,7 +61,7 @@ export function clientSetup(keyLines: string): Child {
   ];
 }
 
-function steps({ authorityFile, endpoints }: ClientsView, keyLines: string): Child {
+function steps({ authorityFile, endpoints, isReachable }: ClientsView, keyLines: string): Child {
   const urls = endpoints.map(({ url }) => url);
   const url = signal(nearest(urls) ?? "");
   const program = signal<keyof ClientCommands>("aws");
@@ -65,6 +69,7 @@ function steps({ authorityFile, endpoints }: ClientsView, keyLines: string): Chi
   return [
     untracked(runningUrls).length === 0 &&
       note("warning", "No S3 gateway is running. Start one, and fill in its address."),
+    untracked(runningUrls).length > 0 && !isReachable && note("warning", insideText),
     urls.length > 1 && selectField({ label: "Gateway", value: url, choices: urls.map((one) => [one, one]) }),
     authorityFile !== null &&
       urls.some((one) => one.startsWith("https:")) &&

@@ -8,6 +8,7 @@ import { formatClock } from "../ui/format.js";
 import { type Child, h } from "../ui/h.js";
 import { onCleanup } from "../ui/scope.js";
 import { levelTone, toneIcon } from "../ui/state.js";
+import { accountView } from "./account.js";
 import { auditView } from "./audit.js";
 import { bucketsView } from "./buckets.js";
 import { eventsView } from "./events.js";
@@ -33,6 +34,7 @@ const builders: Readonly<Record<ViewName, () => HTMLElement>> = {
   events: eventsView,
   keys: keysView,
   audit: auditView,
+  account: accountView,
 };
 
 export function appFrame(): HTMLElement {
@@ -74,7 +76,7 @@ export function appFrame(): HTMLElement {
     navigation(),
     h(
       "div",
-      {},
+      { class: "content" },
       stickyHead(
         h(
           "header",

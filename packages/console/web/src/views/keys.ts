@@ -86,9 +86,8 @@ function tabPanel(tab: string, all: () => Identities): HTMLElement {
         "Policies",
         create("policy", () => editPolicy(undefined, all())),
         {
-          rows: () => all().policies,
+          rows: () => [...all().policies, ...all().readyMade],
           columns: () => policyColumns(all()),
-          empty: "There are no policies yet. A policy can deny, have conditions, and give each person a folder.",
         },
       );
     case "groups":
@@ -116,6 +115,7 @@ function tabPanel(tab: string, all: () => Identities): HTMLElement {
         "Keys",
         [
           create("service account", () => editKey("service account", all()), "button"),
+          create("user", () => editKey("user", all()), "button"),
           create("key", () => editKey("key", all())),
         ],
         {
@@ -127,13 +127,22 @@ function tabPanel(tab: string, all: () => Identities): HTMLElement {
   }
 }
 
-function listPanel<Row extends { readonly name: string }>(
+function listPanel<Row extends Pick<KeyView, "name"> & Partial<Pick<KeyView, "userName" | "label">>>(
   title: string,
   actions: Child,
-  list: { readonly rows: () => readonly Row[]; readonly columns: () => readonly Column<Row>[]; readonly empty: string },
+  list: {
+    readonly rows: () => readonly Row[];
+    readonly columns: () => readonly Column<Row>[];
+    readonly empty?: string;
+  },
 ): HTMLElement {
   const filter = signal("");
-  const matches = () => list.rows().filter(({ name }) => name.toLowerCase().includes(filter().trim().toLowerCase()));
+  const matches = () =>
+    list
+      .rows()
+      .filter(({ name, userName, label }) =>
+        [name, userName, label].join(" ").toLowerCase().includes(filter().trim().toLowerCase()),
+      );
   return panel(
     { title, actions },
     h(
@@ -170,21 +179,25 @@ function rightsCell(key: KeyView): Child {
   return ruleList(key.rules, { ...key, groups: [...key.groups, ...mapped] });
 }
 
-function nameCell({ name, pairs, parent, trust }: KeyView): Child {
+function nameCell({ name, userName, label, pairs, parent, trust }: KeyView): Child {
   if (trust)
     return [name, h("div", { class: "muted small break" }, trust.login ? "logins at " : "tokens of ", trust.issuer)];
   return [
-    h("div", { class: "row" }, name, name === ownKey()?.name && h("span", { class: "tag" }, "you")),
+    h("div", { class: "row" }, label ?? userName, name === ownKey()?.name && h("span", { class: "tag" }, "you")),
     name === "anonymous" && h("div", { class: "muted small" }, "requests without a key"),
     parent && h("div", { class: "muted small" }, "service account"),
+    // Policies, the audit log and the command line go by this name.
+    (label ?? userName) !== name && h("div", { class: "muted small break" }, `key ${name}`),
     // The first pair is the newest. The others remain from rotations, until they expire.
-    pairs.map(({ accessKey, expiresAtMs }, index) =>
-      h(
-        "div",
-        { class: "muted small" },
-        h("code", {}, accessKey),
-        index > 0 && expiresAtMs !== null && [" ends ", relativeTime(expiresAtMs)],
-      ),
+    pairs.map(
+      ({ accessKey, expiresAtMs }, index) =>
+        (index > 0 || accessKey !== (label ?? userName)) &&
+        h(
+          "div",
+          { class: "muted small" },
+          h("code", {}, accessKey),
+          index > 0 && expiresAtMs !== null && [" ends ", relativeTime(expiresAtMs)],
+        ),
     ),
   ];
 }

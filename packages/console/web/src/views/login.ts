@@ -1,5 +1,6 @@
 /** The login form: an access key, the cluster's secret or single sign-on in a cluster with TLS, otherwise a token. */
 import { signal } from "alien-signals";
+import type { About } from "../../../src/api/index.js";
 import { api, describeError, loginNeeded, RequestError } from "../api.js";
 import { keyOfSecret } from "../secret-key.js";
 import { about } from "../store.js";
@@ -20,11 +21,29 @@ const tokenTexts: LoginTexts = {
   refusal: "Wrong token.",
 };
 
-const keyTexts: LoginTexts = {
+interface KeyTexts extends LoginTexts {
+  readonly labels: readonly [accessKey: string, secretKey: string];
+}
+
+const keyTexts: KeyTexts = {
+  labels: ["Access key", "Secret key"],
   hint:
     "The pair that “quorumfs key create” has printed. A cluster's first one is in admin-login.json, in the data directory of " +
     "the SuperNode.",
   refusal: "The access key or its secret is wrong, or the key was disabled or revoked, or has expired.",
+};
+
+/** By the login that the server's settings have created. */
+const textsByLogin: Readonly<Record<NonNullable<About["login"]>, KeyTexts>> = {
+  "first-key": {
+    ...keyTexts,
+    hint: "The server's --access-key and --secret-key (QUORUMFS_ACCESS_KEY and QUORUMFS_SECRET_KEY), or any other key.",
+  },
+  "root-user": {
+    labels: ["User name", "Password"],
+    hint: "The server's MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, or any other user or access key.",
+    refusal: "The user name or the password is wrong, or the user is disabled.",
+  },
 };
 
 const secretTexts: LoginTexts = {
@@ -35,23 +54,24 @@ const secretTexts: LoginTexts = {
 };
 
 export function loginForm(): HTMLElement {
-  const { keyNeeded, hasSecret } = untracked(about) ?? {};
+  const { keyNeeded, hasSecret, login } = untracked(about) ?? {};
   if (!keyNeeded) return tokenForm();
+  const advice = isSecureContext ? "Use the cluster's secret." : "Over HTTPS, the cluster's secret logs in too.";
+  const hint = hasSecret ? `The pair that “quorumfs key create” has printed. No key yet? ${advice}` : keyTexts.hint;
+  const texts = login ? textsByLogin[login] : { ...keyTexts, hint };
   // Over plain HTTP, the browser has no cryptography, and the administrator's key would travel in the clear.
-  if (!hasSecret || !isSecureContext) return keyForm(keyTexts);
+  if (!hasSecret || !isSecureContext) return keyForm(texts);
   const usesSecret = signal(false);
   const toggle = (label: string): HTMLElement => button(label, () => usesSecret(!usesSecret()));
-  const texts = {
-    ...keyTexts,
-    hint: "The pair that “quorumfs key create” has printed. No key yet? Use the cluster's secret.",
-  };
   return h(
     "div",
     {},
     keyed(
       () => usesSecret(),
       (isSecret) =>
-        isSecret ? secretForm(toggle("Use an access key")) : keyForm(texts, toggle("Use the cluster's secret")),
+        isSecret
+          ? secretForm(toggle(login === "root-user" ? "Use a user name" : "Use an access key"))
+          : keyForm(texts, toggle("Use the cluster's secret")),
     ),
   );
 }
@@ -75,11 +95,11 @@ function tokenForm(): HTMLElement {
   });
 }
 
-function keyForm(texts: LoginTexts, alternative?: Child): HTMLElement {
-  const accessKey = field({ name: "access-key", label: "Access key", type: "text", autocomplete: "username" });
+function keyForm(texts: KeyTexts, alternative?: Child): HTMLElement {
+  const accessKey = field({ name: "access-key", label: texts.labels[0], type: "text", autocomplete: "username" });
   const secretKey = field({
     name: "secret-key",
-    label: "Secret key",
+    label: texts.labels[1],
     type: "password",
     autocomplete: "current-password",
   });

@@ -20,6 +20,7 @@ export const titles: Readonly<Record<ViewName, string>> = {
   audit: "Audit log",
   events: "Events",
   workload: "Workload",
+  account: "My account",
 };
 
 const primaryViews = ["overview", "files", "buckets", "nodes"] as const;
@@ -40,6 +41,7 @@ export function navigation(): HTMLElement {
       "ul",
       {},
       otherViews.map(([view, right]) => h("li", { hidden: () => !mayInCluster(right) }, link(view))),
+      h("li", { hidden: () => !ownKey() || ownKey()?.person !== undefined }, link("account")),
     ),
     h("div", { class: "side-foot" }, account(), h("p", {}, versionLine), themeToggle()),
   );
@@ -96,13 +98,11 @@ function account(): DocumentFragment {
   const loginKind = (): string => (about()?.keyNeeded ? "key" : about()?.tokenNeeded ? "token" : "");
   return keyed(loginKind, (login) => {
     if (login === "") return undefined;
-    const logOut = async (): Promise<void> => {
-      await api.logout().catch(() => undefined);
-      // Load the page anew, so that the next key does not see data that was fetched for this one.
-      if (login === "key") location.replace(location.pathname);
-      else loginNeeded(true);
-    };
-    const name = h("strong", { class: "break" }, () => ownKey()?.person ?? ownKey()?.name ?? "an access key");
+    const name = h(
+      "strong",
+      { class: "break" },
+      () => about()?.userName ?? ownKey()?.person ?? ownKey()?.name ?? "an access key",
+    );
     return h(
       "div",
       { class: "account" },
@@ -110,4 +110,11 @@ function account(): DocumentFragment {
       button("Log out", logOut),
     );
   });
+}
+
+export async function logOut(): Promise<void> {
+  await api.logout().catch(() => undefined);
+  // Load the page anew, so that the next key does not see data that was fetched for this one.
+  if (about()?.keyNeeded) location.replace(location.pathname);
+  else loginNeeded(true);
 }

@@ -6,6 +6,7 @@ import { hostname } from "node:os";
 import { checkConsoleConfig, type Console, type ConsoleOptions, startConsole } from "@quorumfs/console";
 import { addressOf, type Clock, type Log } from "@quorumfs/core";
 import { type CertificateFromFiles, certificateFromFiles } from "@quorumfs/platform";
+import type { ClusterSecret } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
 import { type Metrics, processMetrics } from "@quorumfs/service/metrics";
 import type { DemandedTls } from "@quorumfs/supernode/process";
@@ -35,7 +36,7 @@ export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" |
   readonly address: string;
   readonly clusterId: string;
   readonly security: DemandedTls | undefined;
-  readonly hasSecret: boolean;
+  readonly secret: ClusterSecret | undefined;
   readonly certificate: CertificateFromFiles | undefined;
   readonly metrics: Metrics;
 }
@@ -44,13 +45,19 @@ export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" |
  * A console that fails to start is only logged: the cluster works without it, and its settings were validated earlier.
  */
 export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts): Promise<Console | undefined> {
-  const { address, clusterId, security, hasSecret, certificate, metrics, ...rest } = ports;
+  const { address, clusterId, security, secret, certificate, metrics, ...rest } = ports;
   processMetrics(metrics, { process: "quorumfs-supernode", version: rest.version });
   const options = {
     ...rest,
     config: consoleConfig(settings),
     endpoints: [reachable(address)],
-    security: security && { clusterId, hasSecret, tlsMode: security.tlsMode, authority: () => security.tls.authority },
+    security: security && {
+      clusterId,
+      hasSecret: secret !== undefined,
+      linkKey: secret && Buffer.from(secret.sign("console links"), "hex"),
+      tlsMode: security.tlsMode,
+      authority: () => security.tls.authority,
+    },
     tls: certificate ?? security?.tls,
     metrics: () => [metrics],
   };

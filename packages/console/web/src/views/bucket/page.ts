@@ -12,6 +12,7 @@ import { icon } from "../../ui/icons.js";
 import { loadable } from "../../ui/loadable.js";
 import { protectionTags } from "../buckets/list.js";
 import { outageNote } from "../buckets/outage.js";
+import { deleteEntries } from "../files/delete.js";
 import { accessPanel } from "./access.js";
 import { corsPanel } from "./cors.js";
 import type { EditedBucket } from "./edited-bucket.js";
@@ -25,6 +26,14 @@ export function bucketPage(name: string): HTMLElement {
   const details = loadable((abort) => api.bucket(name, abort));
   details.load();
   const isLoaded = (): boolean => details.value() !== undefined;
+  const mayEmpty = (): boolean =>
+    isLoaded() && may(["list", details.value()?.bucket.versioning ? "purge" : "delete"], { bucket: name });
+  const empty = async (): Promise<void> => {
+    const bucket = details.value()?.bucket;
+    if (!bucket) return;
+    const everything = [{ kind: "directory", path: "" }] as const;
+    await deleteEntries({ bucket: name, prefix: "" }, everything, { versioning: () => bucket });
+  };
   return h(
     "div",
     { class: "stack page" },
@@ -44,6 +53,7 @@ export function bucketPage(name: string): HTMLElement {
       h(
         "div",
         { class: "row end" },
+        button("Empty", empty, { class: "button danger", hidden: () => !mayEmpty() }),
         button("Delete", () => deleteBucket(name), {
           class: "button danger",
           hidden: () => !isLoaded() || !may("admin", { bucket: name }),
@@ -82,7 +92,10 @@ function panels(bucket: EditedBucket): HTMLElement {
 }
 
 async function deleteBucket(name: string): Promise<void> {
-  const text = [h("code", {}, name), " must be empty, and every DataNode must be up."];
+  const text = [
+    h("code", {}, name),
+    " must have no files and no versions; “Empty” deletes those. Every DataNode must be up.",
+  ];
   if (!(await confirm({ title: "Delete this bucket?", text, action: "Delete" }))) return;
   const messages = { what: `delete bucket ${name}`, done: `Deleted bucket ${name}` };
   if (await reportOutcome(api.deleteBucket(name), messages)) location.hash = linkTo("buckets");

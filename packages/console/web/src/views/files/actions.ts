@@ -1,4 +1,4 @@
-/** Deletes, restores and renames files and folders, and creates folders. */
+/** Restores and renames files and folders, and creates folders. */
 import { signal } from "alien-signals";
 import type { FileEntry } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
@@ -9,38 +9,18 @@ import { plural } from "../../ui/format.js";
 import { bulkDialog } from "./bulk-dialog.js";
 import type { Folder } from "./listing.js";
 
-const changedMeanwhile = "that changed in the meantime";
-
-function subjectOf(entries: readonly FileEntry[]): string {
+export function subjectOf(entries: readonly FileEntry[]): string {
   if (entries.length !== 1) return plural(entries.length, "item");
   return entries[0]?.kind === "file" ? "this file" : "this folder";
-}
-
-/**
- * @param keepsVersions whether the bucket keeps older versions
- * @returns undefined if the user cancelled; otherwise whether all files were deleted
- */
-export function deleteEntries(folder: Folder, entries: readonly FileEntry[], keepsVersions: () => boolean) {
-  return bulkDialog({
-    folder,
-    entries,
-    title: `Delete ${subjectOf(entries)}?`,
-    words: { verb: "Delete", done: "Deleted", command: "rm -r" },
-    isDanger: true,
-    consequence: (files) =>
-      `This deletes ${files} for everyone${keepsVersions() ? ". Deleted files can be restored." : ", and cannot be undone."}`,
-    keptBecause: changedMeanwhile,
-    perform: (files) =>
-      api.deleteFiles({ bucket: folder.bucket, files: files.map(({ path, version }) => ({ path, version })) }),
-  });
 }
 
 /**
  * @param entries from a listing of the folder's deleted files, or of its files at an earlier time
  * @returns undefined if the user cancelled; otherwise whether all files were restored
  */
-export function restoreEntries(folder: Folder, entries: readonly FileEntry[]) {
+export function restoreEntries(folder: Folder, entries: readonly FileEntry[], gap: string) {
   return bulkDialog({
+    gap,
     folder,
     entries,
     title: `Restore ${subjectOf(entries)}?`,
@@ -49,7 +29,7 @@ export function restoreEntries(folder: Folder, entries: readonly FileEntry[]) {
       folder.past === "deleted"
         ? `This brings back ${files}.`
         : `This resets ${files} to that time. Files that were added since then stay.`,
-    keptBecause: changedMeanwhile,
+    keptBecause: () => "that changed in the meantime",
     perform: (files) =>
       api.restoreFiles({
         bucket: folder.bucket,
@@ -81,7 +61,7 @@ export async function renameEntry({ bucket }: Pick<Folder, "bucket">, entry: Fil
     fields: () =>
       textField({ label: `New path in ${bucket}`, value: typedPath, input: { required: true, onfocus: selectName } }),
     consequence: (files) => `This moves ${files}. Nothing is overwritten, and older versions stay under the old name.`,
-    keptBecause: "whose new name is taken, or that changed in the meantime",
+    keptBecause: () => "whose new name is taken, or that changed in the meantime",
     perform: (files) =>
       api.moveFiles({
         bucket,

@@ -1,22 +1,24 @@
 /** Counts the files of a selection, asks for confirmation, and changes exactly the files that it counted. */
-import { signal } from "alien-signals";
-import type { BulkReport, FileEntry, FilePage } from "../../../../src/api/index.js";
-import { api, describeError } from "../../api.js";
+import { effect, signal } from "alien-signals";
+import type { BulkReport, FileEntry } from "../../../../src/api/index.js";
+import { describeError } from "../../api.js";
 import { button } from "../../ui/button.js";
 import { openDialog } from "../../ui/dialog.js";
+import { keyed } from "../../ui/dynamic.js";
 import { errorNote } from "../../ui/failure.js";
 import { formatBytes, formatCount, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
+import { untracked } from "../../ui/scope.js";
+import { note } from "../../ui/state.js";
 import { displayName } from "../../ui/display-name.js";
 import { toast } from "../../ui/toast.js";
-import { entriesMax, type Folder, pageEntries } from "./listing.js";
+import { type Count, countFiles, type ListedFile } from "./count.js";
+import type { Folder } from "./listing.js";
 
 /** Small enough for the bar to move, and for Stop to take effect soon. */
 const filesPerBatch = 250;
 const namesShown = 5;
-
-type ListedFile = Extract<FileEntry, { kind: "file" }>;
 
 export interface BulkAction {
   readonly folder: Folder;
@@ -27,10 +29,16 @@ export interface BulkAction {
   readonly isDanger?: boolean;
   /** Shown instead of the names of the entries. */
   readonly fields?: () => Child;
+  /** Further controls, below the count. */
+  readonly options?: () => Child;
+  /** While this is true, the action is about every version and delete marker of the files. */
+  readonly isOfVersions?: () => boolean;
+  /** Why the listing that the entries were selected from is incomplete; empty if it is not. */
+  readonly gap?: string;
   /** @param files `3 files (2 MiB)` */
   readonly consequence: (files: string) => string;
   /** Completes the message `Kept 3 files …` about the files whose precondition failed. */
-  readonly keptBecause: string;
+  readonly keptBecause: () => string;
   readonly perform: (files: readonly ListedFile[]) => Promise<BulkReport>;
 }
 
@@ -39,49 +47,74 @@ export async function bulkDialog(action: BulkAction): Promise<boolean | undefine
   /** Undefined until the work starts. */
   const doneCount = signal<number | undefined>(undefined);
   const closed = new AbortController();
-  let countedFiles: () => readonly ListedFile[] | undefined;
+  let counted: () => Count | undefined;
   let outcome: Promise<boolean> | undefined;
   await openDialog({
     title: action.title,
     onSubmit: (close) => {
-      const files = countedFiles();
-      if (!files?.length || outcome) return;
+      const count = counted();
+      if (!count?.files.length || outcome) return;
       doneCount(0);
-      outcome = performInBatches(action, files, {
+      outcome = performInBatches(action, count, {
         stop: closed.signal,
-        onProgress: (count) => doneCount(count),
+        onProgress: (done) => doneCount(done),
       }).finally(close);
     },
     build: (close) => {
-      const files = loadable((abort) => filesIn(action, abort));
-      files.load();
-      countedFiles = files.value;
+      const isOfVersions = (): boolean => action.isOfVersions?.() ?? false;
+      const count = loadable<Count | undefined>((abort) =>
+        countFiles({ ...action, command: action.words.command, isOfVersions: untracked(isOfVersions) }, abort),
+      );
+      effect(() => {
+        isOfVersions();
+        // The old count must not be confirmed under the new words.
+        count.set(undefined);
+        untracked(count.load);
+      });
+      counted = count.value;
+      const files = () => count.value()?.files;
       const consequence = (): string => {
-        const listedFiles = files.value();
-        if (!listedFiles) return files.errorText() === "" ? "Counting the files …" : "";
+        const listedFiles = files();
+        if (!listedFiles) return count.errorText() === "" ? "Counting the files …" : "";
         if (listedFiles.length === 0) return `There is nothing to ${action.words.verb.toLowerCase()}.`;
         const bytes = listedFiles.reduce((sum, { size }) => sum + size, 0);
-        return action.consequence(`${plural(listedFiles.length, "file")} (${formatBytes(bytes)})`);
+        return action.consequence(
+          `${plural(listedFiles.length, count.value()?.noun ?? "file")} (${formatBytes(bytes)})`,
+        );
       };
       return [
         action.fields?.() ?? nameList(action),
         h("p", { role: "status" }, consequence),
-        errorNote(files.errorText),
+        keyed(
+          () => warningOf(action, count.value()),
+          (text) => (text === "" ? undefined : h("div", { role: "alert" }, note("warning", text))),
+        ),
+        action.options &&
+          h(
+            "fieldset",
+            { class: "options", "aria-label": "Options", disabled: () => doneCount() !== undefined },
+            action.options(),
+          ),
+        errorNote(count.errorText),
         h("progress", {
           "aria-label": `${action.words.done} files`,
-          max: () => files.value()?.length,
+          max: () => files()?.length,
           value: () => doneCount(),
           hidden: () => doneCount() === undefined,
         }),
         h(
           "div",
           { class: "row" },
-          button(() => (doneCount() === undefined ? "Cancel" : "Stop"), close, { class: "button end" }),
+          // Without the focus here, a stray Enter on an option would confirm.
+          button(() => (doneCount() === undefined ? "Cancel" : "Stop"), close, {
+            class: "button end",
+            autofocus: !action.fields,
+          }),
           h(
             "button",
             {
               class: `button ${action.isDanger ? "danger" : "primary"}`,
-              disabled: () => !files.value()?.length || doneCount() !== undefined,
+              disabled: () => !files()?.length || doneCount() !== undefined,
             },
             action.words.verb,
           ),
@@ -93,6 +126,12 @@ export async function bulkDialog(action: BulkAction): Promise<boolean | undefine
   return outcome;
 }
 
+function warningOf({ gap = "" }: BulkAction, count: Count | undefined): string {
+  if (count?.isPartial)
+    return "Your access key may list only a part of this. Files that it may not list are not counted, and stay.";
+  return gap === "" ? "" : `${gap} Whatever is not listed stays.`;
+}
+
 function nameList({ folder, entries }: BulkAction): HTMLElement {
   return h(
     "ul",
@@ -102,33 +141,15 @@ function nameList({ folder, entries }: BulkAction): HTMLElement {
   );
 }
 
-/** In a view of the past, leaves out the files that have not changed since. */
-async function filesIn({ folder, entries, words }: BulkAction, abort: AbortSignal): Promise<readonly ListedFile[]> {
-  const isAffected = (entry: FileEntry): entry is ListedFile =>
-    entry.kind === "file" && entry.past?.changedAtMs !== null;
-  const files = entries.filter(isAffected);
-  for (const { path: prefix } of entries.filter(({ kind }) => kind === "directory")) {
-    for (let after: string | null = ""; after !== null;) {
-      const page: FilePage = await api.files({ ...folder, prefix, after, delimiter: "", limit: pageEntries }, abort);
-      files.push(...page.entries.filter(isAffected));
-      if (files.length > entriesMax) {
-        throw new Error(`For more than ${formatCount(entriesMax)} files, use quorumfs ${words.command}.`);
-      }
-      after = page.nextAfter;
-    }
-  }
-  return files;
-}
-
 async function performInBatches(
   { words, perform, keptBecause }: BulkAction,
-  files: readonly ListedFile[],
+  { files, noun, isPartial }: Count,
   { stop, onProgress }: { stop: AbortSignal; onProgress: (count: number) => void },
 ): Promise<boolean> {
   const failures: BulkReport["failures"][number][] = [];
   let attemptedCount = 0;
   const progressText = (): string =>
-    `${words.done} ${formatCount(attemptedCount - failures.length)} of ${plural(files.length, "file")}.`;
+    `${words.done} ${formatCount(attemptedCount - failures.length)} of ${plural(files.length, noun)}.`;
   try {
     while (attemptedCount < files.length && !stop.aborted) {
       const batch = files.slice(attemptedCount, attemptedCount + filesPerBatch);
@@ -146,9 +167,11 @@ async function performInBatches(
   const firstError = failures.find((failure) => !isConflict(failure));
   if (firstError) toast("error", displayName(`${progressText()} ${firstError.path}: ${firstError.message}`));
   else if (failures.length > 0)
-    toast("warning", `${progressText()} Kept ${plural(failures.length, "file")} ${keptBecause}.`);
+    toast("warning", `${progressText()} Kept ${plural(failures.length, noun)} ${keptBecause()}.`);
   else if (attemptedCount < files.length) toast("warning", `Stopped. ${progressText()}`);
-  else toast("good", `${words.done} ${plural(attemptedCount, "file")}`);
+  else if (isPartial)
+    toast("warning", `${words.done} ${plural(attemptedCount, noun)}. There may be more that you may not list.`);
+  else toast("good", `${words.done} ${plural(attemptedCount, noun)}`);
   return attemptedCount === files.length && failures.length === 0;
 }
 

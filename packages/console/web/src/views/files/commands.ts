@@ -2,7 +2,8 @@
 import type { FileEntry } from "../../../../src/api/index.js";
 import { may, type Right } from "../../rights.js";
 import type { IconName } from "../../ui/icons.js";
-import { deleteEntries, renameEntry, restoreEntries } from "./actions.js";
+import { renameEntry, restoreEntries } from "./actions.js";
+import { deleteEntries } from "./delete.js";
 import { downloadEntries } from "./download-entries.js";
 import type { FolderState } from "./folder-state.js";
 import { shareFile } from "./share.js";
@@ -28,6 +29,17 @@ export function commandsOf(state: FolderState): readonly Command[] {
     state.selectNone();
     state.listing.refresh();
   };
+  /** A selection of all that is listed looks like the whole folder. */
+  const gapOf = (entries: readonly FileEntry[]): string =>
+    entries.length === state.matches().length ? state.listing.gap() : "";
+  const remove: Command = {
+    label: "Delete",
+    icon: "trash",
+    key: "Delete",
+    isOffered: (entries) => allows([folder.past === "deleted" ? "purge" : "delete"], entries),
+    run: (entries) =>
+      deleteEntries(folder, entries, { versioning: state.versioning, gap: gapOf(entries) }).then(refresh),
+  };
   const download: Command = {
     label: "Download",
     icon: "download",
@@ -42,8 +54,9 @@ export function commandsOf(state: FolderState): readonly Command[] {
     isOffered: (entries) =>
       allows(["read", "write"], entries) &&
       entries.some((entry) => entry.kind !== "file" || entry.past?.changedAtMs !== null),
-    run: (entries) => restoreEntries(folder, entries).then(refresh),
+    run: (entries) => restoreEntries(folder, entries, gapOf(entries)).then(refresh),
   };
+  if (folder.past === "deleted") return [restore, download, remove];
   if (folder.past !== undefined) return [restore, download];
   return [
     {
@@ -60,12 +73,6 @@ export function commandsOf(state: FolderState): readonly Command[] {
       isOffered: (entries) => entries.length === 1 && allows(["read", "write", "delete"], entries),
       run: ([entry]) => entry && renameEntry(folder, entry).then(({ outcome }) => refresh(outcome)),
     },
-    {
-      label: "Delete",
-      icon: "trash",
-      key: "Delete",
-      isOffered: (entries) => allows(["delete"], entries),
-      run: (entries) => deleteEntries(folder, entries, () => state.versioning() === "enabled").then(refresh),
-    },
+    remove,
   ];
 }

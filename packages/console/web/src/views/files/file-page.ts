@@ -13,11 +13,13 @@ import { icon } from "../../ui/icons.js";
 import { loadable } from "../../ui/loadable.js";
 import { panel } from "../../ui/panel.js";
 import { note } from "../../ui/state.js";
-import { deleteEntries, renameEntry } from "./actions.js";
+import { renameEntry } from "./actions.js";
+import { deleteEntries } from "./delete.js";
 import { explainPanel } from "./explain.js";
 import { historyPanel } from "./history.js";
+import { legalHoldButton } from "./legal-hold.js";
 import { metadataPanel } from "./metadata.js";
-import { versioningOf } from "./past.js";
+import { type Versioning, versioningOf } from "./past.js";
 import { previewPanel } from "./preview.js";
 import { shareFile } from "./share.js";
 import { breadcrumbs } from "./breadcrumbs.js";
@@ -39,7 +41,7 @@ export function filePage(file: FileName): HTMLElement {
   );
 }
 
-function panels(file: FileName, versioning: ReturnType<typeof versioningOf>, reload: () => void): HTMLElement {
+function panels(file: FileName, versioning: () => Versioning, reload: () => void): HTMLElement {
   /** Null if there is no such file. */
   const stat = loadable((abort) =>
     api.stat(file, abort).catch((error: unknown) => {
@@ -57,7 +59,7 @@ function panels(file: FileName, versioning: ReturnType<typeof versioningOf>, rel
       "header",
       { class: "page-head" },
       breadcrumbs(file),
-      ifExists((fileStat) => actions(fileStat, () => versioning() === "enabled")),
+      ifExists((fileStat) => actions(fileStat, versioning)),
     ),
     errorNote(stat.errorText),
     keyed(stat.value, (fileStat) =>
@@ -71,14 +73,14 @@ function panels(file: FileName, versioning: ReturnType<typeof versioningOf>, rel
         { class: "stack page" },
         ifExists(previewPanel),
         keyed(
-          () => versioning() !== null && may("list", file),
+          () => versioning().versioning !== null && may("list", file),
           (hasHistory) => (hasHistory ? historyPanel(file, reload) : undefined),
         ),
       ),
       h(
         "div",
         { class: "stack page" },
-        ifExists(facts),
+        ifExists((fileStat) => facts(fileStat, versioning, reload)),
         ifExists((fileStat) => metadataPanel(fileStat, reload)),
       ),
     ),
@@ -86,12 +88,12 @@ function panels(file: FileName, versioning: ReturnType<typeof versioningOf>, rel
   );
 }
 
-function actions({ bucket, file }: FileStat, keepsVersions: () => boolean): HTMLElement {
+function actions({ bucket, file }: FileStat, versioning: () => Versioning): HTMLElement {
   const name = { bucket, path: file.path };
   const entry = { kind: "file", ...file } as const;
   const folder = { bucket, prefix: file.path.slice(0, file.path.lastIndexOf("/") + 1) };
   const remove = async (): Promise<void> => {
-    if (await deleteEntries(folder, [entry], keepsVersions)) location.hash = linkToFolder(folder);
+    if (await deleteEntries(folder, [entry], { versioning })) location.hash = linkToFolder(folder);
   };
   const rename = async (): Promise<void> => {
     const { outcome, path } = await renameEntry(folder, entry);
@@ -107,7 +109,12 @@ function actions({ bucket, file }: FileStat, keepsVersions: () => boolean): HTML
   );
 }
 
-function facts({ file, vote, retention, legalHold }: FileStat): HTMLElement {
+function facts(stat: FileStat, versioning: () => Versioning, reload: () => void): HTMLElement {
+  const { bucket, file, vote, retention, legalHold } = stat;
+  const holdButton = keyed(
+    () => versioning().hasLock,
+    (hasLock) => (hasLock ? h("div", {}, legalHoldButton({ bucket, path: file.path }, stat, reload)) : undefined),
+  );
   const fact = (name: string, value: Child): Child => [h("dt", {}, name), h("dd", {}, value)];
   const nodes = (ids: readonly number[]): string =>
     `${ids.length === 1 ? "node" : "nodes"} ${formatList(ids.toSorted((a, b) => a - b))}`;
@@ -115,7 +122,7 @@ function facts({ file, vote, retention, legalHold }: FileStat): HTMLElement {
   const holders = isOnAll ? nodes(vote.acknowledged) : `${nodes(vote.acknowledged)} of ${nodes(vote.replicas)}`;
   const medium = vote.durability === "fsync" ? "on disk" : "in memory";
   return panel(
-    { title: "File" },
+    { title: "File", actions: holdButton },
     h(
       "dl",
       { class: "facts" },

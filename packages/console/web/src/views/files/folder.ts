@@ -2,12 +2,14 @@
 import { computed, effect } from "alien-signals";
 import { mayWriteIn } from "../../rights.js";
 import { button, iconButton } from "../../ui/button.js";
+import { keyed } from "../../ui/dynamic.js";
 import { errorNote } from "../../ui/failure.js";
 import { formatCount, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { listen } from "../../ui/listen.js";
 import { onCleanup, untracked } from "../../ui/scope.js";
+import { note } from "../../ui/state.js";
 import { outageNote } from "../buckets/outage.js";
 import { totals } from "../uploads/queue.js";
 import { dropTarget, uploadButtons } from "../uploads/sources.js";
@@ -41,6 +43,7 @@ export function folderPage(folder: Folder): HTMLElement {
       typeof folder.past === "number" && timeChooser(folder, folder.past),
     ),
     outageNote(folder.bucket),
+    keyed(listing.gap, (gap) => (gap === "" ? undefined : note("warning", gap))),
     toolbar(state, commands),
     errorNote(listing.errorText, listing.refresh),
     entryTable(state, commands),
@@ -123,7 +126,7 @@ function toolbar(state: FolderState, commands: readonly Command[]): HTMLElement 
     { class: "row toolbar" },
     filter,
     h("span", { class: "muted small", role: "status" }, () => countText(state)),
-    pastSwitch(state.folder, () => state.versioning() !== null),
+    pastSwitch(state.folder, () => state.versioning().versioning !== null),
     h(
       "div",
       {
@@ -170,9 +173,10 @@ function tableEnd({ folder, listing, matches, shown, showMore }: FolderState, is
   const end = h(
     "div",
     { class: "table-end" },
-    h("p", { class: "empty", hidden: () => listing.isLoading() || shown().length > 0 }, () =>
-      listing.entries().length === 0 ? emptyText(folder, isWritable) : "No name in this folder matches the filter.",
-    ),
+    h("p", { class: "empty", hidden: () => listing.isLoading() || shown().length > 0 }, () => {
+      if (listing.entries().length > 0) return "No name in this folder matches the filter.";
+      return listing.gap() === "" ? emptyText(folder, isWritable) : "There is nothing that you may list.";
+    }),
     folder.past !== undefined &&
       h(
         "p",

@@ -3,6 +3,7 @@ import { effect, signal } from "alien-signals";
 import type { FileEntry, PastView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { retryingFailure } from "../../ui/failure.js";
+import { formatCount } from "../../ui/format.js";
 import { onCleanup, untracked } from "../../ui/scope.js";
 
 /** The most that the server sends at once. */
@@ -22,11 +23,14 @@ interface Pages {
   readonly entries: readonly FileEntry[];
   /** Where the next page begins; null after the last page. */
   readonly nextAfter: string | null;
+  readonly isPartial: boolean;
 }
 
 export interface Listing {
   readonly entries: () => readonly FileEntry[];
   readonly isComplete: () => boolean;
+  /** Why some entries will never be listed; empty if all can be. */
+  readonly gap: () => string;
   /** Some of the needed entries have not arrived yet. */
   readonly isLoading: () => boolean;
   readonly errorText: () => string;
@@ -34,7 +38,7 @@ export interface Listing {
   readonly refresh: () => void;
 }
 
-const noPages: Pages = { entries: [], nextAfter: "" };
+const noPages: Pages = { entries: [], nextAfter: "", isPartial: false };
 
 export function folderListing(folder: Folder, neededEntries: () => number): Listing {
   const pages = signal(noPages);
@@ -53,7 +57,7 @@ export function folderListing(folder: Folder, neededEntries: () => number): List
     const added = page.entries.filter(
       (entry) => entry.path !== folder.prefix || entry.kind !== "file" || entry.size > 0,
     );
-    return { entries: [...entries, ...added], nextAfter: page.nextAfter };
+    return { entries: [...entries, ...added], nextAfter: page.nextAfter, isPartial: page.isPartial };
   }
 
   async function fetchNeededPages(): Promise<void> {
@@ -87,8 +91,15 @@ export function folderListing(folder: Folder, neededEntries: () => number): List
   return {
     entries: () => pages().entries,
     isComplete: () => pages().nextAfter === null,
+    gap: () => gapOf(pages()),
     isLoading: () => needsMore(pages()),
     errorText: failure.text,
     refresh,
   };
+}
+
+function gapOf({ entries, nextAfter, isPartial }: Pages): string {
+  if (isPartial) return "This folder is listed only in part: your access key may not list all of it.";
+  if (nextAfter === null || entries.length < entriesMax) return "";
+  return `This folder is listed only in part: the console shows its first ${formatCount(entries.length)} items.`;
 }

@@ -9,11 +9,13 @@ import { loadable } from "../../ui/loadable.js";
 import { hourMs, localTimeText } from "../../ui/time.js";
 import type { Folder } from "./listing.js";
 
-/** Null while loading, and if the bucket has never been versioned. */
-export function versioningOf(bucket: string): () => BucketView["versioning"] {
+export type Versioning = Pick<BucketView, "versioning" | "hasLock">;
+
+/** While it loads, this is that of a bucket that has never been versioned. */
+export function versioningOf(bucket: string): () => Versioning {
   const list = loadable((abort) => api.buckets(abort));
   list.load();
-  return () => list.value()?.buckets.find(({ name }) => name === bucket)?.versioning ?? null;
+  return () => list.value()?.buckets.find(({ name }) => name === bucket) ?? { versioning: null, hasLock: false };
 }
 
 export function pastSwitch(folder: Folder, isVersioned: () => boolean): HTMLElement {

@@ -1,35 +1,41 @@
 /** Expiring links that let anybody download or upload one file. */
 import { signal } from "alien-signals";
-import type { ShareView } from "../../../../src/api/index.js";
+import type { ShareRequest, ShareView } from "../../../../src/api/index.js";
 import { api, type FileName } from "../../api.js";
 import { copyBox, shellQuote } from "../../ui/copy-box.js";
 import { dialogButtons, openDialog } from "../../ui/dialog.js";
-import { textField } from "../../ui/fields.js";
+import { keyed } from "../../ui/dynamic.js";
+import { countField, fieldRow, selectField, textField } from "../../ui/fields.js";
 import { formDialog } from "../../ui/form-dialog.js";
 import { formatTime } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
-import type { Signal } from "../../ui/scope.js";
-import { segmented } from "../../ui/segmented.js";
+import { loadable } from "../../ui/loadable.js";
 import { displayName } from "../../ui/display-name.js";
 import { dayMs, hourMs } from "../../ui/time.js";
 import type { Folder } from "./listing.js";
 
+const units = [
+  [60_000, "minutes"],
+  [hourMs, "hours"],
+  [dayMs, "days"],
+] as const;
+
 export async function shareFile(file: FileName): Promise<void> {
-  const validMs = signal(dayMs);
+  const editor = linkEditor();
   const link = await formDialog({
     title: "Share this file",
     action: "Create link",
     build: () => [
       h("p", { class: "break" }, "Anybody with the link can download ", h("code", {}, displayName(file.path)), "."),
-      validityChooser(validMs),
+      editor.element(),
     ],
-    submit: () => api.share(file, { validMs: validMs() }),
+    submit: () => api.share(file, editor.request()),
   });
   if (link) await showLink("Download link", link, copyBox("Link", link.url));
 }
 
 export async function requestUpload({ bucket, prefix }: Folder): Promise<void> {
-  const validMs = signal(dayMs);
+  const editor = linkEditor();
   const name = signal("");
   const link = await formDialog({
     title: "Let somebody upload a file",
@@ -41,31 +47,53 @@ export async function requestUpload({ bucket, prefix }: Folder): Promise<void> {
         hint: "Anybody with the link can write this one file, and overwrite it.",
         input: { required: true },
       }),
-      validityChooser(validMs),
+      editor.element(),
     ],
-    submit: () => api.share({ bucket, path: prefix + name() }, { validMs: validMs(), upload: true }),
+    submit: () => api.share({ bucket, path: prefix + name() }, { ...editor.request(), upload: true }),
   });
   if (link) await showLink("Upload link", link, copyBox("Command", `curl -T FILE ${shellQuote(link.url)}`));
 }
 
-function validityChooser(validMs: Signal<number>): HTMLElement {
-  return segmented({
-    label: "The link ends after",
-    labelled: true,
-    value: validMs,
-    choices: [
-      { value: hourMs, label: "1 hour" },
-      { value: dayMs, label: "1 day" },
-      { value: 7 * dayMs, label: "7 days" },
-    ],
-  });
+/** The fields that both kinds of link have. */
+function linkEditor(): { readonly request: () => ShareRequest; readonly element: () => Child } {
+  const [count, unitMs] = [signal("1"), signal<number>(dayMs)];
+  /** Empty: the server chooses. */
+  const through = signal<"" | "gateway" | "console">("");
+  const validMs = (): number => Number(count()) * unitMs();
+  const request = (): ShareRequest => {
+    const chosen = through();
+    return { validMs: validMs(), ...(chosen !== "" && { through: chosen }) };
+  };
+  const element = (): Child => {
+    const clients = loadable(api.clients);
+    clients.load();
+    return [
+      fieldRow(
+        countField({ label: "The link ends after", value: count, input: { required: true } }),
+        selectField({ label: "Unit", value: unitMs, choices: units }),
+      ),
+      keyed(clients.value, (view) => {
+        if (!view?.servesLinks) return view && h("p", { class: "muted small" }, "At most 7 days.");
+        const automatic = view.isReachable ? "the S3 gateway, or this console beyond 7 days" : "this console";
+        return selectField({
+          label: "It leads to",
+          value: through,
+          choices: [
+            ["", automatic],
+            view.isReachable ? ["console", "this console"] : ["gateway", "the S3 gateway, for at most 7 days"],
+          ],
+        });
+      }),
+    ];
+  };
+  return { request, element };
 }
 
 function showLink(title: string, { expiresAtMs, key }: ShareView, box: Child): Promise<string> {
   const expiryText = [
-    `It works until ${formatTime(expiresAtMs)}. To end it earlier, rotate or disable the key `,
+    `It works until ${formatTime(expiresAtMs)}, but no longer than the key `,
     h("code", {}, key),
-    ".",
+    ". To end it earlier, rotate or disable that key.",
   ];
   return openDialog({
     title,

@@ -11,14 +11,14 @@ import type { Signal } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
 import { dayMs, hourMs } from "../../ui/time.js";
 import { toast } from "../../ui/toast.js";
-import { type Identities, indented, nameChooser, policyField } from "./policies.js";
+import { type Identities, indented, nameChooser, policyChooser, policyField } from "./policies.js";
 import { ruleEditor } from "./rules.js";
 import { showSecret } from "./secret.js";
 import { trustEditor } from "./trust.js";
 
 /** The choice that leaves a key's expiry as it is. The other choices are durations in ms, with 0 for never. */
 const keepExpiry = -1;
-const lifetimes = [
+export const lifetimes = [
   [0, "never"],
   [hourMs, "in an hour"],
   [dayMs, "in a day"],
@@ -28,17 +28,22 @@ const lifetimes = [
   [365 * dayMs, "in a year"],
 ] as const;
 
-/** A user is called a key, as it is everywhere else. */
-export type KeyKind = "key" | "service account" | "role";
+/** A user is a key whose access key and secret are a name and a password that somebody has chosen. */
+export type KeyKind = "key" | "user" | "service account" | "role";
 
-export function kindOf({ parent, trust }: KeyView): KeyKind {
-  return trust ? "role" : parent ? "service account" : "key";
+function kindOf({ parent, trust, name, pairs }: KeyView): KeyKind {
+  if (trust) return "role";
+  if (parent) return "service account";
+  // A second user of a name is stored as `NAME.2`.
+  return [name, name.replace(/\.\d+$/, "")].includes(pairs[0]?.accessKey ?? "") ? "user" : "key";
 }
 
 /** @param subject a kind creates one */
 export async function editKey(subject: KeyView | KeyKind, all: Identities): Promise<void> {
   const [key, kind] = typeof subject === "string" ? [undefined, subject] : [subject, kindOf(subject)];
   const name = signal(key?.name ?? "");
+  const password = signal("");
+  const placeholders = { key: "backup-job", user: "anna", "service account": "backup-job", role: "company" };
   const currentExpiryChoice = key?.expiresAtMs ? [[keepExpiry, formatTime(key.expiresAtMs)] as const] : [];
   const validMs = signal<number>(currentExpiryChoice.length > 0 ? keepExpiry : 0);
   const editor = kind === "service account" ? accountEditor(key, all) : rightsEditor(key, kind, all);
@@ -55,22 +60,29 @@ export async function editKey(subject: KeyView | KeyKind, all: Identities): Prom
           textField({
             label: "Name",
             value: name,
-            input: { required: true, placeholder: kind === "role" ? "company" : "backup-job" },
+            input: { required: true, placeholder: placeholders[kind] },
           }),
+        kind === "user" && passwordField("Password", password, { isOptional: key !== undefined }),
         selectField({ label: "Expires", value: validMs, choices: [...currentExpiryChoice, ...lifetimes] }),
       ),
       editor.element(),
     ],
     submit: async () => {
-      const request = { name: name(), ...editor.request(), ...(validMs() !== keepExpiry && { validMs: validMs() }) };
+      const request = {
+        name: name(),
+        ...editor.request(),
+        ...(password() !== "" && { password: password() }),
+        ...(validMs() !== keepExpiry && { validMs: validMs() }),
+      };
       const created = key ? await api.changeKey(request) : await api.createKey(request);
-      // There is no secret to show after a change, for a role, or for the key `anonymous`.
-      if (!created?.secretKey) toast("good", `Saved ${request.name}`);
+      // There is no secret to show after a change, for a user, for a role, or for the key `anonymous`.
+      const isShown = kind !== "user" && Boolean(created?.secretKey);
+      if (!isShown) toast("good", `Saved ${request.name}`);
       all.reload();
-      return created;
+      return isShown ? created : undefined;
     },
   });
-  if (secret?.secretKey) await showSecret(secret);
+  if (secret) await showSecret(secret);
 }
 
 interface KeyEditor {
@@ -84,21 +96,24 @@ function rightsEditor(key: KeyView | undefined, kind: KeyKind, all: Identities):
   const trust = kind === "role" ? trustEditor(key?.trust, all.groups) : undefined;
   const hasDocuments = all.groups.length + all.policies.length > 0;
   // Where rights can come from elsewhere, a suggested rule would be overlooked.
-  const editor = ruleEditor(key?.rules ?? (trust || hasDocuments ? [] : undefined), all.buckets);
+  const suggestsRule = !key && kind === "key" && !hasDocuments;
+  const editor = ruleEditor(key?.rules ?? (suggestsRule ? undefined : []), all.buckets);
   return {
     request: () => {
       const rules = editor.rules();
       if (!trust && rules.length + groups().length + policies().length === 0) {
-        throw new Error("A key needs at least one rule, group or policy.");
+        throw new Error(`A ${kind} needs at least one rule, group or policy.`);
       }
       // A cluster that is still being upgraded accepts only rules.
-      const grants = hasDocuments && { groups: groups(), policies: policies() };
+      const grants = (hasDocuments || policies().length > 0) && { groups: groups(), policies: policies() };
       return { rules, ...grants, ...(key?.limit && { limit: limit().trim() }), ...(trust && { trust: trust.trust() }) };
     },
     element: () => [
       trust && [trust.element(), h("p", { class: "second" }, "Every session of the role also has these rights:")],
       nameChooser("Groups", groups, all.groups),
-      nameChooser("Policies", policies, all.policies),
+      !suggestsRule && policyChooser(policies, all),
+      kind === "user" &&
+        h("p", { class: "muted small" }, "A user without rules can change its password, and create service accounts."),
       editor.element(),
       key?.limit && limitField(limit),
     ],
@@ -108,7 +123,7 @@ function rightsEditor(key: KeyView | undefined, kind: KeyKind, all: Identities):
 function accountEditor(key: KeyView | undefined, all: Identities): KeyEditor {
   const [parent, limit] = [signal(""), signal(indented(key?.limit ?? ""))];
   const suggestions = all.keys.flatMap((user) =>
-    kindOf(user) === "key" && user.name !== "anonymous" ? user.name : [],
+    !user.trust && !user.parent && user.name !== "anonymous" ? user.name : [],
   );
   const hint = "The service account has this user's rights, and is deleted with it.";
   return {
@@ -120,7 +135,14 @@ function accountEditor(key: KeyView | undefined, all: Identities): KeyEditor {
   };
 }
 
-function limitField(value: Signal<string>): HTMLElement {
+/** @param options.isOptional an empty field leaves the password as it is */
+export function passwordField(label: string, value: Signal<string>, { isOptional = false } = {}): HTMLElement {
+  const placeholder = isOptional ? "unchanged" : "8 characters or more";
+  const input = { type: "password", autocomplete: "new-password", minlength: 8, required: !isOptional, placeholder };
+  return textField({ label, value, input });
+}
+
+export function limitField(value: Signal<string>): HTMLElement {
   return policyField({
     label: "Limit",
     value,

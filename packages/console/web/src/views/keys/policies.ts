@@ -9,6 +9,7 @@ import { formDialog } from "../../ui/form-dialog.js";
 import { type Child, h } from "../../ui/h.js";
 import { reportOutcome } from "../../ui/report-outcome.js";
 import type { Signal } from "../../ui/scope.js";
+import { stateBadge } from "../../ui/state.js";
 import type { Column } from "../../ui/table.js";
 import { toast } from "../../ui/toast.js";
 import { ruleEditor, ruleList } from "./rules.js";
@@ -57,21 +58,50 @@ export function nameChooser(label: string, value: Signal<readonly string[]>, all
   return all.length > 0 && checkboxes({ label, value, choices: all.map(({ name }) => [name, name]) });
 }
 
+export function policyChooser(value: Signal<readonly string[]>, { policies, readyMade }: Identities): Child {
+  return nameChooser("Policies", value, [...policies, ...readyMade]);
+}
+
 export function groupColumns(all: Identities): readonly Column<GroupView>[] {
   const membersOf = ({ name }: GroupView) =>
     all.keys.filter(({ groups, trust }) => [...groups, ...Object.values(trust?.groupByClaim ?? {})].includes(name));
   return [
-    { title: "Name", cell: ({ name, disabled }) => (disabled ? `${name} (disabled)` : name) },
+    { title: "Name", cell: ({ name }) => name },
     { title: "Rights", class: "whole", cell: (group) => ruleList(group.rules, group) },
     { title: "Members", class: "whole", cell: (group) => nameList(membersOf(group)) },
-    actionColumn<GroupView>("group", all, editGroup),
+    {
+      title: "State",
+      cell: ({ disabled }) =>
+        stateBadge(disabled ? { tone: "info", word: "disabled" } : { tone: "good", word: "active" }),
+    },
+    actionColumn<GroupView>("group", all, editGroup, (group) => {
+      const verb = group.disabled ? "Enable" : "Disable";
+      return button(verb, () => toggleGroup(group, all), {
+        class: "button plain",
+        "aria-label": `${verb} ${group.name}`,
+      });
+    }),
   ];
+}
+
+async function toggleGroup({ name, disabled = false }: GroupView, all: Identities): Promise<void> {
+  const text =
+    "Its members and their service accounts are refused everything, also what they may do without the group.";
+  if (!disabled && !(await confirm({ title: `Disable the group ${name}?`, text, action: "Disable" }))) return;
+  const messages = disabled
+    ? { what: `enable ${name}`, done: `Enabled ${name}` }
+    : { what: `disable ${name}`, done: `Disabled ${name}` };
+  await reportOutcome(api.enableGroup(name, disabled), messages);
+  all.reload();
 }
 
 export function policyColumns(all: Identities): readonly Column<PolicyView>[] {
   const holders = [...all.groups.map((group) => ({ ...group, name: `group ${group.name}` })), ...all.keys];
   return [
-    { title: "Name", cell: ({ name }) => name },
+    {
+      title: "Name",
+      cell: (policy) => [policy.name, " ", isReadyMade(policy, all) && h("span", { class: "tag" }, "ready-made")],
+    },
     {
       title: "Used by",
       class: "whole",
@@ -79,6 +109,11 @@ export function policyColumns(all: Identities): readonly Column<PolicyView>[] {
     },
     actionColumn<PolicyView>("policy", all, editPolicy),
   ];
+}
+
+/** It is not stored yet, so there is nothing to delete. */
+function isReadyMade(row: { readonly name: string }, { readyMade }: Identities): boolean {
+  return readyMade.some((policy) => policy === row);
 }
 
 function nameList(named: readonly { readonly name: string }[]): Child {
@@ -96,6 +131,7 @@ function actionColumn<Row extends { readonly name: string }>(
   kind: "group" | "policy",
   all: Identities,
   edit: (row: Row, all: Identities) => unknown,
+  otherButton?: (row: Row) => Child,
 ): Column<Row> {
   const remove = async (name: string): Promise<void> => {
     if (!(await confirm({ title: `Delete the ${kind} ${name}?`, text: "This cannot be undone.", action: "Delete" })))
@@ -108,7 +144,8 @@ function actionColumn<Row extends { readonly name: string }>(
     class: "number actions whole",
     cell: (row) => [
       button("Edit", () => edit(row, all), { class: "button plain", "aria-label": `Edit ${row.name}` }),
-      iconButton("trash", `Delete ${row.name}`, () => remove(row.name)),
+      otherButton?.(row),
+      !isReadyMade(row, all) && iconButton("trash", `Delete ${row.name}`, () => remove(row.name)),
     ],
   };
 }
@@ -127,7 +164,7 @@ export function editGroup(group: GroupView | undefined, all: Identities): Promis
   const policies = signal(group?.policies ?? []);
   const editor = ruleEditor(group?.rules ?? [], all.buckets);
   return editDocument("group", group?.name, all, {
-    build: () => [nameChooser("Policies", policies, all.policies), editor.element()],
+    build: () => [policyChooser(policies, all), editor.element()],
     save: (name) => api.setGroup({ name, rules: editor.rules(), policies: policies() }),
   });
 }

@@ -1,4 +1,7 @@
-/** The uploads, at the bottom of the window in every view. */
+/**
+ * The uploads, in every view. The tray stays at the bottom of the window while it has work or a question, and then
+ * moves to the end of the page, where it covers nothing.
+ */
 import { computed, effect, signal } from "alien-signals";
 import { linkToFile } from "../../router.js";
 import { button, iconButton } from "../../ui/button.js";
@@ -6,9 +9,10 @@ import { each, slot } from "../../ui/dynamic.js";
 import { formatBytes, formatCount, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { listen } from "../../ui/listen.js";
-import { untracked } from "../../ui/scope.js";
+import { onCleanup, untracked } from "../../ui/scope.js";
 import { displayName } from "../../ui/display-name.js";
 import { stateBadge, type Tone } from "../../ui/state.js";
+import { toast } from "../../ui/toast.js";
 import { fractionDone, rateText } from "./progress.js";
 import {
   cancelUploads,
@@ -23,6 +27,8 @@ import {
 } from "./queue.js";
 
 const rowsMax = 30;
+/** From the top of the tray to the end of its summary, with the navigation bar of a phone, in px. */
+const summaryHeight = 130;
 /** What needs attention comes first. */
 const stateOrder: readonly UploadState[] = ["exists", "failed", "sending", "waiting", "cancelled", "stored", "skipped"];
 const tones: Partial<Record<UploadState, Tone>> = {
@@ -45,10 +51,19 @@ export function uploadTray(): HTMLElement {
   const toggle = iconButton("chevron", "Show each file", () => isExpanded(!untracked(isExpanded)), {
     "aria-expanded": () => String(isExpanded()),
   });
-  return h(
+  const isDone = computed(() => uploads().length > 0 && !hasUnfinished() && inState("failed").length === 0);
+  effect(() => {
+    if (!isDone()) return;
+    // On a long page, the tray leaves the window.
+    const frame = requestAnimationFrame(() => {
+      if (tray.getBoundingClientRect().top > innerHeight - summaryHeight) toast("info", summary());
+    });
+    onCleanup(() => cancelAnimationFrame(frame));
+  });
+  const tray: HTMLElement = h(
     "section",
     {
-      class: "tray",
+      class: () => (isDone() ? "tray" : "tray busy"),
       "aria-labelledby": "uploads",
       hidden: () => uploads().length === 0,
       // Most buttons here disappear when they are pressed, and would take the keyboard focus with them.
@@ -98,6 +113,7 @@ export function uploadTray(): HTMLElement {
       ),
     ),
   );
+  return tray;
 }
 
 function summary(): string {
