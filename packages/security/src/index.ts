@@ -29,7 +29,7 @@ export {
   renewCertificate,
   withSuperNode,
 } from "./certificates/enrol.js";
-export { certificateHosts, checkHosts, parseTlsNames } from "./certificates/hosts.js";
+export { certificateHosts, isContainerId, checkHosts, parseTlsNames } from "./certificates/hosts.js";
 export { nodeCertificate, type NodeCertificateOptions } from "./certificates/node-certificate.js";
 export {
   checkJoinToken,

@@ -107,8 +107,8 @@ async function start(config: ServerConfig): Promise<Running> {
   };
 }
 
-function overview({ self, superNodes, s3Port, minio }: ServerConfig, directory: DataDirectory): string {
-  const scheme = isLoopback(self.host) ? "http" : "https";
+function overview({ self, listen, superNodes, s3Port, minio }: ServerConfig, directory: DataDirectory): string {
+  const scheme = isLoopback(self.host) && isLoopback(listen) ? "http" : "https";
   const [first = self] = superNodes;
   const consolePeer = superNodes.includes(self) ? self : first;
   if (minio) {

@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { addressOf, checkBucketName, checkKeyPair, invalidArgument } from "@quorumfs/core";
-import { parseTlsNames } from "@quorumfs/security";
+import { isContainerId, parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, Secret } from "@quorumfs/service/flags";
 import type { Settings } from "@quorumfs/service/settings";
 import { type ownFlags, passedFlags, type Role } from "./flags.js";
@@ -84,9 +84,10 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   if (explicitHost !== undefined && isIP(explicitHost) === 0 && !/^[\w.-]+$/.test(explicitHost)) {
     throw invalidArgument(`--host takes a name or an address without a port, got ${JSON.stringify(explicitHost)}`);
   }
+  const ownName = isContainerId(machine.name) ? "127.0.0.1" : machine.name.toLowerCase();
   const self =
     listedPeers.length === 0
-      ? { host: explicitHost ?? (isWildcard(listen) ? machine.name.toLowerCase() : (listen ?? "127.0.0.1")), port }
+      ? { host: explicitHost ?? (isWildcard(listen) ? ownName : (listen ?? "127.0.0.1")), port }
       : findSelf(listedPeers, { host: explicitHost, port }, machine);
   const peers = listedPeers.length === 0 ? [self] : listedPeers;
   const disks = listOf(values["disks"]).map((path) => resolve(path));

@@ -41,7 +41,9 @@ export function chooseVolume(wanted: string, imagePaths: readonly string[], file
   const moveTo = (dataDirectory: string, reason: string): VolumeChoice => {
     const existing = files.exists(dataDirectory) ? dataDirectory : dirname(dataDirectory);
     if (files.mayWrite(existing)) return { dataDirectory, notice: `${reason}, so the data is in ${dataDirectory}` };
-    throw refuse(`${reason}, and user ${files.user} may not write to ${existing}; give it to that user with chown -R`);
+    throw refuse(
+      `${reason}, and user ${files.user} may not write to ${existing}; give it to that user with chown -R ${files.user}`,
+    );
   };
   if (ownStore !== undefined) {
     if (!ownMount.lasts && otherStore !== undefined) {

@@ -13,7 +13,14 @@ const wildcardAddresses: ReadonlySet<string> = new Set(["", "0.0.0.0", "::"]);
 /** What the certificate of a process should name: this machine, and the hosts in its settings. */
 export function certificateHosts(configured: readonly string[]): readonly string[] {
   const hosts = configured.map(withoutBrackets).filter((host) => !wildcardAddresses.has(host));
-  return [...new Set([...[hostname()].filter(isHost), "localhost", "127.0.0.1", "::1", ...hosts])];
+  // With a container's id, the certificate would be outdated each time the container is recreated.
+  const own = [hostname()].filter((name) => isHost(name) && !(isContainerId(name) && hosts.length > 0));
+  return [...new Set([...own, "localhost", "127.0.0.1", "::1", ...hosts])];
+}
+
+/** Whether a host name is one that Docker or podman has made up, and that lasts only as long as the container. */
+export function isContainerId(name: string): boolean {
+  return /^[\da-f]{12}$/.test(name);
 }
 
 /** Reads the values of `--tls-name`, each of which may be a list with commas. @throws QuorumError `invalid_argument` */

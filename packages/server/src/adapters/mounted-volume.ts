@@ -1,5 +1,7 @@
 import { accessSync, constants, existsSync, readFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
+import { invalidArgument } from "@quorumfs/core";
+import { isNodeError } from "@quorumfs/platform";
 import type { ServerConfig } from "../config.js";
 import { chooseVolume, imageVolumesVariable, isWithin } from "../image-volume.js";
 
@@ -21,10 +23,31 @@ export function onMountedVolume(config: ServerConfig): ServerConfig {
     exists: existsSync,
     mayWrite,
   });
+  requireWritable(dataDirectory);
   const logDirectory = isWithin(config.logDirectory, config.dataDirectory)
     ? join(dataDirectory, relative(config.dataDirectory, config.logDirectory))
     : config.logDirectory;
   return { ...config, dataDirectory, logDirectory, volumeNotice: notice };
+}
+
+/** A directory of the host, or a store that another user has made, would otherwise fail with a bare EACCES. */
+function requireWritable(dataDirectory: string): void {
+  const paths = existsSync(dataDirectory) ? [dataDirectory, join(dataDirectory, "datanode")] : [dirname(dataDirectory)];
+  const path = paths.find(isForbidden);
+  if (path === undefined) return;
+  const owner = `${process.getuid?.()}:${process.getgid?.()}`;
+  throw invalidArgument(
+    `user ${owner} may not write to ${path}; run \`chown -R ${owner}\` on the directory or volume that is mounted there`,
+  );
+}
+
+function isForbidden(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK | constants.X_OK);
+    return false;
+  } catch (error) {
+    return isNodeError(error) && error.code === "EACCES";
+  }
 }
 
 function mayWrite(path: string): boolean {
