@@ -9,7 +9,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, write
 import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { bundleCommands } from "./bundle-command.mjs";
+import { bundleCommands, licenses } from "./bundle-command.mjs";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -174,6 +174,7 @@ export async function buildPage(directory = join(root, web, "dist")) {
   );
   const html = readFileSync(join(root, web, "index.html"), "utf8");
   cpSync(join(root, web, "public"), directory, { recursive: true });
+  writeFileSync(join(directory, "LICENSES.txt"), licenses(root, Object.keys(metafile.inputs)));
   writeFileSync(
     join(directory, "index.html"),
     html.replace(/(?<=(?:src|href)=")\/[^"]+/g, (path) => built.get(path) ?? `.${path}`),

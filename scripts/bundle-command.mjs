@@ -24,9 +24,22 @@ const optionalTracing = {
   },
 };
 
+/** Native, or loaded only on demand. */
+export const unbundled = [
+  "@node-rs/crc32",
+  "@grpc/proto-loader",
+  "@grpc/reflection",
+  "grpc-health-check",
+  "hash-wasm",
+  "lmdb",
+  "pg",
+  "tar-stream",
+];
+
 /** `forks`: the modules that a command starts as processes, or instead of itself. It looks for them beside its own code. */
 const commands = [
   { name: "quorumfs", home: "packages/cli", forks: { mc: "mc.js" } },
+  { name: "quorumfs-catalog", home: "packages/catalog" },
   { name: "quorumfs-datanode", home: "packages/datanode" },
   { name: "quorumfs-local", home: "packages/local-cluster" },
   { name: "quorumfs-s3", home: "packages/s3-gateway" },
@@ -54,16 +67,7 @@ async function bundleCommand(root, { name, home, forks = {} }) {
     platform: "node",
     target: "node20",
     format: "esm",
-    // Native, or loaded only on demand.
-    external: [
-      "@node-rs/crc32",
-      "@grpc/proto-loader",
-      "@grpc/reflection",
-      "grpc-health-check",
-      "hash-wasm",
-      "lmdb",
-      "tar-stream",
-    ],
+    external: unbundled,
     // The CommonJS libraries require Node's own modules.
     banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     // Identifiers are not minified, to keep stack traces readable.
@@ -82,13 +86,16 @@ async function bundleCommand(root, { name, home, forks = {} }) {
   ];
 }
 
-function licenses(root, inputs) {
+export function licenses(root, inputs) {
   const libraries = new Set(inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
-  const notices = [...libraries].sort().map((library) => {
-    const read = (file) => readFileSync(join(root, library, file), "utf8");
-    const { name, version, license } = JSON.parse(read("package.json"));
-    const files = readdirSync(join(root, library)).filter((file) => /^(licen[cs]e|notice)/i.test(file));
-    return [`== ${name} ${version}: ${license} ==`, ...files.map(read)].join("\n\n");
-  });
+  const notices = [...libraries].sort().map((library) => noticeOf(join(root, library)));
   return `The files in this directory include the following libraries.\n\n${notices.join("\n\n")}\n`;
+}
+
+/** A library's license files, below the line `== NAME VERSION: LICENSE ==`. */
+export function noticeOf(library) {
+  const read = (file) => readFileSync(join(library, file), "utf8");
+  const { name, version, license } = JSON.parse(read("package.json"));
+  const files = readdirSync(library).filter((file) => /^(licen[cs]e|notice)/i.test(file));
+  return [`== ${name} ${version}: ${license} ==`, ...files.map(read)].join("\n\n");
 }

@@ -1,1 +1,3 @@
+export const debianRoot: string;
 export function isInstalled(name: string): boolean;
+export function pathOf(name: string): string | undefined;

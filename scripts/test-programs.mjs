@@ -1,8 +1,9 @@
 // Third-party programs that the tests run. Missing ones are installed from Debian and conda-forge if possible.
 import { execFile } from "node:child_process";
-import { accessSync, constants, existsSync, readdirSync, rmSync, symlinkSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { isSoak } from "./test-suite.mjs";
 
 /** The package that has each program. */
 const debian = {
@@ -26,65 +27,116 @@ const debian = {
   strace: "strace",
   "systemd-sysusers": "systemd-standalone-sysusers",
 };
+/** Installed apart from the others, because older systems lack some of them. */
+const debianContainers = {
+  "aardvark-dns": "aardvark-dns",
+  catatonit: "catatonit",
+  iptables: "iptables",
+  mmdebstrap: "mmdebstrap",
+  netavark: "netavark",
+  podman: "podman",
+  runc: "runc",
+  ...(isSoak && {
+    conntrack: "conntrack",
+    containerd: "containerd",
+    dnsmasq: "dnsmasq-base",
+    "host-local": "containernetworking-plugins",
+  }),
+};
 const condaForge = {
+  actionlint: "actionlint",
+  "docker-compose": "docker-compose",
   etcd: "etcd",
   garage: "garage",
   helm: "kubernetes-helm",
   "kube-apiserver": "kubernetes-server",
   mc: "minio-client",
   minio: "minio-server",
+  "node@22": "nodejs=22",
   "python3.13": "python=3.13",
   s5cmd: "s5cmd",
   traefik: "traefik",
   weed: "seaweedfs",
+  ...(isSoak && { kubectl: "kubernetes-client" }),
 };
 
 const modules = fileURLToPath(new URL("../node_modules", import.meta.url));
 /** Debian keeps the programs of the PostgreSQL server here, by version, and not on the PATH. */
 const postgresHome = "/usr/lib/postgresql";
+/** And here the programs that only container engines call. */
+const engineHomes = ["/usr/lib/podman", "/usr/libexec/podman", "/usr/lib/cni"];
+
+/** A minimal Debian as a tar file, from which the tests make the image's base. They pull no image. */
+export const debianRoot = join(modules, ".cache/programs/debian.tar");
 
 /** Installs what it can, and reports what is still missing. It never fails. */
 export async function installTestPrograms() {
-  await Promise.all([installFromDebian(), installFromCondaForge()]);
-  const left = [...missing(debian), ...missing(condaForge)].map(([program]) => program);
+  const fromDebian = async () => {
+    await installFromDebian(debian);
+    await installFromDebian(debianContainers);
+    await makeDebianRoot();
+  };
+  await Promise.all([fromDebian(), installFromCondaForge()]);
+  const left = [debian, debianContainers, condaForge].flatMap(missing).map(([program]) => program);
   if (left.length > 0) console.error(`SKIPPING the tests that need ${left.join(", ")}: install these to run them`);
 }
 
 export function isInstalled(name) {
+  return pathOf(name) !== undefined;
+}
+
+export function pathOf(name) {
   const postgres = existsSync(postgresHome)
     ? readdirSync(postgresHome).map((each) => join(postgresHome, each, "bin"))
     : [];
-  return [...(process.env.PATH ?? "").split(delimiter), ...postgres].some((directory) => {
-    try {
-      accessSync(join(directory, name), constants.X_OK);
-      return directory !== "";
-    } catch {
-      return false;
-    }
-  });
+  const directories = [...(process.env.PATH ?? "").split(delimiter).filter(Boolean), ...postgres, ...engineHomes];
+  return directories
+    .map((directory) => join(directory, name))
+    .find((path) => {
+      try {
+        accessSync(path, constants.X_OK);
+        return true;
+      } catch {
+        return false;
+      }
+    });
 }
 
 function missing(packageOf) {
   return Object.entries(packageOf).filter(([program]) => !isInstalled(program));
 }
 
-async function installFromDebian() {
-  const packages = missing(debian).map(([, name]) => name);
+async function installFromDebian(packageOf) {
+  const packages = missing(packageOf).map(([, name]) => name);
   if (packages.length === 0 || process.getuid?.() !== 0 || !isInstalled("apt-get")) return;
   console.error(`installing ${packages.join(", ")} ...`);
   const install = () => succeeds("apt-get", ["install", "--yes", "--no-install-recommends", ...packages]);
   if (!(await install()) && (await succeeds("apt-get", ["update"]))) await install();
 }
 
-/** Each package gets a folder of its own. Only its program is linked to where npm's scripts find it. */
+async function makeDebianRoot() {
+  if (existsSync(debianRoot) || process.getuid?.() !== 0 || !isInstalled("mmdebstrap")) return;
+  console.error("making a minimal Debian ...");
+  mkdirSync(dirname(debianRoot), { recursive: true });
+  // As in Debian's slim images.
+  const slim = ["doc", "info", "locale", "man"].map((name) => `--dpkgopt=path-exclude=/usr/share/${name}/*`);
+  const flags = ["--variant=apt", "--format=tar", ...slim, "--dpkgopt=path-include=/usr/share/doc/*/copyright"];
+  const args = ["--mount", "mmdebstrap", ...flags, "--dpkgopt=force-unsafe-io", "bookworm", `${debianRoot}.part`];
+  if (await succeeds("unshare", args)) renameSync(`${debianRoot}.part`, debianRoot);
+}
+
+/**
+ * Each package gets a folder of its own. Only its program is linked to where npm's scripts find it. `node@22` is the
+ * program `node` under another name.
+ */
 async function installFromCondaForge() {
   if (!isInstalled("micromamba")) return;
   for (const [program, name] of missing(condaForge)) {
     console.error(`installing ${name} ...`);
-    const prefix = join(modules, ".cache/programs", program);
+    const prefix = join(modules, ".cache/programs", program.replace("@", "-"));
     if (!(await succeeds("micromamba", ["create", "--yes", "--prefix", prefix, "-c", "conda-forge", name]))) continue;
     rmSync(join(modules, ".bin", program), { force: true });
-    symlinkSync(join(prefix, "bin", program), join(modules, ".bin", program));
+    symlinkSync(join(prefix, "bin", program.split("@")[0]), join(modules, ".bin", program));
   }
 }
 

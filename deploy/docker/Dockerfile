@@ -1,32 +1,36 @@
 # All of QuorumFS in one image: it runs quorumfs-server, and has the other commands too.
 # From the top of the clone: docker build -f deploy/docker/Dockerfile -t quorumfs .
-FROM node:22-bookworm-slim AS build
-WORKDIR /clone
-COPY . .
-RUN node scripts/pack.mjs /
+FROM node:22-bookworm-slim AS base
+# The health checks in other people's Compose files call curl or wget.
+RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates curl wget \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/*-old /var/lib/dpkg/*-old /var/log/apt
+# Any user may write to a new volume, which gets its mode from here.
+RUN install -d -o node -g node -m 1777 /var/lib/quorumfs && install -d -m 1777 /data
 
-FROM node:22-bookworm-slim
-# Health checks in Compose files call curl.
-RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates curl && rm -rf /var/lib/apt/lists/*
-COPY --from=build /quorumfs-[0-9]*.tgz /tmp/quorumfs.tgz
-# Includes OpenTelemetry, because it cannot be added to a container later.
-RUN npm install --global /tmp/quorumfs.tgz \
-    @opentelemetry/api@1 @opentelemetry/exporter-trace-otlp-http@0.208 @opentelemetry/resources@2 @opentelemetry/sdk-trace-base@2 \
- && npm cache clean --force && rm /tmp/quorumfs.tgz
-# At the paths that they have in MinIO's image.
-COPY deploy/docker/bin/ /usr/bin/
+FROM node:22-bookworm-slim AS build
+COPY . /context
+# The context is a clone, or what `npm run release` has built from one. Downloads are kept for the next build.
+RUN --mount=type=cache,target=/cache \
+    if [ -e /context/scripts/stage.mjs ]; then \
+      npm_config_cache=/cache/npm npm_config_store_dir=/cache/pnpm node /context/scripts/stage.mjs /opt/quorumfs; \
+    else cp -a /context /opt/quorumfs; fi \
+ && sh /opt/quorumfs/deploy/docker/install.sh /image
+
+FROM base
+COPY --from=build /image/ /
 ENV NODE_ENV=production \
+    NODE_OPTIONS=--require=/opt/quorumfs/deploy/docker/bytecode.cjs \
     QUORUMFS_DATA_DIR=/var/lib/quorumfs \
     QUORUMFS_LOG_DIR=/var/lib/quorumfs/logs \
     QUORUMFS_LISTEN=0.0.0.0
 # The server uses whichever of them has a volume that outlasts the container.
 ENV QUORUMFS_IMAGE_VOLUMES=/var/lib/quorumfs,/data
-# A new volume that is mounted here gets its owner and mode from the image.
-RUN install -d -o node -g node -m 0700 /var/lib/quorumfs && install -d -m 1777 /data
+LABEL org.opencontainers.image.title=QuorumFS org.opencontainers.image.licenses=Apache-2.0
 WORKDIR /var/lib/quorumfs
 VOLUME /var/lib/quorumfs /data
 # S3, and the console: on 9001 with MinIO's usual command.
 EXPOSE 9000 7080 9001
+HEALTHCHECK --interval=5s --timeout=10s --start-period=5m CMD ["/opt/quorumfs/deploy/docker/healthcheck.sh"]
 # It chooses the user.
 ENTRYPOINT ["/usr/bin/docker-entrypoint.sh"]
 CMD ["quorumfs-server"]

@@ -1,6 +1,6 @@
 # A durable store on one machine: S3 at http://127.0.0.1:9000, and the console at https://127.0.0.1:7080.
 #
-#   docker compose -f deploy/docker/compose.yaml up --build
+#   docker compose -f deploy/docker/compose.yaml up
 #
 # With --profile monitoring, also Prometheus at http://127.0.0.1:9090 and Grafana at http://127.0.0.1:3000.
 name: quorumfs
@@ -24,13 +24,11 @@ services:
     volumes:
       - data:/var/lib/quorumfs
     healthcheck:
-      test: ["CMD", "node", "-e", "fetch('http://127.0.0.1:7090/readyz').then((r) => process.exit(r.ok ? 0 : 1))"]
+      test: [CMD, curl, --fail-with-body, --silent, "http://127.0.0.1:7090/readyz"]
       interval: 5s
-      start_period: 30s
+      start_period: 5m
     restart: unless-stopped
     stop_grace_period: 1m
-    ulimits:
-      nofile: 65536
 
   prometheus:
     image: prom/prometheus:v2.53.2

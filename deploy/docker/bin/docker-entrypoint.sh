@@ -40,5 +40,13 @@ case "${1:-} ${2:-}" in
     ;;
 esac
 
+# An engine gives a new directory of the host to root. If the server is to use one that is still empty, it gets it.
+if [ "$(id -u)" = 0 ] && [ "${1:-}" = quorumfs-server ]; then
+  echo "${QUORUMFS_DATA_DIR:-},${QUORUMFS_IMAGE_VOLUMES:-},${QUORUMFS_DISKS:-},$*" | tr ',= ' '\n' | while read -r path; do
+    if [ "${path#/}" != "$path" ] && [ -d "$path" ] && mountpoint -q "$path" && ! ls -A "$path" | grep -qvx lost+found; then
+      chown --quiet --from=0 1000:1000 "$path" || true
+    fi
+  done
+fi
 [ "$(id -u)" != 0 ] || export HOME=/home/node
 run_as 1000 1000 "$@"

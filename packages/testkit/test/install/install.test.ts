@@ -14,7 +14,9 @@ import { describeServerFlags } from "./manual/server-flags.js";
 import { describeServers } from "./manual/servers.js";
 import { describeServices } from "./manual/services.js";
 import { describeSuperNodes } from "./manual/supernodes.js";
+import { describeTracing } from "./manual/tracing.js";
 import { describePackage } from "./package.js";
+import { describeRelease } from "./release.js";
 import { timeoutMs } from "./shell.js";
 import { describeUpgrade } from "./upgrade.js";
 
@@ -31,8 +33,11 @@ describe("installed", () => {
   (isSoak ? describe : describe.skip)("separate", () => describeServices(installation));
   describePackage(installation);
   describeUpgrade(installation);
-  describeContainers(installation);
+  describeTracing(installation);
 });
+
+describeRelease();
+describeContainers();
 
 test("every shell block of the manual has a test or a reason for having none", () => {
   expect(unclaimedBlocks()).toEqual([]);

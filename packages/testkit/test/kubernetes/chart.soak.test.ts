@@ -1,77 +1,53 @@
 /**
- * The Helm chart against a real API server and real controllers, under a verified workload. kubelet.mjs stands in for
- * the rest of Kubernetes. It needs Linux, root, and the programs of conda-forge's etcd, kubernetes-server,
- * kubernetes-client and kubernetes-helm on the PATH. Each test continues where the last one ended.
+ * The Helm chart on a real Kubernetes node, under a verified workload. The clients run on the node, outside of pods.
+ * Each test continues where the last one ended.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readFileSync, realpathSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { buildOnce, clone } from "../../../local-cluster/test/support/built.js";
-import { bash, Job } from "../install/shell.js";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { pathOf } from "../../../../scripts/test-programs.mjs";
+import { clone } from "../../../local-cluster/test/support/built.js";
+import { describeWithEngine, type Engine, version } from "../containers/engine.js";
+import type { Job } from "../install/shell.js";
 
-const canRun =
-  process.getuid?.() === 0 &&
-  ["etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "helm", "curl"].every(isInstalled);
+const programs = [
+  "catatonit",
+  "containerd",
+  "dnsmasq",
+  "etcd",
+  "helm",
+  "host-local",
+  "jq",
+  "kube-apiserver",
+  "kubectl",
+  "nft",
+];
 const limitMs = 900_000;
 jest.setTimeout(2 * limitMs);
 
-const [, manualValues] = /```yaml\n(.*?)```/s.exec(readFileSync(`${clone}docs/KUBERNETES.md`, "utf8"));
+const manual = readFileSync(`${clone}docs/KUBERNETES.md`, "utf8");
+const [, manualValues] = /```yaml\n(.*?)```/s.exec(manual);
+// So that four pods fit on one small machine.
+const values = `${manualValues}antiAffinity: preferred\nresources: { requests: { cpu: 100m, memory: 256Mi } }\n`;
 const firstPod = "quorumfs-0.quorumfs-pods.default.svc.cluster.local";
-let home, controlPlane;
-let jobs = 0;
+let engine: Engine;
+let workload: Job | undefined;
 let hasFailed = false;
 
-function run(script: string, input = ""): Promise<string> {
-  const env = { PATH: process.env["PATH"], HOME: home, KUBECONFIG: join(home, "kubeconfig") };
-  return new Job("nsenter", ["--target", `${controlPlane.pid}`, "--net", ...bash, script], { env, cwd: home }).succeed(
-    input,
-    limitMs,
-  );
-}
+const run = (script: string) => engine.spawn(script).succeed("", limitMs);
 
 const helm = (flags = "") =>
   run(`helm upgrade --install quorumfs ${clone}deploy/helm/quorumfs -f values.yaml --wait --timeout 14m ${flags}`);
 
-const logOf = (pod: string) => readFileSync(join(home, "logs", `${pod}.log`), "utf8");
-
-/** Starts a pod that is logged in as the administrator, and has the variables of the key `app`. */
-async function startClient(name: string, script: string): Promise<void> {
-  const { spec } = JSON.parse(await run("kubectl get statefulset quorumfs -o json")).spec.template;
-  const container = {
-    name,
-    image: "quorumfs",
-    command: [...bash, `quorumfs login ${firstPod} -q --secret-file /secret/secret --timeout 5m >&2\n${script}`],
-    env: [{ name: "HOME", value: "/tmp" }],
-    envFrom: [{ secretRef: { name: "quorumfs-key-app" } }],
-    volumeMounts: [
-      { name: "secret", mountPath: "/secret" },
-      { name: "tmp", mountPath: "/tmp" },
-    ],
-    securityContext: spec.containers[0].securityContext,
-  };
-  const { securityContext, volumes } = spec;
-  const own = {
-    restartPolicy: "Never",
-    terminationGracePeriodSeconds: 300,
-    containers: [container],
-    securityContext,
-    volumes,
-  };
-  await run("kubectl create -f -", JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: { name }, spec: own }));
-}
-
-/** Runs a script in such a pod. @returns its output */
-async function client(script: string): Promise<string> {
-  const name = `client-${(jobs += 1)}`;
-  await startClient(name, script);
-  const phase = `kubectl get pod ${name} -o jsonpath={.status.phase}`;
-  if ((await run(`until ${phase} | grep -E 'Succeeded|Failed'; do sleep 2; done`)) !== "Succeeded\n")
-    throw new Error(logOf(name));
-  return logOf(name);
-}
+/** Runs a script that is logged in as the administrator, and has the variables of the key `app`. @returns its output */
+const client = (script: string) =>
+  run(`
+    data() { kubectl get secret $1 -o json | jq -r ".data | map_values(@base64d) | $2"; }
+    (umask 077; data quorumfs .secret > secret)
+    export $(data quorumfs-key-app 'to_entries[] | .key + "=" + .value')
+    quorumfs login ${firstPod} -q --secret-file secret --timeout 5m >&2
+    ${script}`);
 
 const s3 = (path: string, flags = "") =>
   `curl -sS --fail-with-body --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" ` +
@@ -97,41 +73,41 @@ function step(name: string, action: () => Promise<void>): void {
   test(name, async () => {
     if (hasFailed) throw new Error("an earlier step has failed");
     hasFailed = true;
-    await action();
+    await action().catch(async (error) => {
+      console.error(
+        await run("kubectl get pods; kubectl logs --prefix --tail 30 -l app.kubernetes.io/instance=quorumfs || true"),
+      );
+      throw error;
+    });
     hasFailed = false;
   });
 }
 
-(canRun ? describe : describe.skip)("the Helm chart", () => {
+describeWithEngine("the Helm chart", declare, { programs });
+
+function declare(given: Engine): void {
+  engine = given;
+
   beforeAll(async () => {
-    buildOnce();
-    home = mkdtempSync(join(tmpdir(), "quorumfs-kubernetes-"));
-    writeFileSync(join(home, "values.yaml"), manualValues);
-    const script = fileURLToPath(new URL("control-plane.sh", import.meta.url));
-    const namespaces = ["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"];
-    controlPlane = new Job("unshare", [...namespaces, "bash", script, home, clone, process.execPath], {
-      env: { PATH: process.env["PATH"], HOME: home },
-    });
-    await controlPlane.said(/^ready$/m);
+    writeFileSync(join(engine.home, "values.yaml"), values);
+    const script = fileURLToPath(new URL("node.sh", import.meta.url));
+    const kubernetes = dirname(realpathSync(pathOf("kube-apiserver")));
+    await run(`bash ${script} ${kubernetes} registry.example.com/quorumfs:${version}`);
     await run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted");
   });
 
-  afterAll(async () => {
-    await controlPlane.finish();
-    if (hasFailed) console.error(`The logs are in ${home}/logs: ${readdirSync(join(home, "logs")).join(" ")}`);
-    else rmSync(home, { recursive: true, force: true });
-  });
+  afterAll(() => workload?.stop("SIGKILL"));
 
   step("installs three pods with the manual's buckets and keys", async () => {
     await helm("--set ingress.s3.host=s3.example.com,ingress.console.host=console.example.com");
     const output = await client(
-      `seq 1000000 > /tmp/large; ${s3("uploads/large", "-T /tmp/large")}; quorumfs share uploads/large`,
+      `seq 1000000 > large; ${s3("uploads/large", "-T large")}; quorumfs share uploads/large`,
     );
     expect(output).toContain("http://s3.example.com/uploads/large?");
     await expectCluster(3);
-    const workload = `quorumfs-workload -e ${firstPod}:7000 --verify --rate 10 --files 20 --size 1KiB..64KiB --duration 2h`;
-    await startClient("workload", `exec ${workload} --progress json -o json`);
-    await run("until grep -q '^{' logs/workload.log; do sleep 1; done");
+    const flags = "--verify --rate 10 --files 20 --size 1KiB..64KiB --duration 2h --progress json -o json";
+    workload = engine.spawn(`echo $$ > workload.pid; exec quorumfs-workload -e ${firstPod}:7000 ${flags}`);
+    await workload.said(/^\{/m);
   });
 
   step("restarts one pod after the other in an upgrade, and keeps the secrets", async () => {
@@ -140,7 +116,7 @@ function step(name: string, action: () => Promise<void>): void {
     await helm("--set podAnnotations.release=next");
     expect((await podIds()).filter((id) => pods.includes(id))).toEqual([]);
     expect(await run(secrets)).toBe(before);
-    writeFileSync(join(home, "values.yaml"), `${manualValues}podAnnotations: { release: next }\n`);
+    writeFileSync(join(engine.home, "values.yaml"), `${values}podAnnotations: { release: next }\n`);
   });
 
   step("rebuilds the first pod after it has lost its volume", async () => {
@@ -169,15 +145,22 @@ function step(name: string, action: () => Promise<void>): void {
   });
 
   step("the workload has seen no failed operation and no violation", async () => {
-    await run("kubectl delete pod workload");
-    const { errors, verification } = JSON.parse(await run("sed -n '/^{$/,/^}$/p' logs/workload.log"));
+    await run("kill $(cat workload.pid)");
+    const { errors, verification } = JSON.parse(/^\{$.*^\}$/ms.exec((await workload.finish()).stdout)[0]);
     console.log(verification);
     expect(errors).toEqual({});
     expect(verification).toMatchObject({ linearizable: true });
   });
 
+  step("no pod has been restarted by a probe, and the manual's commands work in one", async () => {
+    const restarts = await run("kubectl get pods -l app.kubernetes.io/component=server -o jsonpath={..restartCount}");
+    expect(restarts).toBe("0 0 0");
+    const [commands] = /^kubectl exec [^`]*/m.exec(manual);
+    expect(await run(commands)).toContain("N = 3");
+  });
+
   step("a mistake in the values fails the upgrade, and the Job's log names it", async () => {
     await expect(helm("--set buckets[0].name=uploads,buckets[0].qota=1")).rejects.toThrow("quorumfs-apply");
-    expect(await run("cat logs/quorumfs-apply-*")).toContain('unknown field "qota"');
+    expect(await run("kubectl logs job/quorumfs-apply")).toContain('unknown field "qota"');
   });
-});
+}

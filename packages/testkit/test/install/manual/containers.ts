@@ -1,32 +1,177 @@
-/**
- * Checks the container files as far as possible without a Docker engine. The shared installation's pack stands in for
- * the Dockerfile's build step.
- */
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
-import { describe, expect, test } from "@jest/globals";
-import type { Installation } from "../installation.js";
+/** Runs the image, and the manual's commands for containers. containers/engine.ts says how to add a test. */
+import { afterEach, expect, test } from "@jest/globals";
+import { isInstalled } from "../../../../../scripts/test-programs.mjs";
+import { isSoak } from "../../../../../scripts/test-suite.mjs";
+import { baseImage, describeWithEngine, version } from "../../containers/engine.js";
 import { timeoutMs } from "../shell.js";
-import { block, notRun, repository } from "./blocks.js";
+import { block, repository, step } from "./blocks.js";
 
-export function describeContainers(installation: Installation): void {
-  describe("containers", () => {
-    notRun("docs/OPERATIONS.md", "compose.yaml up", "needs a Docker engine");
-    notRun("docs/OPERATIONS.md", "compose.yaml exec", "needs a Docker engine");
+const s3 = (key: string, url: string, flags = "") =>
+  `curl -sSk --fail-with-body --aws-sigv4 aws:amz:us-east-1:s3 -u ${key} -H x-amz-content-sha256:UNSIGNED-PAYLOAD ${flags} ${url}`;
 
-    const { text } = block("docs/MONITORING.md", "@opentelemetry/api");
-    const tracing = installation.further((folder) =>
-      folder.run("env", [`npm_config_prefix=${folder.path}`, "bash", "-c", text]),
-    );
+const appKey = "app:change-this-secret";
+const withKey = "-e QUORUMFS_ACCESS_KEY=app -e QUORUMFS_SECRET_KEY=change-this-secret -e QUORUMFS_BUCKETS=uploads";
+const object = "https://127.0.0.1:9000/uploads/a";
 
-    test(
-      "the manual's tracing packages install, and the image uses the same ones",
-      async () => {
-        expect(existsSync(join((await tracing()).path, "lib/node_modules/@opentelemetry/sdk-trace-base"))).toBe(true);
-        const dockerfile = readFileSync(join(repository, "deploy/docker/Dockerfile"), "utf8");
-        expect(dockerfile).toContain(text.replace("npm install --global ", ""));
-      },
-      timeoutMs,
-    );
-  });
+export function describeContainers(): void {
+  const [build, run] = block("README.md", "docker run").split(2);
+  // CI gives the Dockerfile what the clone has built already. The README's command installs and builds it all again.
+  const prepare = isSoak ? build.text : "";
+
+  describeWithEngine(
+    "in containers",
+    (engine) => {
+      afterEach(() => engine.clear(), timeoutMs);
+      const check = (title: string, action: () => Promise<void>) => test(title, action, timeoutMs);
+
+      async function start(args: string): Promise<void> {
+        await engine.run(`docker run --detach --name store --publish 9000:9000 ${args}`);
+        await engine.healthy("store");
+      }
+
+      const remove = () => engine.run("docker stop --time 60 store; docker rm --volumes store");
+
+      async function expectCleanLog(): Promise<void> {
+        const log = await engine.run("docker logs store 2>&1");
+        expect(log).toMatch(/^s3 https?:\/\/127\.0\.0\.1:9000$/m);
+        expect(log).not.toMatch(/^\S+ error |tls\.certificate-|cache-ignored|\b[\da-f]{12}:\d/m);
+      }
+
+      check("the image adds at most 60 MB to its base, and has curl, wget and /opt/bin/minio", async () => {
+        const sizes = await engine.run(`docker image inspect --format '{{.Size}}' quorumfs ${baseImage}`);
+        const [image, base] = sizes.split("\n").map(Number);
+        expect(image - base).toBeLessThanOrEqual(60e6);
+        const programs = "curl --version && wget --version && /opt/bin/minio --version";
+        expect(await engine.run(`docker run --rm quorumfs sh -c '${programs}'`)).toContain(version);
+      });
+
+      check("any user starts from cached bytecode, also on a read-only file system", async () => {
+        const commands = "for name in quorumfs quorumfs-server quorumfs-datanode; do $name --version; done";
+        const flags = "--rm --user 12345 --read-only -e NODE_DEBUG_NATIVE=COMPILE_CACHE";
+        const log = await engine.run(`docker run ${flags} quorumfs sh -c '${commands}' 2>&1`);
+        const accepted = log.match(/(?<=bundle\/)quorumfs[\w-]*(?=\.js was accepted)/g);
+        expect(accepted).toEqual(["quorumfs", "quorumfs-server", "quorumfs-datanode"]);
+      });
+
+      check("README.md: run the image; a new container has the data, and logs no error and no id", async () => {
+        const command = run.fill({ "docker run": "docker run --detach --name store" }).text;
+        const key = "admin:change-me-please";
+        await engine.run(command);
+        await engine.healthy("store");
+        await engine.run(s3(key, "http://127.0.0.1:9000/photos", "-X PUT"));
+        await engine.run(s3(key, "http://127.0.0.1:9000/photos/a", "-X PUT -d hello"));
+        expect(await engine.run("curl -fsS http://127.0.0.1:9001/")).toContain("QuorumFS");
+        await remove();
+        await engine.run(command);
+        await engine.healthy("store");
+        expect(await engine.run(s3(key, "http://127.0.0.1:9000/photos/a"))).toBe("hello");
+        await expectCleanLog();
+      });
+
+      check(
+        "our command works on a directory of root's, also in a new container; another user is told what to chown",
+        async () => {
+          const args = `${withKey} --volume "$PWD/roots:/var/lib/quorumfs" quorumfs`;
+          await engine.run("mkdir -m 755 roots");
+          const refusal = { code: 2, stderr: expect.stringContaining("chown -R 12345:12345") };
+          expect(await engine.spawn(`docker run --rm --user 12345:12345 ${args}`).finish()).toMatchObject(refusal);
+          await start(args);
+          await engine.run(s3(appKey, object, "-X PUT -d hello"));
+          await remove();
+          expect(await engine.spawn(`docker run --rm --user 12345:12345 ${args}`).finish()).toMatchObject(refusal);
+          await engine.run("chown -R 12345:12345 roots");
+          await start(`--user 12345:12345 ${args}`);
+          expect(await engine.run(s3(appKey, object))).toBe("hello");
+          await expectCleanLog();
+        },
+      );
+
+      check("any user can use a new volume, and the health check follows the port", async () => {
+        await start(`--user 12345 ${withKey} --volume data:/var/lib/quorumfs quorumfs --port 6000`);
+        await engine.run(s3(appKey, object, "-X PUT -d hello"));
+        const healthcheck = "docker exec store /opt/quorumfs/deploy/docker/healthcheck.sh";
+        await engine.run(
+          `docker exec store sh -c 'kill -STOP $(grep -la "quorumfs-[d]atanode" /proc/[0-9]*/cmdline | cut -d / -f 3)'`,
+        );
+        expect(await engine.run(`while ${healthcheck}; do sleep 1; done`)).toContain('"waiting"');
+      });
+
+      check(
+        "--disks takes new disks of root's, one of them at the image's path, and a new container finds the data",
+        async () => {
+          await engine.run(
+            "for disk in a b c; do mkdir /run/$disk; mount -t tmpfs -o size=2g,mode=755 tmpfs /run/$disk; done",
+          );
+          const args = `${withKey} -v /run/a:/data -v /run/b:/mnt/b -v /run/c:/mnt/c quorumfs --disks /data,/mnt/b,/mnt/c`;
+          await start(args);
+          await engine.run(s3(appKey, object, "-X PUT -d hello"));
+          await remove();
+          await start(args);
+          expect(await engine.run(s3(appKey, object))).toBe("hello");
+          await expectCleanLog();
+        },
+      );
+
+      check("at a memory limit of 256 MiB, four parallel uploads of 16 MiB kill no process", async () => {
+        await start(`--memory 256m --memory-swap 256m ${withKey} quorumfs`);
+        await engine.run("head -c 16M /dev/urandom > large");
+        await Promise.all([1, 2, 3, 4].map((number) => engine.run(s3(appKey, `${object}${number}`, "-T large"))));
+        await engine.run(`${s3(appKey, `${object}4`)} | cmp - large`);
+        expect(await engine.run("docker logs store 2>&1")).not.toContain("process-exited");
+      });
+
+      const inside = block("docs/OPERATIONS.md", "compose.yaml exec");
+      step("docs/OPERATIONS.md", "compose.yaml up", "start with Compose, and run commands inside", async ({ text }) => {
+        const compose = engine.spawn(`cd ${repository}; ${text}`);
+        try {
+          await compose.said(/\| ready /);
+          await engine.healthy("quorumfs-quorumfs-1");
+          await engine.run(s3("quorumfs:change-me-please", "http://127.0.0.1:9000/uploads/a", "-X PUT -d hello"));
+          expect(await engine.run("curl -fsSk https://127.0.0.1:7080/")).toContain("QuorumFS");
+          expect(await engine.run(`cd ${repository}; ${inside.text}`)).toContain("quorumfs:7001");
+        } finally {
+          await compose.stop("SIGKILL");
+        }
+      });
+
+      const { text } = block("docs/OPERATIONS.md", "compose.cluster.yaml");
+      const title = "docs/OPERATIONS.md: three machines with Compose, of which one may fail; needs podman";
+      (isInstalled("podman") ? test : test.skip)(
+        title,
+        async () => {
+          await engine.run(
+            "ip address add 10.0.0.1/24 dev lan; (umask 077; docker run --rm quorumfs quorumfs secret > secret)",
+          );
+          for (const machine of [11, 12, 13]) {
+            // A machine is a network of its own, with its own entrance to the engine.
+            await engine.run(`
+          ip netns add m${machine}
+          ip link add m${machine} up master lan type veth peer eth0 netns m${machine}
+          printf '%s\\n' 'link set lo up' 'link set eth0 up' 'address add 10.0.0.${machine}/24 dev eth0' | ip -n m${machine} -batch -
+          mkdir m${machine}; cp -p secret ${repository}deploy/docker/compose.cluster.yaml m${machine}; cd m${machine}
+          export DOCKER_HOST=unix:///run/m${machine}.sock COMPOSE_PROJECT_NAME=m${machine}
+          nsenter --net=/run/netns/m${machine} podman system service --time=0 $DOCKER_HOST &> /dev/null < /dev/null &
+          until [ -S /run/m${machine}.sock ]; do sleep 0.2; done
+          ${text}`);
+          }
+          for (const machine of [11, 12, 13]) {
+            // With the host's network, podman runs the check in that of its caller.
+            const healthcheck = `nsenter --net=/run/netns/m${machine} podman healthcheck run m${machine}-quorumfs-1`;
+            await engine.run(
+              `until ${healthcheck}; do [ $SECONDS -lt 480 ] || { docker logs m${machine}-quorumfs-1; exit 1; }; sleep 2; done`,
+            );
+          }
+          const on = (machine: number, script: string) =>
+            engine.run(
+              `docker exec m${machine}-quorumfs-1 sh -ec 'quorumfs login -q 10.0.0.${machine} --secret-file /run/secrets/secret; ${script}'`,
+            );
+          await on(11, "echo hello | quorumfs put - files/a");
+          await engine.run("docker stop --time 0 m11-quorumfs-1");
+          expect(await on(12, "quorumfs cat files/a")).toContain("hello");
+        },
+        timeoutMs,
+      );
+    },
+    { prepare },
+  );
 }

@@ -1,0 +1,29 @@
+#!/bin/sh
+# install.sh ROOT: a step of the image's build. It finishes /opt/quorumfs, and moves it to ROOT, with links to the commands.
+set -eu
+root=$1
+cd /opt/quorumfs
+
+# LMDB comes with a binary for each of several versions of Node.js, and with one that suits all.
+for folder in node_modules/@lmdb/*; do
+  best=node.abi$(node -p process.versions.modules).glibc.node
+  [ ! -e "$folder/$best" ] || find "$folder" -name '*.node' ! -name "$best" -delete
+done
+
+mkdir -p "$root/opt/bin" "$root/usr/bin" "$root/usr/local/bin"
+node -p 'Object.entries(require("./package.json").bin).join("\n")' | while IFS=, read -r command script; do
+  chmod 755 "$script"
+  ln -s "/opt/quorumfs/$script" "$root/usr/local/bin/$command"
+  case $command in quorumfs-catalog | quorumfs-local | quorumfs-workload) continue ;; esac
+  mkdir -p "bytecode/$command"
+  NODE_OPTIONS=--require=/opt/quorumfs/deploy/docker/bytecode.cjs "$script" --version
+done
+
+# At the paths that they have in MinIO's images.
+for script in deploy/docker/bin/*; do ln -s "/opt/quorumfs/$script" "$root/usr/bin/"; done
+ln -s /usr/bin/minio "$root/opt/bin/minio"
+
+chmod -R a+rX,go-w . "$root"
+# The bundles have some files in common.
+hardlink --quiet --ignore-time packages
+mv /opt/quorumfs "$root/opt/"
