@@ -1,6 +1,6 @@
 /** The image and its volumes, in namespaces as a container engine makes them. It needs Linux and root. */
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
@@ -95,6 +95,8 @@ testAsRoot.each([
 testAsRoot("a container stops if it may not write to the only volume that is mounted", async () => {
   const volume = newVolume(scratch, imagePaths.minio, "of-root");
   chmodSync(volume, 0o755);
+  // The entrypoint would give an empty one to the user.
+  writeFileSync(join(volume, "notes"), "");
   await using container = run("ours", { [imagePaths.minio]: volume });
   expect(await container.ended).toBe(2);
   expect(container.output).toContain("user 1000 may not write to /data");
