@@ -49,13 +49,15 @@ async function withS3<Result>(number: number, password: string, use: (s3: S3) =>
   return use(s3).finally(() => s3.destroy());
 }
 
-/** What a new machine with this password is told. */
-function askForSecret(number: number, password: string) {
+/** Why a new machine with this password is refused. It asks again while a busy peer gives no verdict. */
+async function refusalOf(number: number, password: string): Promise<string> {
   const root = { accessKey: "minioadmin", secretKey: new Secret(password), isEnabled: true, isDefault: false };
-  return new SecretExchange(root, { config: undefined, directory: undefined, log: silentLog }).ask({
-    host: hostOf(number),
-    port,
-  });
+  const exchange = new SecretExchange(root, { config: undefined, directory: undefined, log: silentLog });
+  for (;;) {
+    const answer = await exchange.ask({ host: hostOf(number), port });
+    if (!("failure" in answer)) throw new Error("it was given the secret");
+    if (!/^(does not answer|cannot check)/.test(answer.failure)) return answer.failure;
+  }
 }
 
 beforeAll(async () => {
@@ -85,9 +87,9 @@ test("a new password on one machine splits nothing, and the old one no longer ge
   const condition = () => read().then(Boolean, () => false);
   await waitUntil({ what: "the new password works", condition, timeoutMs: 120_000, clock: systemClock() });
   expect(await read()).toBe("Bring milk.");
-  expect(await askForSecret(2, first)).toHaveProperty("failure", expect.stringContaining("has another MINIO_ROOT"));
+  expect(await refusalOf(2, first)).toContain("has another MINIO_ROOT");
   // This machine still has the old password in its settings.
-  expect(await askForSecret(3, first)).toHaveProperty("failure", expect.stringContaining("password replaced"));
+  expect(await refusalOf(3, first)).toContain("password replaced");
 });
 
 test("the first machine, once it has lost its volume, joins with the new password and founds nothing", async () => {
