@@ -34,11 +34,14 @@ async function tryToRebalance(
 ): Promise<string | undefined> {
   const status = await cluster.status({ signal });
   const { shares } = await cluster.layout.show({ signal });
-  const ownNodes = status.nodes.filter(
-    (node) => runsOnMachine(config.self, node) && node.role === "active" && node.state === "up",
-  );
-  if (ownNodes.every(({ id }) => shares.some(({ node, partitions }) => node === id && partitions > 0)))
-    return undefined;
+  const activeNodes = status.nodes.filter((node) => runsOnMachine(config.self, node) && node.role === "active");
+  const hasShare = (id: number) => shares.some(({ node, partitions }) => node === id && partitions > 0);
+  const ownNodes = activeNodes.filter(({ state }) => state === "up");
+  // A new leader has not heard from them yet. One dead disk among several is no reason to wait.
+  const isSilent = ({ state }: (typeof activeNodes)[number]) => state === "suspect" || ownNodes.length === 0;
+  const silentNode = activeNodes.find((node) => !hasShare(node.id) && isSilent(node));
+  if (silentNode) return `DataNode ${silentNode.id} is not up`;
+  if (ownNodes.every(({ id }) => hasShare(id))) return undefined;
   if (status.change) return "files are being moved";
   // Undefined keeps the number of copies, which is only ever raised here.
   const replicas = status.replicas < config.replicas ? config.replicas : undefined;
