@@ -55,16 +55,6 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     const response = await control.ask(AdminServiceService.getBucket, { name }, toCallOptions(options));
     return toBucketInfo(required(response.bucket, "bucket"), response.replicas);
   };
-  const setSettings: Buckets["setSettings"] = async (name, change, options = {}) => {
-    const { ifRevision, actsFor } = options;
-    const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
-    const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor };
-    const call = { title: `bucket set ${name}`, ...toCallOptions(options) };
-    const { settings } = await control
-      .commandWithId(AdminServiceService.setBucketSettings, request, call)
-      .catch((thrown: unknown) => rethrowWithUpgradeHint(control, QuorumError.from(thrown), options));
-    return toBucketSettingsInfo(required(settings, "settings"));
-  };
   return {
     info,
     async create(name, options = {}) {
@@ -132,16 +122,15 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     },
     async setSettings(name, change, options = {}) {
       checkBucketName(name);
-      if (!change.leadingSlash) return setSettings(name, change, options);
-      const check = () => requireNoLeadingSlash(deps.files, name, options);
-      await check();
-      const changed = await setSettings(name, change, options);
-      // DataNodes refuse such paths from now on, but one may have been written since the first check.
-      await check().catch(async (thrown: unknown) => {
-        await setSettings(name, { leadingSlash: null }, { ...options, ifRevision: changed.revision });
-        throw thrown;
-      });
-      return changed;
+      if (change.leadingSlash) await requireNoLeadingSlash(deps.files, name, options);
+      const { ifRevision, actsFor } = options;
+      const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
+      const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor };
+      const call = { title: `bucket set ${name}`, ...toCallOptions(options) };
+      const { settings } = await control
+        .commandWithId(AdminServiceService.setBucketSettings, request, call)
+        .catch((thrown: unknown) => rethrowWithUpgradeHint(control, QuorumError.from(thrown), options));
+      return toBucketSettingsInfo(required(settings, "settings"));
     },
     ...monitoringOf(control),
     infoFromDataNodes: (name, options = {}) => infoFromDataNodes(deps, checkBucketName(name), options),

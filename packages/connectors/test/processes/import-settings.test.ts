@@ -272,3 +272,11 @@ describe("from another S3 store", () => {
     await expect(fromStore().prepare(["mixed"])).rejects.toThrow("would open the files that it has");
   });
 });
+
+// Last, since an import of accounts looks into every bucket.
+test("a bucket can begin to drop leading slashes in the same change that denies to list it", async () => {
+  await fs.buckets.create("unlisted");
+  const policy = policyOf({ Effect: "Deny", Principal: "*", Action: "s3:List*", Resource: "arn:aws:s3:::unlisted" });
+  await fs.buckets.setSettings("unlisted", { ...ofMinio, policy });
+  expect(await settingsOf("unlisted")).toEqual({ ...ofMinio, policy });
+});

@@ -8,6 +8,8 @@ export interface Address {
   readonly bucket: string | undefined;
   /** Undefined for a bucket-level request. */
   readonly key: string | undefined;
+  /** The client has sent the key with a leading slash, which its bucket drops. */
+  readonly hadLeadingSlash?: boolean;
   /** Whether the bucket is in the host name instead of the path. */
   readonly isBucketInHost: boolean;
 }

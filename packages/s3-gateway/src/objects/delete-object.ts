@@ -6,12 +6,14 @@ import type { Call, RepeatableMutation } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { statForChange, retryOnConflict } from "./change-attributes.js";
 import { preconditionFailed } from "./conditions.js";
+import { requireNoSlashedPath } from "./leading-slash.js";
 import { bypassesGovernance } from "./object-lock.js";
 import { resolveVersion, versionHeaders } from "./object-version.js";
 import { checkWriteConditions, type DeleteConditions, runConditional, type WriteOptions } from "./write-condition.js";
 
 export async function deleteObject(call: Call): Promise<Answer> {
   await call.bucketInfo();
+  if (call.address.hadLeadingSlash) await requireNoSlashedPath(call);
   const removed = await removeObject(call, {
     key: call.key,
     versionId: call.parameter("versionId"),

@@ -9,7 +9,7 @@ import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import type { Call, RepeatableMutation } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { removeObject } from "./delete-object.js";
-import { storedKey } from "./leading-slash.js";
+import { requireNoSlashedPath, storedKey } from "./leading-slash.js";
 
 const objectsMax = 1000;
 const knownElements = ["Key", "VersionId", "ETag", "Size", "LastModifiedTime"];
@@ -24,6 +24,7 @@ export async function deleteObjects(call: Call): Promise<Answer> {
   if (objects.length === 0 || objects.length > objectsMax) throw malformed();
   const isQuiet = request.text("Quiet")?.trim() === "true";
   const paths = await Promise.all(objects.map((one) => storedKey(call.context, call.bucket, one.text("Key") ?? "")));
+  if (objects.some((one, index) => (one.text("Key") ?? "") !== paths[index])) await requireNoSlashedPath(call);
   // Versions of one key are deleted one at a time. Clients list them newest first, so go in reverse order: then no
   // older version briefly becomes current. Across keys, the cluster client limits concurrency itself.
   const queueByKey = new KeyedQueue();

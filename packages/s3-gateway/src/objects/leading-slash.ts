@@ -5,7 +5,8 @@
 import { isSlashDropped } from "@quorumfs/core";
 import type { Address } from "../http/address.js";
 import { decodePercent, type RequestHead } from "../http/request-head.js";
-import type { GatewayContext } from "../operations/call.js";
+import type { Call, GatewayContext } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
 
 type Buckets = Pick<GatewayContext, "buckets" | "settings">;
 
@@ -38,5 +39,25 @@ export async function withStoredKeys(context: Buckets, { address, headers }: Tar
     bucket &&
     encoded &&
     `${bucket}/${await storedKey(context, decodePercent(bucket), encoded.replaceAll(/%2f/gi, "/"))}`;
-  return { address: { ...address, key }, headers: source ? { ...headers, [sourceHeader]: source + version } : headers };
+  return {
+    address: { ...address, key, hadLeadingSlash: key !== address.key },
+    headers: source ? { ...headers, [sourceHeader]: source + version } : headers,
+  };
+}
+
+/**
+ * Call it before a delete whose key has lost its slash. A client that has listed a real `/a` must not remove `a`. Such
+ * a path may be older than the setting, or come from a DataNode of release 0.3.0.
+ *
+ * @throws S3Error `InvalidRequest`
+ */
+export async function requireNoSlashedPath({ fs, bucket, signal }: Call): Promise<void> {
+  for await (const { path } of fs.versions(bucket, { prefix: "/", signal })) {
+    if (!isSlashDropped(path)) continue;
+    const advice = `Leave the slash out, or run: quorumfs bucket set ${bucket} --leading-slash keep`;
+    throw new S3Error(
+      "InvalidRequest",
+      `The bucket drops leading slashes, but has keys that begin with one. ${advice}`,
+    );
+  }
 }

@@ -7,6 +7,7 @@ import type { Call } from "../operations/call.js";
 import { inParallel } from "../operations/in-parallel.js";
 import { S3Error } from "../s3-error.js";
 import { removeObject } from "./delete-object.js";
+import { requireNoSlashedPath } from "./leading-slash.js";
 
 const deletesAtOnce = 64;
 const conditionHeaders = ["if-match", "x-amz-if-match-size", "x-amz-if-match-last-modified-time"];
@@ -31,6 +32,7 @@ export async function purgeTree(call: Call): Promise<Answer> {
   if (isVersioned && (await call.context.buckets.latest(call.bucket))?.objectLock) {
     throw new S3Error("InvalidRequest", "A bucket with Object Lock allows no forced delete. Delete single versions.");
   }
+  if (call.address.hadLeadingSlash) await requireNoSlashedPath(call);
   call.allowSilence();
   const requireRight = ({ key, versionId }: Doomed): Promise<void> =>
     call.access.require(onVersionId({ action: "s3:DeleteObject", bucket: call.bucket, path: key }, versionId));

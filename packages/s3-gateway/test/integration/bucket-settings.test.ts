@@ -7,8 +7,11 @@ import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
 import { AccessKeys, noop, publicAccessBlock, silentLog } from "@quorumfs/core";
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
+import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { startCluster } from "@quorumfs/local-cluster";
+import { AdminServiceService } from "../../../proto/src/index.js";
+import { changing } from "../support/changed-requests.js";
 import { send } from "../support/sdk-model.js";
 
 const rules = { admin: ["all:*"], guest: ["all:files"], writer: ["write:*"], creator: ["admin:*"] };
@@ -403,6 +406,32 @@ test("a full bucket confirms a repeated write that took effect, and refuses one 
 
   for (const run of refused) await expect(run()).rejects.toThrow("has reached its quota");
   for (const [index, run] of applied.entries()) expect((await run()).file).toEqual(files[index]);
+});
+
+test("a delete of a real path with a leading slash never removes the path without it", async () => {
+  const Bucket = await newBucket();
+  await fs.put(`${Bucket}//secret`, "slashed");
+  // The SDK would refuse this setting now.
+  const address = cluster.endpoints[0];
+  const channel = grpcNetwork({ log: silentLog }).connect({ address, purpose: "files", identity: new Map() });
+  const request = { name: Bucket, documents: JSON.stringify({ leadingSlash: "drop" }) };
+  await channel.unary(AdminServiceService.setBucketSettings, request, {}).finally(() => channel.close());
+  const read = async () => (await gateway.s3("GetObject", { Bucket, Key: "/secret" })).Body.transformToString();
+  await cluster.waitUntil("the gateway drops slashes", async () => (await read()) === "secret");
+
+  const { admin } = (await startGateway()).clients;
+  const forcing = changing(admin, ({ headers }) => (headers["x-minio-force-delete"] = "true"));
+  const deletes = [
+    () => gateway.s3("DeleteObject", { Bucket, Key: "/secret" }),
+    () => gateway.s3("DeleteObjects", { Bucket, Delete: { Objects: [{ Key: "/secret" }] } }),
+    () => send(forcing, "DeleteObject", { Bucket, Key: "/secret" }),
+  ];
+  for (const run of deletes) await expect(run()).rejects.toMatchObject({ name: "InvalidRequest" });
+  expect(await read()).toBe("secret");
+
+  await fs.delete(`${Bucket}//secret`);
+  await deletes[0]();
+  await expect(read()).rejects.toMatchObject({ name: "NoSuchKey" });
 });
 
 async function removeBucket(bucket) {

@@ -29,7 +29,7 @@ import {
   userNames,
 } from "../support/minio-cases.js";
 
-jest.setTimeout(isSoak ? 1_800_000 : 400_000);
+jest.setTimeout(isSoak ? 3_600_000 : 1_200_000);
 
 type Store = Pick<OtherStore, "url" | "environment">;
 

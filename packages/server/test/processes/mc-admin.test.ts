@@ -2,7 +2,7 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
-import { createServer } from "node:http";
+import { createServer, request as httpRequest } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -203,6 +203,40 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
       ...Array(3).fill("success"),
       ...Array(4).fill("AccessDenied"),
     ]);
+  });
+
+  test("a proxy that is not trusted does not lend its allowed address to the calls of its clients", async () => {
+    const claims = { inside: "127.0.0.9", outside: "192.0.2.7" };
+    const proxies = Object.values(claims).map((client) =>
+      createServer((request, response) => {
+        const { method, url: path } = request;
+        const headers = { ...request.headers, "x-forwarded-for": client };
+        const forwarded = httpRequest({ host, port: ports.second, method, path, headers }, (answer) =>
+          answer.pipe(response.writeHead(answer.statusCode, answer.headers)),
+        );
+        request.pipe(forwarded.on("error", () => response.destroy()));
+      }),
+    );
+    try {
+      await Promise.all(proxies.map((proxy) => once(proxy.listen(0, host), "listening")));
+      const Condition = { IpAddress: { "aws:SourceIp": "127.0.0.0/8" } };
+      const Statement = [{ Effect: "Allow", Action: ["admin:GetUser"], Condition }];
+      const calls = [ports.second, ...proxies.map((proxy) => proxy.address().port)].map(
+        (port) => `MC_HOST_user=http://local:local-secret@${host}:${port} mc admin user info user neighbor`,
+      );
+      const steps = await run(`echo '${JSON.stringify({ Version: "2012-10-17", Statement })}' > local.json
+        mc admin policy create store local local.json
+        mc admin user add store local local-secret
+        mc admin user add store neighbor neighbor-secret
+        mc admin policy attach store local --user local
+        ${calls.join("\n")}`);
+      expect(steps.map(({ output }) => output[0].error?.cause.error.Code ?? output[0].status)).toEqual([
+        ...Array(6).fill("success"),
+        "AccessDenied",
+      ]);
+    } finally {
+      for (const proxy of proxies) proxy.close();
+    }
   });
 
   test("a bucket's policy can have MinIO's element ID", async () => {
