@@ -3,7 +3,6 @@ import { execFile } from "node:child_process";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isSoak } from "./test-suite.mjs";
 
 /** The package that has each program. */
 const debian = {
@@ -36,12 +35,13 @@ const debianContainers = {
   netavark: "netavark",
   podman: "podman",
   runc: "runc",
-  ...(isSoak && {
-    conntrack: "conntrack",
-    containerd: "containerd",
-    dnsmasq: "dnsmasq-base",
-    "host-local": "containernetworking-plugins",
-  }),
+};
+/** For a Kubernetes node, which only the soak suite starts. */
+const debianKubernetes = {
+  conntrack: "conntrack",
+  containerd: "containerd",
+  dnsmasq: "dnsmasq-base",
+  "host-local": "containernetworking-plugins",
 };
 const condaForge = {
   actionlint: "actionlint",
@@ -57,7 +57,6 @@ const condaForge = {
   s5cmd: "s5cmd",
   traefik: "traefik",
   weed: "seaweedfs",
-  ...(isSoak && { kubectl: "kubernetes-client" }),
 };
 
 const modules = fileURLToPath(new URL("../node_modules", import.meta.url));
@@ -70,14 +69,16 @@ const engineHomes = ["/usr/lib/podman", "/usr/libexec/podman", "/usr/lib/cni"];
 export const debianRoot = join(modules, ".cache/programs/debian.tar");
 
 /** Installs what it can, and reports what is still missing. It never fails. */
-export async function installTestPrograms() {
+export async function installTestPrograms({ isSoak = false } = {}) {
+  const containers = { ...debianContainers, ...(isSoak && debianKubernetes) };
+  const fromConda = { ...condaForge, ...(isSoak && { kubectl: "kubernetes-client" }) };
   const fromDebian = async () => {
     await installFromDebian(debian);
-    await installFromDebian(debianContainers);
+    await installFromDebian(containers);
     await makeDebianRoot();
   };
-  await Promise.all([fromDebian(), installFromCondaForge()]);
-  const left = [debian, debianContainers, condaForge].flatMap(missing).map(([program]) => program);
+  await Promise.all([fromDebian(), installFromCondaForge(fromConda)]);
+  const left = [debian, containers, fromConda].flatMap(missing).map(([program]) => program);
   if (left.length > 0) console.error(`SKIPPING the tests that need ${left.join(", ")}: install these to run them`);
 }
 
@@ -129,9 +130,9 @@ async function makeDebianRoot() {
  * Each package gets a folder of its own. Only its program is linked to where npm's scripts find it. `node@22` is the
  * program `node` under another name.
  */
-async function installFromCondaForge() {
+async function installFromCondaForge(packageOf) {
   if (!isInstalled("micromamba")) return;
-  for (const [program, name] of missing(condaForge)) {
+  for (const [program, name] of missing(packageOf)) {
     console.error(`installing ${name} ...`);
     const prefix = join(modules, ".cache/programs", program.replace("@", "-"));
     if (!(await succeeds("micromamba", ["create", "--yes", "--prefix", prefix, "-c", "conda-forge", name]))) continue;

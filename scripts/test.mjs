@@ -92,7 +92,7 @@ const total = { passed: 0, failures: [] };
 try {
   const background = performAll(chosen.filter((name) => steps[name].background));
   const foreground = chosen.filter((name) => !steps[name].background);
-  if (values.suite !== "short" && foreground.length > 0) await installTestPrograms();
+  if (values.suite !== "short" && foreground.length > 0) await installTestPrograms({ isSoak: values.suite === "soak" });
   await Promise.all([background, performAll(foreground)]);
 } finally {
   rmSync(temporary, { recursive: true, force: true });
