@@ -25,7 +25,7 @@ if [ $$ != 1 ]; then
   fi
   [ -z "$hierarchies" ] || flags+=(--cgroup)
   # A group can be removed only when its last process has gone.
-  clean() { for _ in {1..50}; do find "$1" -depth -type d -delete 2> /dev/null && return; sleep 0.1; done; }
+  clean() { for _ in {1..50}; do find "$1" -depth -type d -delete 2> /dev/null && return 0; sleep 0.1; done; }
   trap 'for group in "${groups[@]}"; do clean "$group"; done' EXIT
   join=$(for group in "${groups[@]}"; do echo "echo \$\$ > $group/cgroup.procs"; done)
   HAS_UNIFIED=$(ls /sys/fs/cgroup | grep -cx unified || true) \
