@@ -48,6 +48,13 @@ const allowedToNodes: Decision = {
   isByBucket: false,
 };
 const notAllowedAtAll: Decision = { outcome: "not allowed" };
+/** Some things need no Allow, but only that nothing forbids them, so `not allowed` must not hide another refusal. */
+const strictness: Readonly<Record<Decision["outcome"], number>> = {
+  allowed: 0,
+  "not allowed": 1,
+  limited: 2,
+  denied: 3,
+};
 
 /** A call without a principal, which no guard has checked, is refused. */
 export function decideFor(principal: Principal | undefined, request: ActionRequest): Decision {
@@ -62,12 +69,12 @@ export function decideFor(principal: Principal | undefined, request: ActionReque
     case "anonymous": {
       const { surroundings = unknownSurroundings } = principal;
       const policy = request.bucket === undefined ? noPolicy : surroundings.bucketPolicy(request.bucket);
-      let decision = notAllowedAtAll;
+      let strictest: Decision | undefined;
       for (const origin of surroundings.origins) {
-        decision = decide({ identity: principal, request, origin, wallMs: surroundings.wallMs() }, policy);
-        if (decision.outcome !== "allowed") break;
+        const decision = decide({ identity: principal, request, origin, wallMs: surroundings.wallMs() }, policy);
+        if (!strictest || strictness[decision.outcome] > strictness[strictest.outcome]) strictest = decision;
       }
-      return decision;
+      return strictest ?? notAllowedAtAll;
     }
     case undefined:
       return notAllowedAtAll;

@@ -115,7 +115,8 @@ async function addUser(call: AdminCall): Promise<Outcome> {
   const name = existing?.name ?? freeName(call, accessKey);
   if (existing) await keys.set(SetAccessKeyRequest.fromPartial({ name, accessKey, secretKey }), by);
   else await keys.create(CreateAccessKeyRequest.fromPartial({ name, accessKey, secretKey, identity: {} }), by);
-  await keys.setEnabled({ name, enabled }, by);
+  // The caller was enabled when it called. If it is not any more, an operator has just disabled it.
+  if (!enabled || name !== call.caller.name) await keys.setEnabled({ name, enabled }, by);
   return {};
 }
 

@@ -4,13 +4,14 @@ import { join } from "node:path";
 import { expect, test } from "@jest/globals";
 import { type KeyPair, Semaphore, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
-import { AccessKey } from "@quorumfs/proto";
+import { AccessKey, AdministerRequest, CreateAccessKeyRequest } from "@quorumfs/proto";
 import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { AccessKeys } from "../../src/access/access-keys.js";
 import { GatewayKeys } from "../../src/access/gateway-keys.js";
 import { KeyStore } from "../../src/access/key-store.js";
 import { authorityFiles } from "../../src/authority/adapters/authority-files.js";
 import { createAuthority } from "../../src/authority/adapters/certificates.js";
+import { userTasks } from "../../src/minio/users.js";
 import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 function keysOn(disk: MemoryDisk): AccessKeys {
@@ -26,6 +27,17 @@ test("a crash before the administrator's login is written leaves no key with a l
   const pair = await keysOn(disk).createOperator(async (one) => void kept.push(one));
   expect(kept).toEqual([pair]);
   expect(keysOn(disk).list()).toMatchObject([{ name: "admin", pairs: [{ accessKey: pair?.accessKey }] }]);
+});
+
+test("a user that is disabled while it changes its password stays disabled", async () => {
+  const keys = keysOn(new MemoryDisk());
+  const name = "anna";
+  const user = { name, accessKey: name, secretKey: "first password", identity: {} };
+  await keys.create(CreateAccessKeyRequest.fromPartial(user), "an operator");
+  const request = AdministerRequest.fromPartial({ name, secretKey: "second password" });
+  const changing = userTasks["add-user"]({ keys, request, caller: { kind: "key", name, rules: [] }, by: name });
+  await Promise.all([changing, keys.setEnabled({ name, enabled: false }, "an operator")]);
+  expect(keys.get(name).key.enabled).toBe(false);
 });
 
 test("a partly written authority is ignored, but a complete one whose key is missing is an error", async () => {
