@@ -3,9 +3,18 @@
  * address, and S3 limits a link to a week, so the console can also serve a link itself. It then acts with the login in
  * the link, for the visitor's address, so the cluster decides as if that key had logged in from there.
  */
+import type { IncomingMessage } from "node:http";
 import type { Login } from "@quorumfs/client";
-import { invalidArgument, isLoopback, type Log, QuorumError, type Random } from "@quorumfs/core";
-import { isEncrypted, Query, Refusal } from "@quorumfs/service/http";
+import {
+  invalidArgument,
+  ipAddressIn,
+  isLocalAddress,
+  isLoopback,
+  type Log,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
+import { claimedAddressesIn, isEncrypted, Query, Refusal } from "@quorumfs/service/http";
 import type { ShareView } from "../api/index.js";
 import { Connection } from "../connection.js";
 import { type SealedLink, sealLink, unsealLink } from "../files/sealed-link.js";
@@ -91,28 +100,39 @@ export function linkRoutes(options: LinkRoutesOptions): Routes {
   };
 }
 
-/** A policy can forbid links by `s3:authType`, which the console's requests do not have. */
+/** A policy can restrict links by `s3:authType` and by headers, which the console's own requests do not have. */
 async function requireAllowed(link: SealedLink, { request, signal }: RequestContext, own: Connection): Promise<void> {
   const question = {
     who: link.key,
     action: link.method === "GET" ? "s3:GetObject" : "s3:PutObject",
     resource: `${link.bucket}/${link.path}`,
-    context: {
-      "s3:authType": "REST-QUERY-STRING",
-      "aws:SourceIp": (request.socket.remoteAddress ?? "").replace(/^::ffff:|%.*$/g, ""),
-      "aws:SecureTransport": String(isEncrypted(request)),
-    },
   };
   const release = own.acquire();
   try {
-    if ((await (await own.client()).access.check(question, { signal })).allowed) return;
+    const { access } = await own.client();
+    for (const context of conditionsOf(request)) {
+      if (!(await access.check({ ...question, context }, { signal })).allowed) throw withdrawn();
+    }
   } catch (thrown) {
     // The key has been deleted.
-    if (QuorumError.from(thrown).code !== "not_found") throw thrown;
+    throw QuorumError.from(thrown).code === "not_found" ? withdrawn() : thrown;
   } finally {
     release();
   }
-  throw withdrawn();
+}
+
+/** The condition keys for each address that must be allowed. As in a gateway, a local proxy's clients count too. */
+function conditionsOf(request: IncomingMessage): readonly Record<string, string>[] {
+  const { referer, "user-agent": userAgent } = request.headers;
+  const peer = ipAddressIn(request.socket.remoteAddress ?? "") ?? "";
+  const addresses = new Set([peer, ...(isLocalAddress(peer) ? claimedAddressesIn(request.headers) : [])]);
+  return [...addresses].map((address) => ({
+    "s3:authType": "REST-QUERY-STRING",
+    "aws:SecureTransport": String(isEncrypted(request)),
+    ...(address && { "aws:SourceIp": address }),
+    ...(referer && { "aws:Referer": referer }),
+    ...(userAgent && { "aws:UserAgent": userAgent }),
+  }));
 }
 
 async function withLogin(

@@ -353,4 +353,37 @@ describe(`on a screen of ${screen.width} px`, () => {
       .click({ modifiers: ["Shift"] });
     await see("4 selected");
   });
+
+  test("says that a folder of more than 100,000 files is listed in part, and advises nothing that deletes more", async () => {
+    await client.put("files/huge/inner/a", "");
+    // Writing this many files would take minutes, so the pages of an endless folder are made from one real entry.
+    const real = await (await fetch(`${cluster.consoleUrl}/api/files?bucket=files&prefix=huge/inner/`)).json();
+    const pathOf = (index: number): string => `huge/inner/${String(index).padStart(6, "0")}`;
+    await page.route(
+      ({ pathname, searchParams }) => pathname === "/api/files" && searchParams.get("prefix") === "huge/inner/",
+      (route) => {
+        const after = Number(new URL(route.request().url()).searchParams.get("after")?.slice(-6));
+        const entries = Array.from({ length: 1000 }, (_, at) => ({ ...real.entries[0], path: pathOf(after + at + 1) }));
+        return route.fulfill({ json: { ...real, entries, nextAfter: pathOf(after + 1000) } });
+      },
+    );
+    const dialog = page.getByRole("dialog");
+    const slowly = { timeout: 120_000 };
+    await open("huge/inner/");
+    await keys("/", "Enter", "Control+a");
+    await page.getByText("100,000 selected").waitFor(slowly);
+    await see("This folder is listed only in part: the console shows its first 100,000 items.");
+    await keys("Delete");
+    await dialog.getByText("This deletes 100,000 files").waitFor(slowly);
+    await dialog.getByText("Whatever is not listed stays.").waitFor();
+    await press("Cancel", dialog);
+
+    await page.goto(`${cluster.consoleUrl}/#/files/files/huge/?deleted`);
+    await see(/^1 item/);
+    await keys("/", "Enter", "Delete");
+    const advice = dialog.getByText("For more than 100,000 versions");
+    expect(await advice.innerText(slowly)).toContain("a lifecycle rule with --expire-deleted");
+    await press("Cancel", dialog);
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+  });
 });

@@ -370,6 +370,17 @@ test("nobody gains rights through service accounts or groups", async () => {
   await until("both may upload again", async () => (await uploads()) === "200,200");
 });
 
+test("a Deny on the browser's address also holds for what a user does for itself", async () => {
+  const Condition = { IpAddress: { "aws:SourceIp": elsewhere } };
+  const policy = policyOf({ Effect: "Deny", Action: ["admin:CreateServiceAccount", "admin:CreateUser"], Condition });
+  await operator("PUT /api/access/policy", { name: "not-elsewhere", policy });
+  const fred = await newUser("fred", { policies: ["not-elsewhere"] });
+  const create = async (from?: string) => (await fred("POST /api/account/keys", { label: "job" }, from)).status;
+  expect([await create(elsewhere), await create()]).toEqual([403, 201]);
+  const change = { current: "fred's password", password: "another one" };
+  expect((await fred("POST /api/account/password", change, elsewhere)).status).toBe(403);
+});
+
 test("a version goes only with the right to purge, without a hold, and with bypass if it is retained", async () => {
   await cluster.admin.buckets.create("vault", { versioning: "enabled" });
   await cluster.admin.buckets.setSettings("vault", {
@@ -459,10 +470,27 @@ test("the console serves links of any lifetime, under its published port, and on
   expect((await share({ validMs }, "home&path=common")).status).toBe(403);
   expect((await share({ validMs, through: "gateway" })).status).toBe(400);
   expect((await share({ validMs, through: "console" }, "home&path=u7/a", await signedOn("u7"))).status).toBe(400);
-  await setPolicy({ StringEquals: { "s3:authType": "REST-QUERY-STRING" } });
+  const isLink = { StringEquals: { "s3:authType": "REST-QUERY-STRING" } };
+  await setPolicy(isLink);
   expect(await status(link)).toBe(403);
-  await setPolicy();
+  await setPolicy(
+    { ...isLink, NotIpAddress: { "aws:SourceIp": "127.0.0.0/8" } },
+    { StringLike: { "aws:Referer": "*.example/*" } },
+    { StringEquals: { "aws:UserAgent": "crawler" } },
+  );
   await until("the link works again", async () => (await status(link)) === 200);
+  const visitors = [
+    { "X-Forwarded-For": "127.0.0.3" },
+    { "X-Forwarded-For": "203.0.113.7" },
+    { Via: "a proxy that names nobody" },
+    { Referer: "https://forum.example/a" },
+    { "User-Agent": "crawler" },
+  ];
+  expect(await Promise.all(visitors.map((headers) => status(link, { headers })))).toEqual([200, 403, 403, 403, 403]);
+  await cluster.admin.keys.disable("librarian");
+  expect([await status(link), await status(upload, put)]).toEqual([403, 403]);
+  await cluster.admin.keys.enable("librarian");
+  await until("the key works again", async () => (await status(link)) === 200);
   await cluster.admin.keys.rotate("librarian", { graceMs: 0 });
   expect(await status(link)).toBe(403);
   await cluster.admin.keys.delete("librarian");

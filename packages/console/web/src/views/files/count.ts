@@ -24,7 +24,7 @@ interface Selection {
 
 /** In a view of the past, leaves out the files that have not changed since. */
 export async function countFiles(selection: Selection, abort: AbortSignal): Promise<Count> {
-  const { folder, entries, isOfVersions, command } = selection;
+  const { folder, entries, isOfVersions } = selection;
   const noun = isOfVersions ? "version" : "file";
   const isAffected = (entry: FileEntry): entry is ListedFile =>
     entry.kind === "file" && entry.past?.changedAtMs !== null;
@@ -40,8 +40,7 @@ export async function countFiles(selection: Selection, abort: AbortSignal): Prom
       const page: FilePage = await api.files({ ...query, after, afterVersion }, abort);
       files.push(...page.entries.filter(isAffected).filter(({ path }) => only?.has(path) ?? true));
       if (files.length > entriesMax) {
-        const flag = isOfVersions ? " --all-versions" : "";
-        throw new Error(`For more than ${formatCount(entriesMax)} ${noun}s, use quorumfs ${command}${flag}.`);
+        throw new Error(`For more than ${formatCount(entriesMax)} ${noun}s, use ${alternativeTo(selection)}.`);
       }
       isPartial ||= !only && page.isPartial;
       const last = page.entries.at(-1);
@@ -54,6 +53,12 @@ export async function countFiles(selection: Selection, abort: AbortSignal): Prom
   }
   for (const { kind, path } of entries) if (kind === "directory") await addFrom(path);
   return { files: isOfVersions ? inOrderOfPurging(files, folder) : files, noun, isPartial };
+}
+
+function alternativeTo({ folder, isOfVersions, command }: Selection): string {
+  if (!isOfVersions) return `quorumfs ${command}`;
+  // `--all-versions` would also delete the files that exist.
+  return folder.past === "deleted" ? "a lifecycle rule with --expire-deleted" : `quorumfs ${command} --all-versions`;
 }
 
 /**
