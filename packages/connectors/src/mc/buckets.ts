@@ -124,12 +124,12 @@ async function setVersioning({ connection }: Remote, status: "Enabled" | "Suspen
   await connection.call({ method: "PUT", query: { versioning: "" }, body });
 }
 
-async function removeAllVersions({ connection }: Remote): Promise<void> {
+async function removeAllVersions(remote: Remote): Promise<void> {
   for (let isTruncated = true; isTruncated;) {
-    const { document } = await connection.call({ method: "GET", query: { versions: "", "encoding-type": "url" } });
+    const document = await remote.listing("ListVersionsResult", { versions: "", "encoding-type": "url" });
     await forEach([...childrenOf(document, "Version"), ...childrenOf(document, "DeleteMarker")], async (version) => {
       const query = { versionId: textOf(version, "VersionId") };
-      await connection.call({ method: "DELETE", key: decodeKey(textOf(version, "Key")), query });
+      await remote.connection.call({ method: "DELETE", key: decodeKey(textOf(version, "Key")), query });
     });
     isTruncated = textOf(document, "IsTruncated") === "true";
   }

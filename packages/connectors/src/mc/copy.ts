@@ -13,7 +13,10 @@ interface Place {
   readonly isLocal: boolean;
   /** Its last part. */
   readonly name: string;
+  /** Ends with a slash, and begins with the address of each folder above it. */
+  readonly address: string;
   file(): Promise<Entry | undefined>;
+  /** Whether it exists as one; a slash at the operand's end is not enough. */
   isFolder(): Promise<boolean>;
   walk(): AsyncIterable<Entry>;
   nameOf(path: string): string;
@@ -28,8 +31,10 @@ export const copyCommands: readonly McCommand[] = [
     operands: "SOURCE... TARGET",
     flags: ["recursive", "attr"],
     async run(operands, mc) {
-      const target = await placeOf(operands.at(-1) ?? "", mc);
-      const isIntoFolder = mc.has("recursive") || (await target.isFolder());
+      const to = operands.at(-1) ?? "";
+      const target = await placeOf(to, mc);
+      // A key that may only write cannot list.
+      const isIntoFolder = mc.has("recursive") || to.endsWith("/") || (await target.isFolder().catch(unlessDenied));
       if (operands.length > 2 && !isIntoFolder) throw invalidArgument("for several sources, end the target with /");
       for (const operand of operands.slice(0, -1)) {
         const source = await sourceOf(operand, target, mc);
@@ -40,6 +45,7 @@ export const copyCommands: readonly McCommand[] = [
         else {
           // With a slash at its end, a folder stands for what is in it.
           const below = operand.endsWith("/") ? "" : `${source.name}/`;
+          if ((target.address + below).startsWith(source.address)) throw nested(to, operand);
           await forEach(source.walk(), (entry) => copy({ source, target, entry, to: below + entry.path }, mc));
         }
       }
@@ -53,16 +59,22 @@ export const copyCommands: readonly McCommand[] = [
       const target = await placeOf(to, mc);
       const source = await sourceOf(from, target, mc);
       if (!(await source.isFolder())) throw missing(from, "is no folder");
+      if (target.address.startsWith(source.address)) throw nested(to, from);
+      if (mc.has("remove") && source.address.startsWith(target.address)) throw nested(from, to);
+      // By the name in the target, since the key `a//b` becomes the file `a/b`.
       const extras = new Map<string, Entry>();
-      if (!target.isLocal || (await statLocal(to))) for await (const one of target.walk()) extras.set(one.path, one);
+      if (!target.isLocal || (await statLocal(to))) {
+        for await (const one of target.walk()) extras.set(target.nameOf(one.path), one);
+      }
       await forEach(source.walk(), async (entry) => {
-        const existing = extras.get(entry.path);
-        extras.delete(entry.path);
+        const existing = extras.get(target.nameOf(entry.path));
+        extras.delete(target.nameOf(entry.path));
         if (existing && existing.size === entry.size && existing.modifiedMs >= entry.modifiedMs) return;
         if (!existing || mc.has("overwrite")) return copy({ source, target, entry, to: entry.path }, mc);
         await print(`mc: \`${target.nameOf(entry.path)}\` is kept; --overwrite replaces it\n`, process.stderr);
       });
-      await forEach(mc.has("remove") ? extras.keys() : [], async (path) => {
+      await forEach(mc.has("remove") ? extras.values() : [], async ({ path, isBehindLink }) => {
+        if (isBehindLink) return;
         await target.remove(path);
         await mc.say(`Removed \`${target.nameOf(path)}\``, { target: target.nameOf(path) });
       });
@@ -95,12 +107,14 @@ async function copy(job: { source: Place; target: Place; entry: Entry; to: strin
 
 /** Between two local paths, one is probably an alias that was never set. */
 async function sourceOf(operand: string, target: Place, mc: Invocation): Promise<Place> {
-  const source = await placeOf(mc.find(operand) ? operand : resolve(operand), mc);
+  const source = await placeOf(operand && !mc.find(operand) ? resolve(operand) : operand, mc);
   if (source.isLocal && target.isLocal) throw invalidArgument("neither side has an alias; add one with `mc alias set`");
   return source;
 }
 
 async function placeOf(operand: string, mc: Invocation): Promise<Place> {
+  // A variable that a script has not set must not stand for the working directory.
+  if (operand === "") throw invalidArgument("a path cannot be empty");
   return mc.find(operand) ? remotePlace(await mc.remote(operand, "bucket")) : localPlace(operand);
 }
 
@@ -112,8 +126,9 @@ function localPlace(root: string): Place {
   return {
     isLocal: true,
     name: basename(root),
+    address: join(resolve(root), "/"),
     file: () => statLocal(root).then((found) => (found === "folder" ? undefined : found)),
-    isFolder: async () => root.endsWith("/") || (await statLocal(root)) === "folder",
+    isFolder: async () => (await statLocal(root)) === "folder",
     walk: () => walkLocal(root),
     nameOf,
     read: (path) => Promise.resolve({ content: readLocal(nameOf(path)), headers: {} }),
@@ -128,12 +143,12 @@ function remotePlace(remote: Remote): Place {
   return {
     isLocal: false,
     name: key.split("/").findLast(Boolean) ?? remote.bucket,
+    address: `${new URL(remote.alias.url).origin}/${remote.bucket}/${folder}`,
     async file() {
       const head = key === folder ? undefined : await objects.head(key);
       return head && { path: "", size: head.size, modifiedMs: 0 };
     },
-    // A key that may only write cannot list.
-    isFolder: () => remote.isFolder().catch((thrown: unknown) => unlessDenied(thrown)),
+    isFolder: async () => key === "" || (await objects.first(folder)) !== undefined,
     async *walk() {
       for await (const entry of remote.list(folder)) {
         if (!entry.path.endsWith("/")) yield { ...entry, path: entry.path.slice(folder.length) };
@@ -155,6 +170,10 @@ function remotePlace(remote: Remote): Place {
 function unlessDenied(thrown: unknown): false {
   if (QuorumError.from(thrown).code === "permission_denied") return false;
   throw thrown;
+}
+
+function nested(inner: string, outer: string): QuorumError {
+  return invalidArgument(`\`${inner}\` lies in \`${outer}\`; choose folders that do not overlap`);
 }
 
 function missing(operand: string, what = "does not exist"): QuorumError {

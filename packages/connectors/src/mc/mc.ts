@@ -42,8 +42,9 @@ export async function runMc(args: readonly string[], environment: Environment): 
 
 async function run(args: readonly string[], environment: Environment): Promise<void> {
   const { values, positionals } = parseArgs({ args: [...args], options: flags, strict: false });
-  if (values.version) return print(`mc of QuorumFS ${installedVersion()}\n`);
-  if (values.help || positionals.length === 0) return print(help());
+  if (positionals.length === 0) return print(values.version ? `mc of QuorumFS ${installedVersion()}\n` : help());
+  // A flag with one dash, such as `-with-lock`, is read letter by letter. Its `h` must not end in success.
+  if (args.includes("--help") || args.includes("-h")) return print(help());
   const [found] = commands.flatMap((command) =>
     command.names
       .map((name) => ({ command, name, words: name.split(" ") }))

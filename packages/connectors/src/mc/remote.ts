@@ -7,6 +7,7 @@ import {
   type S3ConnectionOptions,
   S3Refusal,
   type S3Request,
+  type S3Response,
   textOf,
 } from "../s3/adapters/s3-connection.js";
 import { S3Client, type S3Headers } from "../s3/s3-client.js";
@@ -119,8 +120,15 @@ export class Remote {
     return this.key.replace(/(?<=[^/])$/, "/");
   }
 
+  /** Any other answer, such as a console's page, must not pass for an empty list. @throws QuorumError */
+  async listing(root: string, query: S3Request["query"] = {}): Promise<S3Response["document"]> {
+    const { document } = await this.connection.call({ method: "GET", query });
+    if (document?.name === root) return document;
+    throw invalidArgument(`${this.alias.url} does not answer like S3; the alias needs the port of the API`);
+  }
+
   async buckets(): Promise<RemoteEntry[]> {
-    const { document } = await this.connection.call({ method: "GET" });
+    const document = await this.listing("ListAllMyBucketsResult");
     return childrenOf(childrenOf(document, "Buckets")[0], "Bucket").map((bucket) => {
       const modifiedMs = parseIsoTime(textOf(bucket, "CreationDate")) ?? 0;
       return { path: `${textOf(bucket, "Name")}/`, size: 0, modifiedMs, etag: "" };
@@ -131,7 +139,7 @@ export class Remote {
   async *list(prefix: string, delimiter = ""): AsyncGenerator<RemoteEntry> {
     for (let position = {}; ;) {
       const query = { "list-type": "2", "encoding-type": "url", prefix, delimiter, ...position };
-      const { document } = await this.connection.call({ method: "GET", query });
+      const document = await this.listing("ListBucketResult", query);
       for (const object of childrenOf(document, "Contents")) {
         yield {
           path: decodeKey(textOf(object, "Key")),

@@ -341,7 +341,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
     };
     const ourMc = `"${process.execPath}" "${clone}packages/cli/bin/quorumfs.js" mc`;
     const [minio, ours] = await Promise.all([stepsWith("minio", "command mc"), stepsWith("ours", ourMc)]);
-    expect(minio.flat().filter((line) => line.startsWith("failed"))).toHaveLength(11);
+    expect(minio.flat().filter((line) => line.startsWith("failed"))).toHaveLength(14);
     expect(ours).toEqual(minio);
   });
 

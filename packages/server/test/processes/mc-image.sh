@@ -30,6 +30,13 @@ mc rm -r --force s/web/whole
 echo changed > site/index.html
 rm site/css/*
 mc mirror --overwrite --remove site s/web
+mc mirror --remove s/web/missing/ out
+mc mirror --remove "" s/web
+mc cp -v large.bin s/web
+mkdir mirrored
+ln -s ../out mirrored/link
+mc mirror --remove s/web mirrored
+check cmp large.bin out/whole/large.bin
 mc anonymous set download s/web
 mc anonymous set upload s/web/inbox/
 check curl -fsS -w '%{content_type}\n' "$URL/web/index.html"

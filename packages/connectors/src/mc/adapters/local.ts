@@ -1,6 +1,6 @@
 /** This machine's side of `mc`: its files, its output, and its time. */
 import { createReadStream, createWriteStream } from "node:fs";
-import { mkdir, readdir, realpath, rename, rm, stat } from "node:fs/promises";
+import { lstat, mkdir, readdir, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { invalidArgument, noop } from "@quorumfs/core";
@@ -13,6 +13,8 @@ export interface Entry {
   readonly path: string;
   readonly size: number;
   readonly modifiedMs: number;
+  /** Whether a link to a directory leads to it, so that it really lies elsewhere. */
+  readonly isBehindLink?: boolean;
 }
 
 /** Resolves once the text is written. If the reader has left, as `grep -q` does, the command goes on. */
@@ -43,8 +45,9 @@ export async function* walkLocal(root: string, above: readonly string[] = []): A
   for (const name of (await readdir(root)).sort()) {
     const found = await statLocal(join(root, name));
     if (found === "folder") {
+      const link = (await lstat(join(root, name))).isSymbolicLink() && { isBehindLink: true };
       for await (const one of walkLocal(join(root, name), [...above, real]))
-        yield { ...one, path: `${name}/${one.path}` };
+        yield { ...one, ...link, path: `${name}/${one.path}` };
     } else if (found) yield { ...found, path: name };
   }
 }
@@ -55,6 +58,8 @@ export function readLocal(path: string): AsyncIterable<Uint8Array> {
 
 /** A download that fails leaves the file as it was. */
 export async function writeLocal(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+  // Renaming would put a file in the place of a pipe, or of a device such as /dev/null.
+  if ((await stat(path).catch(noop))?.isFile() === false) return pipeline(content, createWriteStream(path));
   const draft = `${path}.${process.pid}.part`;
   await makeDirectory(dirname(path));
   try {
