@@ -84,7 +84,9 @@ export class Server {
     this.#access = new ClusterAccess({ endpoints: endpointsOf(config), key: secret.key, directory });
     this.#health = new SharedCheck(() => this.#checkHealth(), options.clock);
     const drive = config.minio?.bucketDirectory;
-    this.#folders = drive === undefined ? undefined : new FolderBuckets(drive, options);
+    // With --data-dir on the drive itself, the directories there are the server's own.
+    this.#folders =
+      drive === undefined || drive === config.dataDirectory ? undefined : new FolderBuckets(drive, options);
   }
 
   /**

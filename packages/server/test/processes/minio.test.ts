@@ -1,6 +1,7 @@
 /** The image's entrypoint with what Compose files for MinIO give it, run as processes without a container. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -174,6 +175,23 @@ test("the health checks with mc pass, and what it lacks fails with nothing done"
   expect(await anonymous("GET", "site/a")).toBe(200);
 }, 60_000);
 
+test("mc mirror removes neither its source nor what it has copied, and nothing for a page that is no list", async () => {
+  await using page = createServer((_request, response) => response.end("<!doctype html><p>Log in"));
+  await once(page.listen(0, "127.0.0.1"), "listening");
+  const variables = {
+    MC_HOST_s: `http://${root.accessKey}:${root.secretKey}@127.0.0.1:${port + 181}`,
+    MC_HOST_page: `http://127.0.0.1:${(page.address() as AddressInfo).port}`,
+  };
+  const mc = (line: string) => inImage(`mc ${line}`, variables);
+  await send(new PutObjectCommand({ Bucket: "made", Key: "in//b", Body: "x" }));
+  await inImage("mkdir -p copy/in && echo old > copy/in/b && mkfifo pipe");
+  await mc("mirror --overwrite --remove s/made copy");
+  await expect(mc("mirror --remove page/made copy")).rejects.toThrow("does not answer like S3");
+  await expect(mc("mirror --remove s/made/in s/made")).rejects.toThrow("do not overlap");
+  const { stdout } = await mc("cp s/made/in//b pipe > /dev/null & timeout 60 cat pipe copy/in/b && test -p pipe");
+  expect(stdout).toBe("xx");
+}, 120_000);
+
 test(
   "a directory that is made after the start becomes a bucket, once",
   async () => {
@@ -181,12 +199,21 @@ test(
       (await send(new ListBucketsCommand({}))).Buckets.some(({ Name }) => Name === name);
     const until = (name: string) =>
       waitUntil({ what: name, condition: has(name), timeoutMs: startMs, clock: systemClock() });
-    await inImage("mkdir data/late && touch data/late/.gitkeep");
-    await until("late");
-    await send(new DeleteBucketCommand({ Bucket: "late" }));
+    await inImage("mkdir data/late && touch data/late/.gitkeep && mkdir data/plain");
+    for (const Bucket of ["late", "plain"]) {
+      await until(Bucket);
+      await send(new DeleteBucketCommand({ Bucket }));
+    }
     await inImage("mkdir data/later");
     await until("later");
     expect(await has("late")()).toBe(false);
+
+    await inImage("touch data/later/file");
+    const condition = async () =>
+      container.output().includes("data/later are not served") && !existsSync(`${directory}/data/plain`);
+    const what = "late files are named, and the deleted bucket's directory is gone";
+    await waitUntil({ what, condition, timeoutMs: startMs, clock: systemClock() });
+    await inImage("test -e data/late/.gitkeep && test -d data/made");
   },
   startMs,
 );

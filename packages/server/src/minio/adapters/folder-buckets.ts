@@ -1,5 +1,6 @@
 /** As in MinIO, a directory that is made in the drive becomes a bucket. Scripts do that with `mkdir -p /data/NAME`. */
 import { watch } from "node:fs";
+import { rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, type Log, noop, pause, QuorumError } from "@quorumfs/core";
@@ -15,15 +16,17 @@ export class FolderBuckets {
   readonly #drive: string;
   readonly #clock: Clock;
   readonly #log: Log;
-  /** Each directory counts once, so that a bucket which is deleted does not come back at the next scan. */
-  #seen: ReadonlySet<string>;
+  /** Whether each directory was empty. It counts once, so that a deleted bucket does not come back at the next scan. */
+  #seen: ReadonlyMap<string, boolean>;
 
   constructor(drive: string, { clock, log }: { readonly clock: Clock; readonly log: Log }) {
     this.#drive = drive;
     this.#clock = clock;
     this.#log = log;
     // The notices of the start have named those with files.
-    this.#seen = new Set(foldersIn(drive, systemFiles).flatMap(({ name, isEmpty }) => (isEmpty ? [] : name)));
+    this.#seen = new Map(
+      foldersIn(drive, systemFiles).flatMap(({ name, isEmpty }) => (isEmpty ? [] : [[name, false]])),
+    );
   }
 
   /** @throws QuorumError if a bucket cannot be created; the next scan tries again */
@@ -32,10 +35,21 @@ export class FolderBuckets {
     const added = folders.filter(({ name }) => !this.#seen.has(name));
     const buckets = added.flatMap(({ name, isEmpty }) => (isEmpty ? { name, policy: undefined } : []));
     if (buckets.length > 0) await createDefaultBuckets(cluster, buckets);
-    for (const { name, isEmpty } of added) {
-      if (!isEmpty) this.#log.warn("server.minio-setting", { reason: unservedNotice(join(this.#drive, name)) });
+    // `cp -r` makes a directory before its files.
+    for (const { name } of folders.filter(({ name, isEmpty }) => !isEmpty && this.#seen.get(name) !== false)) {
+      this.#log.warn("server.minio-setting", { reason: unservedNotice(join(this.#drive, name)) });
     }
-    this.#seen = new Set(folders.map(({ name }) => name));
+    const wereBuckets = folders.flatMap(({ name, isEmpty }) => (isEmpty && this.#seen.get(name) ? name : []));
+    this.#seen = new Map(folders.map(({ name, isEmpty }) => [name, isEmpty]));
+    if (wereBuckets.length > 0) await this.#removeDeleted(cluster, wereBuckets);
+  }
+
+  /** The directory would bring its bucket back at the next start. `rmdir` leaves one that has any file. */
+  async #removeDeleted(cluster: QuorumFs, names: readonly string[]): Promise<void> {
+    const buckets = await cluster.buckets.list().catch(noop);
+    if (!buckets) return;
+    const existing = new Set(buckets.map(({ name }) => name));
+    for (const name of names) if (!existing.has(name)) await rmdir(join(this.#drive, name)).catch(noop);
   }
 
   /** Runs until the signal is aborted. Never rejects. */
