@@ -11,6 +11,7 @@ const s3 = (key: string, url: string, flags = "") =>
 
 const appKey = "app:change-this-secret";
 const withKey = "-e QUORUMFS_ACCESS_KEY=app -e QUORUMFS_SECRET_KEY=change-this-secret -e QUORUMFS_BUCKETS=uploads";
+const withRoot = "-e MINIO_ROOT_USER=admin -e MINIO_ROOT_PASSWORD=change-me-please";
 const object = "https://127.0.0.1:9000/uploads/a";
 
 export function describeContainers(): void {
@@ -118,6 +119,22 @@ export function describeContainers(): void {
         await Promise.all([1, 2, 3, 4].map((number) => engine.run(s3(appKey, `${object}${number}`, "-T large"))));
         await engine.run(`${s3(appKey, `${object}4`)} | cmp - large`);
         expect(await engine.run("docker logs store 2>&1")).not.toContain("process-exited");
+      });
+
+      check("a set-up script uses mc and mkdir inside the server's container, as any user", async () => {
+        await start(`--user 12345 --read-only --tmpfs /tmp ${withRoot} --volume data:/data quorumfs server /data`);
+        const script = `
+          mc ready local
+          mc alias set own http://localhost:9000 admin change-me-please
+          mkdir -p /tmp/site/css /data/late; echo hello > /tmp/site/css/a.css
+          mc mb --ignore-existing own/web; mc cp -r /tmp/site/ own/web; mc anonymous set download own/web
+          mc admin user add own app app-secret; mc admin policy attach own readwrite --user app
+          timeout 120 sh -c 'until mc stat local/late; do sleep 1; done'`;
+        await engine.run("docker exec --interactive store sh -e", script);
+        expect(await engine.run("curl -fsS http://127.0.0.1:9000/web/css/a.css")).toBe("hello\n");
+        await engine.run(s3("app:app-secret", "http://127.0.0.1:9000/late/a", "-X PUT -d hello"));
+        expect(await engine.spawn("docker exec store mc admin heal own").finish()).toMatchObject({ code: 1 });
+        expect(await engine.run("docker logs store 2>&1")).toMatch(/^API: http:/m);
       });
 
       const inside = block("docs/OPERATIONS.md", "compose.yaml exec");
