@@ -87,7 +87,8 @@ export const noVolume: FaultKind = {
           .start(node)
           .catch(noop)
           .then(() => (hasStarted = true));
-        const hasJoined = async () => (await health.idsAt(address)).some((id) => !oldIds.includes(id));
+        const hasJoined = async () =>
+          (await health.nodes()).some((one) => one.address === address && !oldIds.includes(one.id));
         await health.until(`DataNode ${node} has joined with an empty store`, async () => hasStarted || hasJoined());
       },
       heal: async () => {
