@@ -83,6 +83,7 @@ async function run(config: NemesisConfig, signal: AbortSignal): Promise<void> {
     const result = await runNemesis({ config, version, command: commandOf(config), machine, signal, printLine });
     await writeReport(result, config);
     const { report } = result;
+    await writeReport(result, { reportDir: report.evidence, markdown: undefined });
     process.stdout.write(config.json ? `${JSON.stringify(report, undefined, 2)}\n` : `\n${reportAsTable(report)}`);
     if (report.violations.length > 0) {
       throw new QuorumError({
