@@ -76,14 +76,14 @@ export function checkVersions(old: OldCluster, clientNow: () => QuorumFs): void 
   test("versions continue from where they were", async () => {
     const client = clientNow();
     for (const { name, version } of old.files) {
-      await expect(client.put(name, "new", { ifVersion: version + 1 })).rejects.toMatchObject({
+      await expect(client.put(name, "new", { ifVersion: version + 1, timeoutMs: 60_000 })).rejects.toMatchObject({
         code: "precondition_failed",
         details: { currentVersion: version },
       });
-      const { file } = await client.put(name, "new", { ifVersion: version });
+      const { file } = await client.put(name, "new", { ifVersion: version, timeoutMs: 60_000 });
       expect(file.version).toBeGreaterThan(version);
     }
-    const { version } = (await client.put("files/deleted", "back")).file;
+    const { version } = (await client.put("files/deleted", "back", { timeoutMs: 60_000 })).file;
     expect(version).toBeGreaterThan(2);
   });
 }

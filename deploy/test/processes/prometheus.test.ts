@@ -79,7 +79,7 @@ describe("a real Prometheus scraping a real cluster", () => {
     });
     const endpoint = cluster.endpoints.join(",");
     workload = new Program(binary("workload"), [
-      ...["--endpoint", endpoint, "--duration", "1h", "--rate", "100", "--files", "50"],
+      ...["--endpoint", endpoint, "--duration", "1h", "--rate", "100", "--files", "50", "--timeout", "60s"],
       ...["--metrics-port", String(workloadPort)],
     ]);
     await storeLarge(endpoint);

@@ -15,8 +15,8 @@ if [ $$ != 1 ]; then
   for name in $hierarchies; do
     group=/sys/fs/cgroup/$name$(sed -nE "s/^[0-9]+:(name=)?$name:(.*)/\2/p" /proc/self/cgroup)/quorumfs-test-$$
     mkdir "$group" && groups+=("$group")
-    # A group has the weight of a single process, and three servers have twelve.
-    [ ! -e "$group/cpu.shares" ] || echo 12288 > "$group/cpu.shares"
+    # A group has the weight of a single process, and a server has four. More would starve the tests beside it.
+    [ ! -e "$group/cpu.shares" ] || echo 4096 > "$group/cpu.shares"
     [ "$name" != cpuset ] || for file in cpus mems; do cat "$group/../cpuset.$file" > "$group/cpuset.$file"; done
   done
   if [ -e /sys/fs/cgroup/unified/cgroup.procs ]; then
