@@ -11,9 +11,9 @@ export { rebuildDamagedStore, saveIdentityCopy } from "./rebuild/adapters/rebuil
 export { isStoreUseless } from "./cluster/identity.js";
 // The parts of a listing, which the test kit runs on more nodes than it can start.
 export { ClusterView } from "./cluster/cluster-view.js";
-export { Lister, type ListPage } from "./serve/listing/lister.js";
-export { RangeQuorum } from "./serve/listing/range-quorum.js";
-export { VersionHistory } from "./serve/versions/history.js";
+export { Lister, type ListPage } from "./content/listing/lister.js";
+export { RangeQuorum } from "./content/listing/range-quorum.js";
+export { VersionHistory } from "./content/files/history.js";
 export { RangeReader } from "./store/records/range-reader.js";
 export { recordKey } from "./store/records/record-key.js";
 export { encodeRecord } from "./store/records/record.js";

@@ -4,7 +4,7 @@ import { RecordRepair } from "../vote/coordinator/record-repair.js";
 import { dropDeletedBuckets } from "./gc/deleted-buckets.js";
 import { TombstoneCollector } from "./gc/tombstone-collector.js";
 import { type MaintenanceOptions, type Parts, partsOf } from "./parts.js";
-import { Quarantine } from "./quarantine/quarantine.js";
+import { Quarantine } from "./recovery/quarantine.js";
 import { pullChunksRoute } from "./rebalance/chunk-source.js";
 import { PartitionCleanup } from "./rebalance/leaving.js";
 import { Takeover } from "./rebalance/takeover.js";

@@ -17,10 +17,10 @@ import { Inspector } from "./explain/inspector.js";
 import { FileDispatcher, hasOtherWriter } from "./files/file-dispatcher.js";
 import { type FileRoutes, fileRoutes } from "./files/file-routes.js";
 import { LargeContent } from "./large-files/large-content.js";
-import { Lister } from "./listing/lister.js";
-import { RangeQuorum } from "./listing/range-quorum.js";
+import { Lister } from "../content/listing/lister.js";
+import { RangeQuorum } from "../content/listing/range-quorum.js";
 import type { AdmissionSources } from "./metrics.js";
-import { VersionHistory } from "./versions/history.js";
+import { VersionHistory } from "../content/files/history.js";
 import { VersionCalls } from "./versions/version-calls.js";
 
 export interface ServingOptions

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { KeepNotices } from "../../src/serve/large-files/retention/keep-notices.js";
+import { KeepNotices } from "../../src/content/files/keep-notices.js";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { mebibyte, same, sample } from "../../../local-cluster/test/support/sample.js";
 

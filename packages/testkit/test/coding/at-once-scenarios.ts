@@ -2,7 +2,7 @@
 import { electorate, placesAtOnce } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
 import { chunkRoutes } from "../../../datanode/src/serve/chunks/chunk-routes.js";
-import { DurabilityCheck } from "../../../datanode/src/serve/large-files/check/durability-check.js";
+import { DurabilityCheck } from "../../../datanode/src/serve/large-files/durability-check.js";
 import { SimulatedCluster } from "../../src/system/cluster/simulated-cluster.js";
 import { World } from "../../src/system/world/world.js";
 

@@ -48,7 +48,7 @@ const expectations = {
 
 const atOnce = "core/src/coding/at-once.ts";
 const routes = "datanode/src/serve/chunks/chunk-routes.ts";
-const check = "datanode/src/serve/large-files/check/durability-check.ts";
+const check = "datanode/src/serve/large-files/durability-check.ts";
 
 const mutants = [
   ["all nodes understand it", "whenAtOnce", atOnce, "cluster.fileRules < fileRulesMin", "false"],
@@ -85,14 +85,14 @@ const mutants = [
   [
     "new shards leave the reserve alone",
     "nearlyFull",
-    "datanode/src/store/chunks/write/chunk-writer.ts",
+    "datanode/src/store/chunks/chunk-writer.ts",
     "key.shard !== undefined && !sender.fromClient",
     "key.shard !== undefined",
   ],
   [
     "a node's pieces of one chunk have the same content",
     "shardsBesideOtherCopies",
-    "datanode/src/store/chunks/write/chunk-writer.ts",
+    "datanode/src/store/chunks/chunk-writer.ts",
     "chunk.fromClient && this.#hasOtherContent(change, chunk)",
     "false",
   ],

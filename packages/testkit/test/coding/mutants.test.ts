@@ -82,7 +82,7 @@ test.each([
   {
     rule: "a shard is read back before it is confirmed",
     script: "confirmsUnreadableShard",
-    file: "datanode/src/store/chunks/write/chunk-writer.ts",
+    file: "datanode/src/store/chunks/chunk-writer.ts",
     find: "if (key.shard) await this.#readBack(chunk, place);",
     replace: "",
   },

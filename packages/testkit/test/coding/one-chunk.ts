@@ -5,8 +5,8 @@
 import { setImmediate } from "node:timers/promises";
 import { includesPiece } from "@quorumfs/core";
 import { ChunkReview } from "../../../datanode/src/maintain/reconcile/chunk-review.js";
-import { targetsOf } from "../../../datanode/src/serve/coding/chunk-targets.js";
-import { reportOf } from "../../../datanode/src/serve/coding/piece-peers.js";
+import { targetsOf } from "../../../datanode/src/content/pieces/chunk-targets.js";
+import { reportOf } from "../../../datanode/src/content/pieces/piece-peers.js";
 import { Prng } from "../../src/simulation/prng.js";
 
 const nodeIds = [1, 2, 3, 4];

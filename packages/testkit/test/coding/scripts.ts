@@ -1,7 +1,7 @@
 /** Short scripted scenarios for single components of a DataNode. Each returns true if a guarantee was broken. */
 import { ChunkReview } from "../../../datanode/src/maintain/reconcile/chunk-review.js";
 import { PieceDelivery } from "../../../datanode/src/maintain/reconcile/piece-delivery.js";
-import { buildPieces } from "../../../datanode/src/serve/coding/build-pieces.js";
+import { buildPieces } from "../../../datanode/src/content/pieces/build-pieces.js";
 import {
   bytesOf,
   contentOf,

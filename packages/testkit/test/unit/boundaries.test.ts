@@ -77,8 +77,9 @@ const parts: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     store: ["observe", "jobs"],
     cluster: ["observe", "store"],
     vote: ["observe", "store", "cluster"],
-    serve: ["observe", "jobs", "store", "cluster", "vote"],
-    maintain: ["observe", "jobs", "store", "cluster", "vote", "serve"],
+    content: ["observe", "jobs", "store", "cluster", "vote"],
+    serve: ["observe", "jobs", "store", "cluster", "vote", "content"],
+    maintain: ["observe", "jobs", "store", "cluster", "vote", "content", "serve"],
   },
 };
 

@@ -13,8 +13,8 @@ import {
   silentLog,
   zeroBallot,
 } from "@quorumfs/core";
-import { NeededChunks } from "../../../datanode/src/serve/large-files/retention/needed-chunks.js";
-import { VersionHistory } from "../../../datanode/src/serve/versions/history.js";
+import { NeededChunks } from "../../../datanode/src/content/files/needed-chunks.js";
+import { VersionHistory } from "../../../datanode/src/content/files/history.js";
 import { VersionedChanges } from "../../../datanode/src/serve/versions/versioned-changes.js";
 
 type Round = `${"read" | "list" | "update"} ${"head" | "entry"}`;

@@ -8,7 +8,7 @@ import { play, type Race, raceNames } from "./races.js";
 
 const entry = "core/src/versions/entry.ts";
 const changes = "datanode/src/serve/versions/versioned-changes.ts";
-const history = "datanode/src/serve/versions/history.ts";
+const history = "datanode/src/content/files/history.ts";
 
 const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatch[] }[] = [
   {
@@ -123,7 +123,7 @@ const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatc
     race: "a sweep does not retire the chunk of a version that is restored and purged meanwhile",
     patches: [
       {
-        file: "datanode/src/serve/large-files/retention/needed-chunks.ts",
+        file: "datanode/src/content/files/needed-chunks.ts",
         find: "blockOf(headAfterScan?.value).chunksRemovedAt !== block.chunksRemovedAt",
         replace: "false",
       },

@@ -21,7 +21,7 @@ import {
 } from "@quorumfs/core";
 import type { Job } from "../../jobs/job.js";
 import type { Worker } from "../../jobs/worker.js";
-import { asPromise } from "../../serve/large-files/current-file.js";
+import { asPromise } from "../../content/files/current-file.js";
 import type { CollectResult } from "../../vote/coordinator/operations.js";
 import { type Tombstone, TombstoneIndex } from "../../store/records/tombstone-index.js";
 import type { Parts } from "../parts.js";

@@ -2,7 +2,7 @@
 import { shardGroups } from "@quorumfs/core";
 import type { CodingStatus, DegradedChunks } from "@quorumfs/proto";
 import type { Worker } from "../../jobs/worker.js";
-import { findChunksMax } from "../../serve/coding/piece-peers.js";
+import { findChunksMax } from "../../content/pieces/piece-peers.js";
 import { type ChunkDebt, type Debt, type Lane, lanes } from "../../store/chunks/debts/owed-chunks.js";
 import { groupOf } from "../../store/chunks/kept-digests.js";
 import { ChunkReview, type ChunkReviewOptions, quickAttemptsMax } from "./chunk-review.js";

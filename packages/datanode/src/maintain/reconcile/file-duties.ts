@@ -1,8 +1,8 @@
 /** Works off the files that are owed a check or a notice (`owed-files.ts`). A duty ends only when it has succeeded. */
 import { QuorumError, Semaphore } from "@quorumfs/core";
-import { lacksPages } from "../../serve/large-files/manifest-pages.js";
-import { wasOvertaken } from "../../serve/large-files/retention/needed-chunks.js";
-import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
+import { lacksPages } from "../../content/files/manifest-pages.js";
+import { wasOvertaken } from "../../content/files/needed-chunks.js";
+import type { OwnerWalks } from "../../content/files/owner-walks.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { isRecent } from "../../store/chunks/debts/debt-row.js";
 import type { Duty, DutyKind, DutyReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";

@@ -1,6 +1,6 @@
 /** Schedules the walks of `owner-walks.ts`. Each has a worker of its own, so a long one does not hold up the other. */
 import { isRecovering, noop } from "@quorumfs/core";
-import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
+import type { OwnerWalks } from "../../content/files/owner-walks.js";
 import type { Parts } from "../parts.js";
 
 /** Each file takes a read or an identity round, so this rate uses a few percent of one core. */

@@ -1,8 +1,8 @@
 /** Stores copies and shards on the nodes that lack them. */
 import { compareBallots, includesPiece, type NodeId, type PiecePlace, sameShard, Semaphore } from "@quorumfs/core";
 import type { JobName } from "../../jobs/jobs.js";
-import { buildPieces } from "../../serve/coding/build-pieces.js";
-import type { BuiltPiece } from "../../serve/coding/piece-peers.js";
+import { buildPieces } from "../../content/pieces/build-pieces.js";
+import type { BuiltPiece } from "../../content/pieces/piece-peers.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";

@@ -1,8 +1,8 @@
 /** Gets the pieces that this node lacks, or has damaged, from the other holders of their chunks. */
 import { QuorumError, sameShard, Semaphore } from "@quorumfs/core";
-import type { FetchOptions } from "../../serve/large-files/fetch/chunk-fetch.js";
-import { lacksPages } from "../../serve/large-files/manifest-pages.js";
-import { wasOvertaken } from "../../serve/large-files/retention/needed-chunks.js";
+import type { FetchOptions } from "../../content/pieces/chunk-fetch.js";
+import { lacksPages } from "../../content/files/manifest-pages.js";
+import { wasOvertaken } from "../../content/files/needed-chunks.js";
 import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";

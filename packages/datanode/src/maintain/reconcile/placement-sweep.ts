@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { includesPiece, shardGroups, assignmentsOf, membersOf } from "@quorumfs/core";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { Worker } from "../../jobs/worker.js";
-import { targetsOf } from "../../serve/coding/chunk-targets.js";
+import { targetsOf } from "../../content/pieces/chunk-targets.js";
 import type { ChunkEntry } from "../../store/chunks/chunk.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import { groupOf } from "../../store/chunks/kept-digests.js";

@@ -15,10 +15,10 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import type { ClusterView } from "../../cluster/cluster-view.js";
-import { shardPlacesOf, shardsAtOnce, targetsOf } from "../../serve/coding/chunk-targets.js";
-import { type ReportedPiece, reportOf } from "../../serve/coding/piece-peers.js";
-import { matchesContent } from "../../serve/coding/piece-search.js";
-import { chunkVoters } from "../../serve/large-files/chunk-places.js";
+import { shardPlacesOf, shardsAtOnce, targetsOf } from "../../content/pieces/chunk-targets.js";
+import { type ReportedPiece, reportOf } from "../../content/pieces/piece-peers.js";
+import { matchesContent } from "../../content/pieces/piece-search.js";
+import { chunkVoters } from "../../content/pieces/chunk-places.js";
 import type { ChunkContent, LocalPiece } from "../../store/chunks/chunk.js";
 import type { ChunkDebt } from "../../store/chunks/debts/owed-chunks.js";
 import type { Parts } from "../parts.js";

@@ -24,13 +24,13 @@ import { type FileLoss, LossKind } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
-import { searchPieces } from "../../serve/coding/piece-search.js";
-import { lacksPages } from "../../serve/large-files/manifest-pages.js";
-import type { VersionQuery } from "../../serve/versions/history.js";
+import { searchPieces } from "../../content/pieces/piece-search.js";
+import { lacksPages } from "../../content/files/manifest-pages.js";
+import type { VersionQuery } from "../../content/files/history.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
 import type { Parts } from "../parts.js";
-import type { Quarantine } from "../quarantine/quarantine.js";
+import type { Quarantine } from "./quarantine.js";
 import { unlessLost, withRetries } from "./retries.js";
 
 export interface LossReportOptions extends Parts<"store" | "chunks" | "large" | "history" | "clock"> {

@@ -16,7 +16,7 @@ import {
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import { asPromise } from "../../serve/large-files/current-file.js";
+import { asPromise } from "../../content/files/current-file.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { partsIn, pathsOf } from "../../store/records/lost-ranges.js";
 import type { SettleResult } from "../../vote/coordinator/operations.js";

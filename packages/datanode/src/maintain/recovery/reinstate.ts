@@ -5,8 +5,8 @@
  */
 import { blockOf, type CancelSignal, parseEntryPath, type VersionBlock } from "@quorumfs/core";
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
-import { asPromise } from "../../serve/large-files/current-file.js";
-import type { ListPage } from "../../serve/listing/lister.js";
+import { asPromise } from "../../content/files/current-file.js";
+import type { ListPage } from "../../content/listing/lister.js";
 import { type FileRequest, noRequestId } from "../../vote/coordinator/operations.js";
 import type { Parts } from "../parts.js";
 import { unlessLost, withRetries } from "./retries.js";

@@ -18,7 +18,7 @@ import {
   Semaphore,
 } from "@quorumfs/core";
 import type { Job } from "../../jobs/job.js";
-import { asPromise } from "../../serve/large-files/current-file.js";
+import { asPromise } from "../../content/files/current-file.js";
 import { contentMatches } from "../../vote/coordinator/content-check.js";
 import { noRequestId, type SettleResult } from "../../vote/coordinator/operations.js";
 import type { Vote } from "../../vote/coordinator/vote-links.js";

@@ -2,7 +2,7 @@
 import { type CancelSignal, type Channel, type Clock, type NodeId, QuorumError } from "@quorumfs/core";
 import type { Peers } from "../../cluster/peers.js";
 import type { Job } from "../../jobs/job.js";
-import { ProgressWatch } from "../../serve/chunks/progress-watch.js";
+import { ProgressWatch } from "../../content/pieces/progress-watch.js";
 
 /** A message is sent at least this often, to tell the receiver that the scan is still running. */
 export const keepAliveMs = 2000;

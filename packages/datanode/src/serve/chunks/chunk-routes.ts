@@ -63,15 +63,15 @@ import { SlowCalls } from "./slow-calls.js";
 import { WriteCall } from "./write-call.js";
 import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
 import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
-import { applyNotices } from "../large-files/chunk-peers.js";
-import type { ChunkFetch } from "../large-files/fetch/chunk-fetch.js";
-import type { ChunkAssembler } from "../coding/chunk-assembler.js";
-import { shardsAtOnce } from "../coding/chunk-targets.js";
-import type { PiecePeers } from "../coding/piece-peers.js";
-import { matchesContent } from "../coding/piece-search.js";
+import { applyNotices } from "../../content/pieces/chunk-peers.js";
+import type { ChunkFetch } from "../../content/pieces/chunk-fetch.js";
+import type { ChunkAssembler } from "../../content/pieces/chunk-assembler.js";
+import { shardsAtOnce } from "../../content/pieces/chunk-targets.js";
+import type { PiecePeers } from "../../content/pieces/piece-peers.js";
+import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { ChunkContent, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
 import type { Withdraw } from "../../store/chunks/retention/receipt-issuer.js";
-import type { ReceiptCheck } from "../large-files/check/receipt-check.js";
+import type { ReceiptCheck } from "../large-files/receipt-check.js";
 import { ChunkExchange } from "./chunk-exchange.js";
 
 /**

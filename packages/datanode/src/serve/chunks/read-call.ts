@@ -14,7 +14,7 @@ import type { ReadChunkRequest, ReadChunkResponse } from "@quorumfs/proto";
 import type { TrafficCounts } from "../../observe/chunk-traffic.js";
 import type { StoredPiece } from "../../store/chunks/chunk.js";
 import { stallMs } from "./write-call.js";
-import { ProgressWatch } from "./progress-watch.js";
+import { ProgressWatch } from "../../content/pieces/progress-watch.js";
 import type { SlowCalls } from "./slow-calls.js";
 
 /** Each read buffers up to three pieces. To bound memory, reads beyond this many at once use small pieces. */

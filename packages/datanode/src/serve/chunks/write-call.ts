@@ -11,10 +11,10 @@ import {
 } from "@quorumfs/core";
 import type { ChunkHeader, WriteChunkRequest, WriteChunkResponse } from "@quorumfs/proto";
 import type { TrafficCounts } from "../../observe/chunk-traffic.js";
-import { corruptedInTransit } from "../../store/chunks/write/chunk-file-write.js";
+import { corruptedInTransit } from "../../store/chunks/chunk-file-write.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent, ChunkWrite } from "../../store/chunks/chunk.js";
-import { ProgressWatch } from "./progress-watch.js";
+import { ProgressWatch } from "../../content/pieces/progress-watch.js";
 import type { SlowCalls } from "./slow-calls.js";
 
 /**

@@ -11,10 +11,10 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
-import type { ChunkPeers } from "../large-files/chunk-peers.js";
-import { chunkVoters } from "../large-files/chunk-places.js";
-import type { ManifestPages } from "../large-files/manifest-pages.js";
-import type { PiecePeers } from "../coding/piece-peers.js";
+import type { ChunkPeers } from "../../content/pieces/chunk-peers.js";
+import { chunkVoters } from "../../content/pieces/chunk-places.js";
+import type { ManifestPages } from "../../content/files/manifest-pages.js";
+import type { PiecePeers } from "../../content/pieces/piece-peers.js";
 import { PieceCensus, type Protection } from "./piece-census.js";
 
 // Chunks per request. Far below the request limit, so that placing and comparing them takes a few milliseconds.

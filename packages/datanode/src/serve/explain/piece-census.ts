@@ -11,9 +11,9 @@ import {
 } from "@quorumfs/core";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
-import { shardPlacesOf, targetsOf } from "../coding/chunk-targets.js";
-import { findChunksMax, type PiecePeers, type ReportedPiece } from "../coding/piece-peers.js";
-import { matchesContent } from "../coding/piece-search.js";
+import { shardPlacesOf, targetsOf } from "../../content/pieces/chunk-targets.js";
+import { findChunksMax, type PiecePeers, type ReportedPiece } from "../../content/pieces/piece-peers.js";
+import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { HeldChunks } from "./chunk-census.js";
 
 /** How the chunks of a file are stored, and how many losses the least protected one survives. */

@@ -17,9 +17,9 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, MutateResult, MutateRequest } from "../../vote/coordinator/operations.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { KeepNotices } from "../large-files/retention/keep-notices.js";
-import type { LargePuts } from "../large-files/check/large-puts.js";
-import type { VersionHistory } from "../versions/history.js";
+import type { KeepNotices } from "../../content/files/keep-notices.js";
+import type { LargePuts } from "../large-files/large-puts.js";
+import type { VersionHistory } from "../../content/files/history.js";
 
 /** A put or a delete. `manifest` is the decoded content of a large file. */
 export type ChangeRequest = MutateRequest & {

@@ -22,7 +22,7 @@ import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, ReadResult } from "../../vote/coordinator/operations.js";
-import type { Lister } from "../listing/lister.js";
+import type { Lister } from "../../content/listing/lister.js";
 import { AdmittedCalls, type AdmittedCallsOptions } from "./admitted-calls.js";
 import { Call, type CallOptions, type FileOperationMessage, type FileResult } from "./call.js";
 import { checkFile, consistencyOf, parseDelete, listQuery, parsePut } from "./requests.js";

@@ -27,7 +27,7 @@ import {
 } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import { checkUploads } from "../large-files/check/manifest-uploads.js";
+import { checkUploads } from "../large-files/manifest-uploads.js";
 import { etagOf, hasEtag } from "../../store/records/content-etag.js";
 
 /** The parameters that put and delete share. */

@@ -3,8 +3,8 @@ import { Durability, type FileInfo, type ListRequest, type ListResponse, type Vo
 import { lockToWire } from "@quorumfs/rpc";
 import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
 import { Hex } from "../../observe/hex.js";
-import type { ListPage } from "../listing/lister.js";
-import { packFiles } from "../listing/packed-files.js";
+import type { ListPage } from "../../content/listing/lister.js";
+import { packFiles } from "../../content/listing/packed-files.js";
 
 /**
  * Converts a value to the form that clients see. If `bucket` is versioned, an older, unversioned file is a null

@@ -37,8 +37,8 @@ import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault
 import type { FileChanges } from "../files/file-changes.js";
 import { checkFile, listQuery, type MutationParams, parseMutation } from "../files/requests.js";
 import { fileInfo, withRequestId, voteOf } from "../files/responses.js";
-import { asPromise } from "../large-files/current-file.js";
-import type { VersionHistory } from "./history.js";
+import { asPromise } from "../../content/files/current-file.js";
+import type { VersionHistory } from "../../content/files/history.js";
 import { type VersionChangeResult, type VersionedChanges, versionNotFound } from "./versioned-changes.js";
 
 export interface VersionCallsOptions {

@@ -38,7 +38,7 @@ import type { SummaryRuns } from "./chunk-summary.js";
 import { OwedChunks } from "./debts/owed-chunks.js";
 import type { KeptDigests } from "./kept-digests.js";
 import { LocalPieces } from "./local-pieces.js";
-import { ChunkWriter } from "./write/chunk-writer.js";
+import { ChunkWriter } from "./chunk-writer.js";
 import { ChunkKeeper } from "./retention/chunk-keeper.js";
 import {
   type ChunkKey,
@@ -50,7 +50,7 @@ import {
   uploadKeyOf,
 } from "./chunk-key.js";
 import { openChunkRow, openLeaseRow, openOwnerRow } from "./chunk-rows.js";
-import { DiskSpace } from "./write/disk-space.js";
+import { DiskSpace } from "./disk-space.js";
 import { newFileName, type StoreMoment } from "./chunk-name.js";
 import { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
 import { Inventory } from "./quarantine/inventory.js";
@@ -60,7 +60,7 @@ import { receiptValidityMs } from "./retention/receipt.js";
 import { ReceiptIssuer, type Withdraw } from "./retention/receipt-issuer.js";
 import { Reaper, type ReaperOptions } from "./retention/reaper.js";
 import { keyAfter, type KeyRange, pageOf, wholeTable } from "./row-range.js";
-import { ChunkReader } from "./read/chunk-reader.js";
+import { ChunkReader } from "./chunk-reader.js";
 import { type AbortResult, UnfinishedUploads, type UploadPage } from "./retention/unfinished-uploads.js";
 import { type StatOptions, UploadLeases } from "./retention/upload-leases.js";
 

@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "@jest/globals";
 import { QuorumError, silentLog, zeroBallot } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { FileDuties } from "../../../src/maintain/reconcile/file-duties.js";
-import { applyNotices } from "../../../src/serve/large-files/chunk-peers.js";
+import { applyNotices } from "../../../src/content/pieces/chunk-peers.js";
 import { OwedFiles } from "../../../src/store/chunks/debts/owed-files.js";
 import { owner, range, TestStore } from "../../store/chunks/fixture.js";
 

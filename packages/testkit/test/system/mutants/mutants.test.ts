@@ -118,7 +118,7 @@ const mutants: readonly SystemMutant[] = [
     rule: "versions, rule 6: a sweep names the chunks of all versions",
     patches: [
       {
-        file: "datanode/src/serve/large-files/retention/needed-chunks.ts",
+        file: "datanode/src/content/files/needed-chunks.ts",
         find: "if (listedVersion.size <= inlineBytesMax) continue;",
         replace: "continue;",
       },

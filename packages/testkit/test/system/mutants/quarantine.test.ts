@@ -4,8 +4,8 @@ import { loadPatched, type SourcePatch } from "../../patched-sources.js";
 import type { stories } from "../quarantine/stories.js";
 
 const table = "datanode/src/store/chunks/quarantine/chunk-quarantine.ts";
-const review = "datanode/src/maintain/quarantine/quarantine-review.ts";
-const upkeep = "datanode/src/maintain/quarantine/quarantine.ts";
+const review = "datanode/src/maintain/recovery/quarantine-review.ts";
+const upkeep = "datanode/src/maintain/recovery/quarantine.ts";
 const report = "datanode/src/maintain/recovery/loss-report.ts";
 
 /** Each patch replaces an expression. `story` is a part of the scenario's name. */
@@ -37,7 +37,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
   {
     rule: "a rebuild adopts",
     story: "rebuilt from its own",
-    file: "datanode/src/store/chunks/write/chunk-writer.ts",
+    file: "datanode/src/store/chunks/chunk-writer.ts",
     find: "quarantine.isEmpty",
     replace: "true",
     failure: /fetched again/,
@@ -141,7 +141,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
   {
     rule: "absence from a listing only sets aside",
     story: "lost older version",
-    file: "datanode/src/serve/large-files/retention/needed-chunks.ts",
+    file: "datanode/src/content/files/needed-chunks.ts",
     find: "!block.chunksRemovedAt",
     replace: "false",
     failure: /not in quarantine/,
@@ -181,7 +181,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
   {
     rule: "a tombstone that no delete wrote only sets aside",
     story: "vanished",
-    file: "datanode/src/serve/large-files/retention/needed-chunks.ts",
+    file: "datanode/src/content/files/needed-chunks.ts",
     find: "head.ring.length === 0",
     replace: "false",
     failure: /not in quarantine/,

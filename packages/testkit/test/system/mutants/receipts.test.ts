@@ -3,7 +3,7 @@ import { expect, test } from "@jest/globals";
 import { mutantLoader } from "../../patched-sources.js";
 import type { stories } from "../receipts/stories.js";
 
-const check = "datanode/src/serve/large-files/check/receipt-check.ts";
+const check = "datanode/src/serve/large-files/receipt-check.ts";
 const chunks = "datanode/src/store/chunks";
 const issuer = `${chunks}/retention/receipt-issuer.ts`;
 const otherChunk = "receipts prove nothing about another file, upload, chunk or content";
@@ -19,12 +19,12 @@ const mutants: readonly [rule: string, story: keyof typeof stories, file: string
   [
     "receipts must make a write quorum",
     "one holder's receipt is no quorum, however it is repeated, renamed or cut",
-    "datanode/src/serve/large-files/check/durability-check.ts",
+    "datanode/src/serve/large-files/durability-check.ts",
     'return hasQuorum(voters, "write", (node) => holders.includes(node));',
     "return holders.length > 0;",
   ],
   ["a receipt counts once", once, check, " || key.spent.has(receipt.serial)", ""],
-  ["a retry asks the holders", once, "datanode/src/serve/large-files/check/large-puts.ts", " && !mayHaveRun &&", " &&"],
+  ["a retry asks the holders", once, "datanode/src/serve/large-files/large-puts.ts", " && !mayHaveRun &&", " &&"],
   [
     "a receipt must be newer than the key's arrival",
     "a node that gets the key after an abort does not accept the receipts",
@@ -81,7 +81,7 @@ const mutants: readonly [rule: string, story: keyof typeof stories, file: string
   [
     "silence is no agreement",
     coordinatorDown,
-    "datanode/src/serve/large-files/chunk-peers.ts",
+    "datanode/src/content/pieces/chunk-peers.ts",
     "} catch {\n      return false;",
     "} catch {\n      return true;",
   ],
@@ -109,7 +109,7 @@ const mutants: readonly [rule: string, story: keyof typeof stories, file: string
   [
     "only the first piece of an upload gets a receipt",
     "an upload that is abortable on disk gets no receipt",
-    `${chunks}/write/chunk-writer.ts`,
+    `${chunks}/chunk-writer.ts`,
     " && !change.upload(uploadPartOf(keyBytes))",
     "",
   ],

@@ -75,7 +75,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
   {
     rule: "4: a KEEP is confirmed only when it has reached every partition",
     story: "all holders",
-    file: "datanode/src/serve/large-files/retention/keep-notices.ts",
+    file: "datanode/src/content/files/keep-notices.ts",
     find: "unreached.has(node)",
     replace: "false",
     failure: /copies are left/,

@@ -96,7 +96,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
   {
     rule: "8: chunks without a record stay until the recovery is finished",
     story: versionsStory,
-    file: "datanode/src/serve/large-files/retention/owner-walks.ts",
+    file: "datanode/src/content/files/owner-walks.ts",
     find: "this.#options.store.view.isAnyVersionAtRisk(bucket, path)",
     replace: "false",
     failure: /were collected/,

@@ -13,7 +13,7 @@ import { type ChunkKey, chunkKeyOf } from "../chunk-key.js";
 import { keyHashOf, originOf, type StoreMoment } from "../chunk-name.js";
 import { type ChunkRow, placeKey } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
-import type { ChunkReader } from "../read/chunk-reader.js";
+import type { ChunkReader } from "../chunk-reader.js";
 import { pageOf, prefixRange } from "../row-range.js";
 import type { Unindexed } from "./inventory.js";
 import { PlaceSet } from "./place-set.js";

@@ -11,7 +11,7 @@ import type { ChunkIndex } from "../chunk-index.js";
 import { originOf, type StoreMoment } from "../chunk-name.js";
 import { placeKey } from "../chunk-rows.js";
 import { lastShelfKey } from "../chunk-summary.js";
-import type { ChunkReader } from "../read/chunk-reader.js";
+import type { ChunkReader } from "../chunk-reader.js";
 import { type KeyRange, prefixRange, wholeTable } from "../row-range.js";
 import { difference, HashList, PlaceSet } from "./place-set.js";
 import { allFiles, placeOfQuarantineKey, quarantineKey } from "./quarantine-row.js";

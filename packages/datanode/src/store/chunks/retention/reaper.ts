@@ -5,7 +5,7 @@ import type { Worker } from "../../../jobs/worker.js";
 import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { ownerPartOf, uploadPartOf } from "../chunk-key.js";
-import type { ChunkReader } from "../read/chunk-reader.js";
+import type { ChunkReader } from "../chunk-reader.js";
 import { openLeaseRow, openRetiredKey, retiredKey } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 import type { ReceiptIssuer } from "./receipt-issuer.js";

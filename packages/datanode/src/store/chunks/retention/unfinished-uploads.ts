@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { type Clock, type ContentFiles, isAbortable } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
 import { type FileOwner, ownerKeyBytes, uploadKeyBytes, uploadKeyOf } from "../chunk-key.js";
-import type { ChunkReader } from "../read/chunk-reader.js";
+import type { ChunkReader } from "../chunk-reader.js";
 import { openLeaseRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 import type { ReceiptIssuer } from "./receipt-issuer.js";

@@ -1,0 +1,228 @@
+/**
+ * Reads the versions of files (PROTOCOL.md, "Versions"). A file's head is the register of its current version, in the
+ * bucket itself. Each older version is an entry in the bucket's hidden twin.
+ *
+ * A head's "pending change" is the removal or amendment of one entry, decided but perhaps not yet carried out. The
+ * version id 0 stands for no version.
+ */
+import {
+  blockOf,
+  type CancelSignal,
+  commonPrefixOf,
+  entryPath,
+  entryPrefix,
+  hasBlock,
+  type ListedFile,
+  type ListQuery,
+  mergeVersions,
+  QuorumError,
+  type Value,
+  type VersionBlock,
+  versionIdOf,
+  versionIdText,
+  type VersionName,
+  type VersionPage,
+  visibleEntry,
+} from "@quorumfs/core";
+import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
+import type { FileRequest, MutateResult, ReadResult } from "../../vote/coordinator/operations.js";
+import { errorOfOutcome } from "../../vote/coordinator/outcome-errors.js";
+import { asPromise } from "./current-file.js";
+import type { Lister, ListPage, ListRequest } from "../listing/lister.js";
+
+export interface VersionQuery extends ListQuery {
+  /** The listing starts with the versions of the path `after` that are older than this version. */
+  readonly afterVersion: Exclude<VersionName, "current"> | undefined;
+}
+
+export interface ReadOptions {
+  readonly withContent: boolean;
+  readonly signal: CancelSignal;
+}
+
+/** `isEntry`: it is an older version, read from the twin. */
+export type FoundVersion = ReadResult & { readonly isEntry: boolean };
+
+const noPage: ListPage = { files: [], commonPrefixes: [], nextAfter: "" };
+const entriesPerPage = 1000;
+
+export class VersionHistory {
+  readonly #coordinator: Pick<Coordinator, "read">;
+  readonly #lister: Pick<Lister, "list">;
+
+  constructor(options: { readonly coordinator: Pick<Coordinator, "read">; readonly lister: Pick<Lister, "list"> }) {
+    this.#coordinator = options.coordinator;
+    this.#lister = options.lister;
+  }
+
+  /** A linearizable read that also finds tombstones. @returns undefined if the register has no value */
+  async read(file: FileRequest, { withContent, signal }: ReadOptions): Promise<ReadResult | undefined> {
+    const { bucket, path, deadlineMs, tracer } = file;
+    const readFields = { withContent, withTombstone: true, consistency: "linearizable" } as const;
+    const request = { bucket, path, deadlineMs, tracer, ...readFields };
+    try {
+      return await asPromise<ReadResult>((done) => this.#coordinator.read(request, done), signal);
+    } catch (thrown) {
+      if (QuorumError.from(thrown).code === "not_found") return undefined;
+      throw thrown;
+    }
+  }
+
+  /** Reads the stored entry of one version, ignoring any pending change in the head. */
+  async entry(file: FileRequest, id: number, readOptions: ReadOptions): Promise<ReadResult | undefined> {
+    const found = await this.read(entryOf(file, id), readOptions);
+    return found?.value.kind === "live" ? found : undefined;
+  }
+
+  /** An older version, as part of the history that `head` describes. */
+  async older(
+    file: FileRequest,
+    { head, id }: OlderVersion,
+    readOptions: ReadOptions,
+  ): Promise<ReadResult | undefined> {
+    if (id === 0 || id >= head.id || !file.bucket.versioning) return undefined;
+    const found = await this.entry(file, id, readOptions);
+    const value = found && visibleEntry(head, found.value);
+    return value && { ...found, value };
+  }
+
+  /**
+   * The id of the version that a name stands for in the history that `head` describes; 0 if there can be none. The
+   * alias of an older version takes a listing of the file's entries.
+   */
+  async idOf(
+    file: FileRequest,
+    { head, name }: { readonly head: VersionBlock; readonly name: VersionName },
+    signal: CancelSignal,
+  ): Promise<number> {
+    const id = versionIdOf(name, head);
+    if (id !== "older") return id;
+    if (!file.bucket.versioning) return 0;
+    for await (const entry of this.allOlder(file, head, { deadlineMs: () => file.deadlineMs, signal })) {
+      const block = blockOf(entry);
+      if (block.alias === String(name)) return block.id;
+    }
+    return 0;
+  }
+
+  /**
+   * The id of the version that a put, delete or restore has created. The bucket's setting cannot tell whether that is a
+   * null version, since it may have changed after an earlier attempt.
+   *
+   * @returns undefined if the version is gone, or if a delete from before versioning has created none
+   * @throws QuorumError `unknown_outcome`, so that the client asks again
+   */
+  async idOfCreated(
+    file: FileRequest,
+    { value, version: id }: Pick<MutateResult, "value" | "version">,
+    signal: CancelSignal,
+  ): Promise<string | undefined> {
+    const head = blockOf(value);
+    if (id === head.id) return versionIdText(head);
+    try {
+      const entry = await this.older(file, { head, id }, { withContent: false, signal });
+      return entry && versionIdText(blockOf(entry.value));
+    } catch (thrown) {
+      const reason = `its version cannot be read: ${QuorumError.from(thrown).message}`;
+      throw errorOfOutcome({ kind: "unknown", reason }, `${file.bucket.name}/${file.path}`);
+    }
+  }
+
+  /** A version or a delete marker, current or older. */
+  async version(file: FileRequest, name: VersionName, readOptions: ReadOptions): Promise<FoundVersion | undefined> {
+    const found = await this.read(file, readOptions);
+    checkVersioningIsKnown(file.bucket, file.path, found?.value);
+    const head = blockOf(found?.value);
+    const id = await this.idOf(file, { head, name }, readOptions.signal);
+    const isEntry = id === 0 || id !== head.id;
+    const version = isEntry ? await this.older(file, { head, id }, readOptions) : found;
+    return version && { ...version, isEntry };
+  }
+
+  /**
+   * The older versions of a file, newest first and without content.
+   *
+   * @param deadlineMs gives the deadline of each page
+   */
+  async *allOlder(
+    { bucket, path }: Omit<FileRequest, "deadlineMs">,
+    head: VersionBlock,
+    { deadlineMs, signal }: { readonly deadlineMs: () => number; readonly signal: CancelSignal },
+  ): AsyncGenerator<Value> {
+    if (head.id === 0) return;
+    // Start with a small page, since callers often need only the first version.
+    let query = { prefix: entryPrefix(path), delimiter: "", after: entryPath(path, head.id), limit: 8 };
+    while (query.after !== "") {
+      const page = await this.#page({ bucket: twinOf(bucket), query, deadlineMs: deadlineMs() }, signal);
+      for (const { value } of page.files) {
+        const version = visibleEntry(head, value);
+        if (version) yield version;
+      }
+      query = { ...query, after: page.nextAfter, limit: entriesPerPage };
+    }
+  }
+
+  /** @returns a page of versions, and the listed files whose heads have a pending change */
+  async list(
+    {
+      bucket,
+      query,
+      deadlineMs,
+      skipsLost = false,
+    }: Pick<ListRequest, "bucket" | "deadlineMs" | "skipsLost"> & { readonly query: VersionQuery },
+    signal: CancelSignal,
+  ): Promise<VersionPage & { readonly unfinished: readonly string[] }> {
+    const { after: path, afterVersion, limit } = query;
+    const isWithinFile = afterVersion !== undefined && path.startsWith(query.prefix) && !commonPrefixOf(path, query);
+    const [resumedFile, laterFiles] = await Promise.all([
+      isWithinFile ? this.read({ bucket, path, deadlineMs }, { withContent: false, signal }) : undefined,
+      this.#page({ bucket, query, deadlineMs, withMarkers: true, skipsLost }, signal),
+    ]);
+    const head = resumedFile?.value;
+    const resumedHeads: ListedFile[] = head ? [{ path, value: head }] : [];
+    // If `afterVersion` stands for no version (0), the highest id is used, so that all versions of the file follow.
+    const id = isWithinFile
+      ? (await this.idOf({ bucket, path, deadlineMs }, { head: blockOf(head), name: afterVersion }, signal)) ||
+        Number.MAX_SAFE_INTEGER
+      : 0;
+    const heads = { ...laterFiles, files: [...resumedHeads, ...laterFiles.files] };
+    const [first, last] = [heads.files[0], heads.files.at(-1)];
+    let entries = noPage;
+    // Only the entries of these heads count, and the twin may hold many deleted ones before and after them.
+    if (bucket.versioning && first && last) {
+      const after = entryPath(first.path, head ? id : Number.MAX_SAFE_INTEGER);
+      // No entry has the id 0, so its path comes after all of a file's entries.
+      const until = entryPath(last.path, 0);
+      entries = await this.#page(
+        { bucket: twinOf(bucket), query: { ...query, after }, until, deadlineMs, skipsLost },
+        signal,
+      );
+    }
+    for (const file of heads.files) checkVersioningIsKnown(bucket, file.path, file.value);
+    const unfinished = heads.files.filter(({ value }) => blockOf(value).pending).map((file) => file.path);
+    return { ...mergeVersions({ heads, entries }, { after: { path, id }, limit }), unfinished };
+  }
+
+  #page(request: ListRequest, signal: CancelSignal): Promise<ListPage> {
+    return asPromise<ListPage>((done) => this.#lister.list(request, done), signal);
+  }
+}
+
+/**
+ * @throws QuorumError `unavailable` if this node does not know yet that the bucket is versioned, and would report no
+ * older versions
+ */
+function checkVersioningIsKnown(bucket: BucketView, path: string, head: Value | undefined): void {
+  if (bucket.versioning || !hasBlock(head)) return;
+  throw errorOfOutcome({ kind: "outdated", counter: 0, mayHaveRun: false }, `${bucket.name}/${path}`);
+}
+
+interface OlderVersion {
+  readonly head: VersionBlock;
+  readonly id: number;
+}
+
+export function entryOf({ bucket, path, deadlineMs, tracer }: FileRequest, id: number): FileRequest {
+  return { bucket: twinOf(bucket), path: entryPath(path, id), deadlineMs, tracer };
+}

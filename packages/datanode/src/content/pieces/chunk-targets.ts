@@ -1,0 +1,61 @@
+/** Where the copies and shards of a chunk should be, under one view of the cluster. */
+import {
+  chunkAssignmentOf,
+  membersOf,
+  type NodeId,
+  type PiecePlace,
+  placesAtOnce,
+  type Scheme,
+  schemeOfChunk,
+  shardHolders,
+  type ShardPlace,
+  type ShardTable,
+  tableOf,
+} from "@quorumfs/core";
+import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
+import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+import { type ChunkName, chunkVoters } from "./chunk-places.js";
+
+export interface ChunkTargets {
+  readonly copies: readonly PiecePlace<NodeId>[];
+  /** The replica count, N. */
+  readonly replicas: number;
+  /** Undefined if the chunk should be copies. */
+  readonly shards: readonly PiecePlace<NodeId>[] | undefined;
+  /** Whether the shards would not survive the loss of one host, although N copies would. */
+  readonly isCrowded: boolean;
+}
+
+/** @param bytes the size of the whole chunk */
+export function targetsOf(view: ClusterView, chunk: ChunkKey, bytes: number): ChunkTargets {
+  const assignment = chunkAssignmentOf(view.layout, chunk.upload, chunk.index);
+  const copies = (assignment ? membersOf(assignment) : []).map((node) => ({ node }));
+  const scheme = schemeOfChunk(view.buckets.get(chunk.owner.bucket)?.store, { ...chunk, bytes });
+  const table = scheme && tableOf(view.shardTables, scheme);
+  const shards = scheme && table && placesIn(table, scheme, chunk);
+  return { copies, replicas: assignment?.nodes.length ?? 0, shards, isCrowded: table?.crowded ?? false };
+}
+
+/** The chunk's shard placements under all schemes, since it may still be stored under its bucket's previous one. */
+export function shardPlacesOf(view: ClusterView, chunk: ChunkKey): readonly PiecePlace<NodeId>[] {
+  return view.shardTables.flatMap((table) => (table.scheme ? placesIn(table, table.scheme, chunk) : []));
+}
+
+/** The shards that may stand in for a new chunk's W copies; undefined if none may. */
+export function shardsAtOnce(
+  view: ClusterView,
+  bucket: BucketView,
+  chunk: ChunkName & { readonly bytes: number },
+): readonly ShardPlace<NodeId>[] | undefined {
+  const { store } = bucket;
+  if (!store) return undefined;
+  const copies = chunkVoters(view, bucket, chunk).groups.map(({ members, write }) => ({
+    nodes: members,
+    needed: write,
+  }));
+  return placesAtOnce(view, { ...chunk, store, copies });
+}
+
+function placesIn(table: ShardTable<NodeId>, { data, parity }: Scheme, chunk: ChunkKey): PiecePlace<NodeId>[] {
+  return shardHolders(table, chunk).map((node, number) => ({ node, shard: { data, parity, number } }));
+}

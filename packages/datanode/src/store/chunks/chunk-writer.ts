@@ -1,0 +1,360 @@
+import type { Buffer } from "node:buffer";
+import {
+  blockBytes,
+  type CancelSignal,
+  chunkBytesMax,
+  type ContentFiles,
+  invalidArgument,
+  type Log,
+  QuorumError,
+  Semaphore,
+  sizeOfShard,
+} from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
+import { type ChunkDamage, logFieldsOf } from "./chunk-damage.js";
+import { blocksIn, footerBytes } from "./chunk-file.js";
+import type { ChunkIndex } from "./chunk-index.js";
+import { ChunkFileWrite, type ChunkFileWriteOptions } from "./chunk-file-write.js";
+import { type ChunkKey, chunkKeyBytes, indexedPartOf, uploadPartOf } from "./chunk-key.js";
+import type { ChunkReader } from "./chunk-reader.js";
+import { type ChunkRow, openChunkRow } from "./chunk-rows.js";
+import { type ChunkContent, type ChunkWrite, type CommitOptions, wholeContentOf } from "./chunk.js";
+import type { IndexChange } from "./index-change.js";
+import type { DiskSpace } from "./disk-space.js";
+import type { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
+import { queueFullRefusal } from "./queue-full-refusal.js";
+import type { ReceiptIssuer } from "./retention/receipt-issuer.js";
+import type { UploadLeases } from "./retention/upload-leases.js";
+import { prefixRange } from "./row-range.js";
+
+/**
+ * Limit on incoming bytes: eight chunks, enough to keep a disk busy, and half of the node's memory budget for content.
+ */
+const incomingBytesMax = withinMemoryLimit(32 * 1024 * 1024);
+
+/** Limit on writers waiting for buffer space: far more than our clients send at once. */
+const waitingMax = 4096;
+
+/** Limit on chunks being made durable at once; each holds an open file. */
+const publishingMax = 64;
+
+const refusal = queueFullRefusal("uploads", 250);
+
+export interface ChunkWriterOptions {
+  readonly index: ChunkIndex;
+  readonly files: ContentFiles;
+  readonly reader: ChunkReader;
+  readonly damage: ChunkDamage;
+  readonly leases: UploadLeases;
+  readonly receipts: ReceiptIssuer;
+  readonly diskSpace: DiskSpace;
+  readonly quarantine: ChunkQuarantine;
+  readonly newFileName: (chunkKey: Buffer) => string;
+  readonly log: Log;
+  readonly onDiskError: (error: QuorumError) => void;
+}
+
+/** A chunk as its sender announces it, before the bytes arrive. */
+interface IncomingChunk {
+  readonly key: ChunkKey;
+  readonly keyBytes: Buffer;
+  readonly content: ChunkContent;
+  /** False if it comes from another DataNode, which may delete its own copy afterwards. */
+  readonly fromClient: boolean;
+}
+
+/** Writes new chunks, and replacements for damaged ones. */
+export class ChunkWriter {
+  readonly #options: ChunkWriterOptions;
+  readonly #bufferSpace = new Semaphore({ unitsMax: incomingBytesMax, waitingMax, refusal });
+  readonly #publishSlots = new Semaphore({ unitsMax: publishingMax, waitingMax, refusal });
+  readonly #activeWrites = new Set<ChunkFileWrite>();
+
+  constructor(options: ChunkWriterOptions) {
+    this.#options = options;
+  }
+
+  /** Bytes reserved for writes that are still receiving data. */
+  get incomingBytes(): number {
+    return this.#bufferSpace.taken;
+  }
+
+  /** Writers waiting for buffer space. */
+  get waiting(): number {
+    return this.#bufferSpace.waiting;
+  }
+
+  /** See `ChunkStore.begin`. */
+  async begin(
+    key: ChunkKey,
+    content: ChunkContent,
+    signal: CancelSignal,
+    sender: { readonly fromClient: boolean },
+  ): Promise<"held" | ChunkWrite> {
+    const chunk = { ...checkedIncomingChunk(key, content), ...sender };
+    const hasRow = () => this.#options.index.chunk(chunk.keyBytes) !== undefined;
+    if (hasRow() && (await this.#isHeld(chunk))) return "held";
+    // Before the check for space, since the disk may be full of the very chunks that a rebuild asks for.
+    if (!sender.fromClient && (await this.adopt(key, content))) return "held";
+    const bytes = content.size + footerBytes({ size: content.size, keyBytes: chunk.keyBytes.length });
+    const { diskSpace } = this.#options;
+    // A gateway's shard is new content, and frees no space.
+    const isConversion = key.shard !== undefined && !sender.fromClient;
+    diskSpace.check(isConversion);
+    const freeBuffer = this.#bufferSpace.tryAcquire(bufferBytesOf(content), signal);
+    const releaseBuffer = freeBuffer ?? (await this.#bufferSpace.acquire(bufferBytesOf(content), signal));
+    try {
+      // The same chunk may have arrived from another sender while this one waited.
+      if (freeBuffer || !hasRow() || !(await this.#isHeld(chunk))) {
+        return this.#openWrite(chunk, {
+          releaseBuffer,
+          addToIndex: (place, options) => this.#addToIndex(chunk, place, options),
+          releaseSpace: diskSpace.reserve(bytes, isConversion),
+        });
+      }
+    } catch (error) {
+      releaseBuffer();
+      throw error;
+    }
+    releaseBuffer();
+    return "held";
+  }
+
+  /** See `ChunkStore.replace`. */
+  async replace(key: ChunkKey, content: ChunkContent, signal: CancelSignal): Promise<ChunkWrite> {
+    const chunk = checkedIncomingChunk(key, content);
+    const row = this.#options.index.chunk(chunk.keyBytes);
+    if (row !== undefined && row !== "damaged") checkSameContent(row, content);
+    const releaseBuffer = await this.#bufferSpace.acquire(bufferBytesOf(content), signal);
+    const addToIndex = (place: string) => this.#replaceInIndex(chunk, place);
+    return this.#openWrite(chunk, { releaseBuffer, releaseSpace: () => undefined, addToIndex });
+  }
+
+  /** See `ChunkStore.adopt`. */
+  async adopt(key: ChunkKey, expected?: ChunkContent): Promise<boolean> {
+    const { index, quarantine, reader } = this.#options;
+    if (quarantine.isEmpty) return false;
+    const keyBytes = chunkKeyBytes(key);
+    for (const { place } of await quarantine.filesOf(keyBytes)) {
+      const row = index.chunk(keyBytes);
+      const content = expected ?? (typeof row === "object" ? row : (await reader.identify(place))?.content);
+      if (!content || !isConsistentShard(key, content)) continue;
+      const isIntact = await reader.isIntact({ keyBytes, row: { ...content, retiredAtMs: 0, place } });
+      if (isIntact && (await this.#adoptFile({ key, keyBytes, content, fromClient: false }, place))) return true;
+    }
+    return false;
+  }
+
+  /** Rejects all waiting and future writers. */
+  refuse(reason: QuorumError): void {
+    this.#bufferSpace.close(reason);
+  }
+
+  /** Resolves when every file published so far either has its row or never will. */
+  async settled(): Promise<void> {
+    await Promise.all([...this.#activeWrites].map((write) => write.commitSettled()));
+  }
+
+  /** Discards incomplete writes, and waits for those being committed. */
+  async close(reason: QuorumError): Promise<void> {
+    this.refuse(reason);
+    await Promise.all([...this.#activeWrites].map((write) => write.discard()));
+    await this.settled();
+  }
+
+  /** Whether the chunk is durable here. If so, renews its protection as if it had been stored again. */
+  async #isHeld({ key, keyBytes, content, fromClient }: IncomingChunk): Promise<boolean> {
+    const { index, reader, damage, leases } = this.#options;
+    const row = index.chunk(keyBytes);
+    if (row === undefined || row === "damaged") return false;
+    checkSameContent(row, content);
+    if (damage.has(keyBytes)) return false;
+    if (!(await reader.hasFooter({ keyBytes, row }))) {
+      // Report damage, unless the chunk has just been removed or replaced.
+      const currentRow = index.chunk(keyBytes);
+      if (currentRow !== undefined && currentRow !== "damaged" && currentRow.place === row.place)
+        damage.report(key, keyBytes);
+      return false;
+    }
+    return index.change((change) => {
+      const currentRow = change.chunk(keyBytes);
+      if (currentRow === undefined || currentRow === "damaged") return false;
+      leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
+      if (!fromClient) leases.protect(change, uploadPartOf(keyBytes));
+      return true;
+    });
+  }
+
+  #openWrite(
+    { keyBytes, content }: IncomingChunk,
+    callbacks: {
+      readonly releaseBuffer: () => void;
+      readonly releaseSpace: () => void;
+      readonly addToIndex: ChunkFileWriteOptions["addToIndex"];
+    },
+  ): ChunkWrite {
+    const { files, newFileName, onDiskError } = this.#options;
+    const write = new ChunkFileWrite({
+      draft: files.create(newFileName(keyBytes)),
+      keyBytes,
+      expected: content,
+      publishSlots: this.#publishSlots,
+      addToIndex: callbacks.addToIndex,
+      onDiskError,
+      onReceived: callbacks.releaseBuffer,
+      onEnd: () => {
+        callbacks.releaseSpace();
+        this.#activeWrites.delete(write);
+      },
+    });
+    this.#activeWrites.add(write);
+    return write;
+  }
+
+  /** Adds a chunk to the index once its file is durable. @returns its receipt, if it gets one */
+  async #addToIndex(chunk: IncomingChunk, place: string, options: CommitOptions): Promise<Uint8Array | undefined> {
+    const { index, damage, leases, receipts } = this.#options;
+    const { key, keyBytes, content } = chunk;
+    // Read a shard back before adding its row, because other nodes drop their copies once they see the row.
+    if (key.shard) await this.#readBack(chunk, place);
+    const wasDamaged = damage.has(keyBytes);
+    let receipt: Uint8Array | undefined;
+    const previousRow = await index.change((change): ChunkRow | "damaged" | "conflict" | undefined => {
+      if (chunk.fromClient && this.#hasOtherContent(change, chunk)) return "conflict";
+      const row = change.chunk(keyBytes);
+      // An upload that is known here may be abortable on disk, or may have had its vote already.
+      if (options.wantsReceipt && !change.upload(uploadPartOf(keyBytes))) receipt = receipts.issue(chunk);
+      leases.extend(change, uploadPartOf(keyBytes));
+      if (!chunk.fromClient) leases.protect(change, uploadPartOf(keyBytes));
+      if (row === undefined) change.addChunk(keyBytes, { ...content, retiredAtMs: 0, place });
+      else if (row === "damaged") change.moveChunk(keyBytes, row, { ...content, retiredAtMs: 0, place });
+      else if (wasDamaged && isSameContent(row, content)) change.moveChunk(keyBytes, row, { ...row, place });
+      if (row !== undefined) leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
+      return row;
+    });
+    if (previousRow === undefined) return receipt;
+    if (previousRow === "conflict") {
+      await this.#removeFile(place);
+      throw differentChunkError();
+    }
+    if (previousRow !== "damaged" && !(wasDamaged && isSameContent(previousRow, content))) {
+      // Two callers sent the same chunk at the same time, and this one was slower.
+      await this.#removeFile(place);
+      checkSameContent(previousRow, content);
+    } else await this.#onReplaced(chunk, previousRow);
+    return receipt;
+  }
+
+  /** A chunk's copy and its shards have different keys, but must have the same content: a read may use any of them. */
+  #hasOtherContent(change: IndexChange, { keyBytes, content }: IncomingChunk): boolean {
+    if (!change.upload(uploadPartOf(keyBytes))) return false;
+    const pieces = prefixRange(indexedPartOf(keyBytes));
+    return change.rows(this.#options.index.tables.chunks, pieces, Infinity).some(({ key, value }) => {
+      const row = openChunkRow(key, value);
+      return row !== undefined && !isSameContent(wholeContentOf(row), wholeContentOf(content));
+    });
+  }
+
+  async #adoptFile(chunk: IncomingChunk, place: string): Promise<boolean> {
+    const { index, quarantine, damage, leases } = this.#options;
+    const { keyBytes, content } = chunk;
+    const adoption = await index.change((change) => {
+      const row = change.chunk(keyBytes);
+      const hasRow = typeof row === "object";
+      if (hasRow && !(damage.has(keyBytes) && isSameContent(row, content))) return undefined;
+      if (!quarantine.release(change, place)) return undefined;
+      leases.extend(change, uploadPartOf(keyBytes));
+      leases.protect(change, uploadPartOf(keyBytes));
+      const newRow = hasRow ? { ...row, place } : { ...content, retiredAtMs: 0, place };
+      if (row) change.moveChunk(keyBytes, row, newRow);
+      else change.addChunk(keyBytes, newRow);
+      leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
+      return { previousRow: row };
+    });
+    if (!adoption) return false;
+    if (adoption.previousRow) await this.#onReplaced(chunk, adoption.previousRow);
+    return true;
+  }
+
+  /** @throws QuorumError `corrupt`, after removing the file */
+  async #readBack({ keyBytes, content }: IncomingChunk, place: string): Promise<void> {
+    if (await this.#options.reader.isIntact({ keyBytes, row: { ...content, retiredAtMs: 0, place } })) return;
+    await this.#removeFile(place);
+    throw new QuorumError({ code: "corrupt", message: "the new copy of a chunk could not be read back correctly" });
+  }
+
+  async #replaceInIndex(chunk: IncomingChunk, place: string): Promise<undefined> {
+    const { index } = this.#options;
+    const { keyBytes, content } = chunk;
+    await this.#readBack(chunk, place);
+    const previousRow = await index.change((change): ChunkRow | "damaged" | undefined => {
+      const row = change.chunk(keyBytes);
+      if (row !== undefined) {
+        change.moveChunk(keyBytes, row, { ...content, retiredAtMs: row === "damaged" ? 0 : row.retiredAtMs, place });
+      }
+      return row;
+    });
+    if (previousRow === undefined) await this.#removeFile(place);
+    else await this.#onReplaced(chunk, previousRow);
+  }
+
+  async #onReplaced({ key, keyBytes }: IncomingChunk, previousRow: ChunkRow | "damaged"): Promise<void> {
+    const { files, reader, damage, log } = this.#options;
+    damage.forget(keyBytes);
+    log.info("chunk.replaced", { ...logFieldsOf(key) });
+    // The file of a damaged row is unknown; the inventory of the next start finds it.
+    if (previousRow === "damaged") return;
+    reader.forget(previousRow.place);
+    try {
+      await files.quarantine(previousRow.place);
+    } catch (error) {
+      log.warn("chunk.quarantine-failed", { ...logFieldsOf(key), error });
+    }
+  }
+
+  async #removeFile(place: string): Promise<void> {
+    const { files, reader, log } = this.#options;
+    reader.forget(place);
+    try {
+      await files.remove([place]);
+    } catch (error) {
+      // The inventory of the next start finds it.
+      log.warn("chunk.removing-failed", { error });
+    }
+  }
+}
+
+/** @throws QuorumError `invalid_argument` */
+function checkedIncomingChunk(key: ChunkKey, content: ChunkContent): IncomingChunk {
+  const { size } = content;
+  if (size < 1 || size > chunkBytesMax)
+    throw invalidArgument(`a chunk must have 1 to ${chunkBytesMax} bytes, got ${size}`);
+  if (!isConsistentShard(key, content))
+    throw invalidArgument("the shard does not match the size and checksums given for its chunk");
+  return { key, keyBytes: chunkKeyBytes(key), content, fromClient: false };
+}
+
+/** Whether a shard comes with a matching digest of its whole chunk. A full copy must come without one. */
+function isConsistentShard({ shard }: ChunkKey, { size, whole }: ChunkContent): boolean {
+  if (!shard || !whole) return !shard && !whole;
+  const isValid = whole.size <= chunkBytesMax && whole.blocks.length === blocksIn(whole.size);
+  return isValid && size === sizeOfShard(shard, whole.size);
+}
+
+/** A short chunk counts as one block, because it also costs a stream and an open file. */
+function bufferBytesOf({ size }: ChunkContent): number {
+  return Math.max(size, blockBytes);
+}
+
+function isSameContent(row: ChunkContent, content: ChunkContent): boolean {
+  return row.size === content.size && row.checksum === content.checksum;
+}
+
+/** @throws QuorumError `invalid_argument` */
+function checkSameContent(row: ChunkRow, content: ChunkContent): void {
+  if (!isSameContent(row, content)) throw differentChunkError();
+}
+
+function differentChunkError(): QuorumError {
+  return invalidArgument("a different chunk is already stored under this upload and index");
+}
