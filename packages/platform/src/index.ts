@@ -23,7 +23,7 @@ export {
   serverRuntime,
   versionOf,
 } from "./adapters/installation.js";
-export { readKey } from "./adapters/key-source.js";
+export { parseKeyText, readKey, readKeyFile } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
 export { isMemoryScarce, withinMemoryLimit } from "./adapters/memory-limit.js";
 export { LocalSockets } from "./adapters/local-sockets.js";

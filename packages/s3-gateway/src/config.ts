@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import type { ChunkCacheOptions } from "@quorumfs/client";
 import { invalidArgument, parseBytes, parseDuration, parseIpRange } from "@quorumfs/core";
-import { parseJoin, parseTlsNames } from "@quorumfs/security";
+import { type KmsSettings, parseJoin, parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, logFlags, Secret } from "@quorumfs/service/flags";
 import { parseGatewayUrl, parsePortOrOff } from "@quorumfs/service/http";
 import type { GatewayTlsSettings } from "./adapters/gateway-tls.js";
@@ -31,6 +31,8 @@ export interface S3GatewayConfig {
   readonly uploadsAbandonedAfterMs: number;
   /** How many uploads may run at once, and how many downloads. Further ones get `SlowDown`. */
   readonly transfersMax: number;
+  /** The named keys for SSE-KMS and SSE-S3. Default: none. */
+  readonly kms?: KmsSettings | undefined;
 }
 
 const dayMs = 86_400_000;

@@ -2,7 +2,7 @@
 import { addressOf, type Clock, type Log, type Random, type TlsSource } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { PrivateFile } from "@quorumfs/platform";
-import { RefusalAudit, TokenVerifier } from "@quorumfs/security";
+import { openKeyService, RefusalAudit, TokenVerifier } from "@quorumfs/security";
 import { Metrics } from "@quorumfs/service/metrics";
 import type { MetricsPage } from "./admin/metrics-page.js";
 import type { MetricsScope } from "./admin/metrics-request.js";
@@ -15,6 +15,7 @@ import { openS3Server } from "./http/adapters/s3-server.js";
 import { gatewayMetrics, type GatewayReadings } from "./metrics.js";
 import { UploadRecords } from "./multipart/upload-records.js";
 import { UploadUpkeep } from "./multipart/upload-upkeep.js";
+import { withS3Errors } from "./named-keys.js";
 import { FailureLog } from "./operations/failure-log.js";
 import { RequestHandler } from "./operations/request-handler.js";
 import { gatewayIdentity, Reports } from "./reports.js";
@@ -57,7 +58,8 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const honorsAcls = config.publicAcls === "honor";
   const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
   const parts = { fs, buckets, settings, uploads, clock, random, log };
-  const context = { ...parts, region: config.region, anonymousRefusals: new FailureLog(parts) };
+  const kms = config.kms && withS3Errors(await openKeyService(config.kms, parts));
+  const context = { ...parts, kms, region: config.region, anonymousRefusals: new FailureLog(parts) };
   // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());
@@ -110,6 +112,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     close: async () => {
       await server.close();
       health.close();
+      kms?.close();
       await reports.close();
       await settings.close();
       await refusals.close();

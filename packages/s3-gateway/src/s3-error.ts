@@ -36,6 +36,8 @@ const statusOf = {
   InvalidURI: 400,
   InvalidWriteOffset: 400,
   KeyTooLongError: 400,
+  "KMS.KMSInvalidStateException": 400,
+  "KMS.NotFoundException": 400,
   MalformedPolicy: 400,
   MalformedPolicyDocument: 400,
   MalformedPOSTRequest: 400,

@@ -5,6 +5,7 @@
 import { execFile } from "node:child_process";
 import { open } from "node:fs/promises";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { readSmallFile } from "./small-file.js";
 
 export const keyBytes = 32;
 
@@ -31,7 +32,7 @@ export async function readKey(source: string, options: { readonly timeoutMs?: nu
     );
   }
   const isCommand = source.startsWith("!") || (/\s/.test(source.trim()) && !(await exists(source)));
-  if (!isCommand) return parseKey(await fileContent(source), source);
+  if (!isCommand) return parseKey(await readKeyFile(source), source);
   const [program, ...args] = wordsOf(source.replace(/^!/, ""));
   if (program === undefined) throw invalidArgument("the key command is empty");
   const output = await outputOf(program, args, options.timeoutMs ?? commandTimeoutMs);
@@ -48,7 +49,8 @@ async function exists(path: string): Promise<boolean> {
   }
 }
 
-async function fileContent(path: string): Promise<Buffer> {
+/** @throws QuorumError `invalid_argument` if others can read it; `unavailable` */
+export async function readKeyFile(path: string): Promise<Buffer> {
   try {
     const file = await open(path, "r");
     try {
@@ -58,9 +60,7 @@ async function fileContent(path: string): Promise<Buffer> {
       if (process.getuid?.() === uid && (mode & 0o077) !== 0) {
         throw invalidArgument(`others can read the key file ${path}; run: chmod 600 ${path}`);
       }
-      const content = Buffer.alloc(outputBytesMax);
-      const { bytesRead } = await file.read(content, 0, content.length, 0);
-      return content.subarray(0, bytesRead);
+      return await readSmallFile(path);
     } finally {
       await file.close();
     }
@@ -117,7 +117,8 @@ function parseKey(content: Buffer, source: string): Uint8Array {
   );
 }
 
-function parseKeyText(text: string): Buffer | undefined {
+/** Decodes the hexadecimal or base64 text of a 32-byte key. */
+export function parseKeyText(text: string): Buffer | undefined {
   if (/^[0-9a-f]{64}$/i.test(text)) return Buffer.from(text, "hex");
   return /^[\w+/-]{43}=?$/.test(text) ? Buffer.from(text, "base64") : undefined;
 }

@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import type { Clock, Log, Random } from "@quorumfs/core";
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
+import type { KeyService } from "@quorumfs/security";
 import type { RequestAccess } from "../auth/authorize.js";
 import type { Identity } from "../auth/identity.js";
 import type { Address } from "../http/address.js";
@@ -23,6 +24,8 @@ export interface GatewayContext {
   readonly region: string | undefined;
   readonly anonymousRefusals: FailureLog;
   readonly uploads: UploadRecords;
+  /** The named keys, if the gateway has any. Its calls throw S3 errors. */
+  readonly kms?: KeyService | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;

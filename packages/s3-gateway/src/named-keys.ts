@@ -1,0 +1,37 @@
+/** The key service as operations see it: its failures are S3 errors that keep their reasons. */
+import { type ErrorCode, QuorumError } from "@quorumfs/core";
+import type { KeyService } from "@quorumfs/security";
+import { S3Error, type S3ErrorCode } from "./s3-error.js";
+
+/** SDKs retry only the last. */
+const s3CodeOf: Partial<Record<ErrorCode, S3ErrorCode>> = {
+  not_found: "KMS.NotFoundException",
+  precondition_failed: "KMS.KMSInvalidStateException",
+  permission_denied: "AccessDenied",
+  unavailable: "ServiceUnavailable",
+};
+
+export function withS3Errors(keys: KeyService): KeyService {
+  return {
+    defaultKeyName: keys.defaultKeyName,
+    wrap: (dataKey, use) => keys.wrap(dataKey, use).catch(rethrow),
+    unwrap: (wrapped, use) => keys.unwrap(wrapped, use).catch(rethrow),
+    currentVersion: (keyName) => keys.currentVersion(keyName).catch(rethrow),
+    close: () => keys.close(),
+  };
+}
+
+function rethrow(cause: unknown): never {
+  const { code, message } = QuorumError.from(cause);
+  const s3Code = s3CodeOf[code];
+  throw s3Code ? new S3Error(s3Code, `${message.charAt(0).toUpperCase()}${message.slice(1)}.`, { cause }) : cause;
+}
+
+/** @throws S3Error `NotImplemented`, as MinIO does */
+export function requireKeyService({ kms }: { readonly kms?: KeyService | undefined }): KeyService {
+  if (kms) return kms;
+  throw new S3Error(
+    "NotImplemented",
+    "This request needs a named key, but the gateway has no key service. Start it with --kms-key-file or --kms-vault.",
+  );
+}

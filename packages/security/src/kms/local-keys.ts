@@ -1,0 +1,83 @@
+/**
+ * Named keys that this process holds, from lines of `NAME:KEY`. The first line of a name is its current version.
+ *
+ * A version is identified by a fingerprint, not a number, so that two machines cannot mean different keys by it. Each
+ * wrap derives a key of its own with HKDF, since random nonces would limit a named key to 2^32 objects.
+ */
+import { createCipheriv, createDecipheriv, createHmac, hkdfSync } from "node:crypto";
+import { invalidArgument, QuorumError, type Random } from "@quorumfs/core";
+import { parseKeyText } from "@quorumfs/platform";
+import { differentKey, isKeyName, type KeyService, noSuchKey } from "./key-service.js";
+
+export interface LocalKey {
+  readonly name: string;
+  readonly version: string;
+  readonly secret: Uint8Array;
+}
+
+const saltBytes = 24;
+const authTagLength = 16;
+/** Each derived key encrypts one message. */
+const nonce = Buffer.alloc(12);
+
+/** @throws QuorumError `invalid_argument`, which never quotes the text */
+export function parseLocalKeys(text: string, source: string): readonly [LocalKey, ...LocalKey[]] {
+  const [first, ...others] = text.split("\n").flatMap((line, index) => {
+    if (/^\s*(#|$)/.test(line)) return [];
+    const [, name = "", encoded = ""] = /^([^:]*):(.*)$/.exec(line.trim()) ?? [];
+    const secret = parseKeyText(encoded);
+    if (!secret || !isKeyName(name)) {
+      throw invalidArgument(
+        `line ${index + 1} of ${source} must be NAME:KEY, with a KEY from: openssl rand -base64 32`,
+      );
+    }
+    return {
+      name,
+      secret,
+      version: createHmac("sha256", secret).update("quorumfs-kms-version").digest("hex").slice(0, 12),
+    };
+  });
+  if (!first) throw invalidArgument(`${source} has no line with NAME:KEY`);
+  return [first, ...others];
+}
+
+export function localKeys(options: {
+  readonly keys: () => Promise<readonly LocalKey[]>;
+  readonly defaultKeyName: string;
+  readonly random: Random;
+}): KeyService {
+  const versionsOf = async (keyName: string): Promise<readonly [LocalKey, ...LocalKey[]]> => {
+    const [current, ...others] = (await options.keys()).filter(({ name }) => name === keyName);
+    if (!current) throw noSuchKey(keyName);
+    return [current, ...others];
+  };
+  return {
+    defaultKeyName: options.defaultKeyName,
+    async wrap(dataKey, { keyName, context }) {
+      const [key] = await versionsOf(keyName);
+      const salt = options.random.bytes(saltBytes);
+      const cipher = createCipheriv("aes-256-gcm", derive(key, salt), nonce).setAAD(Buffer.from(context));
+      const sealed = Buffer.concat([salt, cipher.update(dataKey), cipher.final(), cipher.getAuthTag()]);
+      return `local:${key.version}:${sealed.toString("base64")}`;
+    },
+    async unwrap(wrapped, { keyName, context }) {
+      const key = (await versionsOf(keyName)).find(({ version }) => wrapped.startsWith(`local:${version}:`));
+      if (!key) throw differentKey(keyName, wrapped);
+      const sealed = Buffer.from(wrapped.slice(wrapped.lastIndexOf(":") + 1), "base64");
+      try {
+        const salt = sealed.subarray(0, saltBytes);
+        const decipher = createDecipheriv("aes-256-gcm", derive(key, salt), nonce, { authTagLength });
+        decipher.setAAD(Buffer.from(context)).setAuthTag(sealed.subarray(-authTagLength));
+        return Buffer.concat([decipher.update(sealed.subarray(saltBytes, -authTagLength)), decipher.final()]);
+      } catch (cause) {
+        throw new QuorumError({ code: "corrupt", message: "the wrapped data key of the object is damaged", cause });
+      }
+    },
+    currentVersion: async (keyName) => (await versionsOf(keyName))[0].version,
+    close: () => undefined,
+  };
+}
+
+function derive({ secret }: LocalKey, salt: Uint8Array): Uint8Array {
+  return new Uint8Array(hkdfSync("sha256", secret, salt, "quorumfs-kms-wrap", 32));
+}
