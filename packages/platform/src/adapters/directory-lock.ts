@@ -32,10 +32,20 @@ export function lockDirectory(directory: string, options: DirectoryLockOptions =
   }
 }
 
-/** Locks the directory until this process ends. Within the process, {@link lockDirectory} on it then always succeeds. */
-export function ownDirectory(directory: string, options?: DirectoryLockOptions): void {
-  process.once("exit", lockDirectory(directory, options));
+/**
+ * Locks the directory until this process ends. Within the process, {@link lockDirectory} on it then always succeeds.
+ *
+ * @returns a function that releases the lock earlier
+ */
+export function ownDirectory(directory: string, options?: DirectoryLockOptions): () => void {
+  const release = lockDirectory(directory, options);
+  process.once("exit", release);
   ownedDirectories.add(resolve(directory));
+  return () => {
+    process.off("exit", release);
+    ownedDirectories.delete(resolve(directory));
+    release();
+  };
 }
 
 function refusal({ directory, path }: { directory: string; path: string }, cause: unknown): string {

@@ -20,7 +20,7 @@ export async function ownWhenFree({ dataDirectory, logLevel, logFormat }: Server
   const stores = [join(dataDirectory, "supernode", "control"), join(dataDirectory, "datanode", "records")];
   for (let waitedMs = 0; ; waitedMs += retryMs) {
     try {
-      return ownDirectory(dataDirectory, { fileName: "lock", stores });
+      return void ownDirectory(dataDirectory, { fileName: "lock", stores });
     } catch (error) {
       const { cause } = QuorumError.from(error);
       if (!(cause instanceof LockHeld) || !cause.isCertain) throw error;

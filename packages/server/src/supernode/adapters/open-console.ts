@@ -39,13 +39,14 @@ export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" |
   readonly secret: ClusterSecret | undefined;
   readonly certificate: CertificateFromFiles | undefined;
   readonly metrics: Metrics;
+  readonly print: (line: string) => void;
 }
 
 /**
  * A console that fails to start is only logged: the cluster works without it, and its settings were validated earlier.
  */
 export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts): Promise<Console | undefined> {
-  const { address, clusterId, security, secret, certificate, metrics, ...rest } = ports;
+  const { address, clusterId, security, secret, certificate, metrics, print, ...rest } = ports;
   processMetrics(metrics, { process: "quorumfs-supernode", version: rest.version });
   const options = {
     ...rest,
@@ -64,10 +65,10 @@ export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts
   try {
     const consoleServer = await startConsole(options);
     // Programs that start the SuperNode look for this line, since the port may differ from the requested one.
-    process.stdout.write(`console ${consoleServer.url}\n`);
+    print(`console ${consoleServer.url}`);
     if (options.tls && isWildcard(settings.host)) {
       const port = Number(new URL(consoleServer.url).port);
-      process.stdout.write(`console https://${addressOf(settings.names[0] ?? hostname(), port)}\n`);
+      print(`console https://${addressOf(settings.names[0] ?? hostname(), port)}`);
     }
     return consoleServer;
   } catch (error) {

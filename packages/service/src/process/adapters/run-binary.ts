@@ -1,8 +1,9 @@
-import { exitCodeOf, QuorumError } from "@quorumfs/core";
-import { isMemoryScarce } from "@quorumfs/platform";
+import { type Clock, exitCodeOf, QuorumError } from "@quorumfs/core";
+import { isMemoryScarce, processClock } from "@quorumfs/platform";
 import type { InferredOptionTypes } from "yargs";
 import { type ParseOptions, parseSettings } from "../../settings/adapters/parse-settings.js";
 import { type Settings, settingsFromEnvironment } from "../../settings/settings.js";
+import { Cleanup } from "../cleanup.js";
 import { followParent, hasParent } from "./parent.js";
 import { collectPromptly } from "./prompt-collection.js";
 
@@ -18,6 +19,18 @@ export interface Running {
   readonly closeTimeoutMs?: number;
 }
 
+/** What a service gets from the process that it runs in. */
+export interface Host {
+  /** Whether other services run on the same thread. */
+  readonly isShared: boolean;
+  /** Its pace belongs to this service. */
+  readonly clock: Clock;
+  /** A process that outlives a failed start runs this, to free the service's ports and stores. */
+  readonly cleanup: Cleanup;
+  /** Prints a line for the person or program that has started the service. */
+  readonly print: (line: string) => void;
+}
+
 interface Invocation {
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -29,7 +42,7 @@ export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
   /** Validates the settings once; `--print-config` prints the result. May throw a QuorumError. */
   readonly configOf: (values: InferredOptionTypes<S>) => Config;
   /** @param mayServe resolves when the parent process, if there is one, has prepared the cluster for clients */
-  readonly start: (config: Config, mayServe: Promise<void>) => Promise<Running>;
+  readonly start: (config: Config, mayServe: Promise<void>, host: Host) => Promise<Running>;
 }
 
 /** Longer than any server's own grace period; a process that is still running by then is stuck. */
@@ -57,7 +70,8 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     const signalWatch = new SignalWatch();
     // Keep the process alive: the clock's timers do not, and a binary may be waiting only for a retry or a signal.
     setInterval(() => undefined, 2 ** 30);
-    await serve(await binary.start(config, parent.mayServe), signalWatch);
+    const host = { isShared: false, clock: processClock(), cleanup: new Cleanup(), print };
+    await serve(await binary.start(config, parent.mayServe, host), signalWatch);
     // Exit explicitly, since timers and sockets in libraries could keep the process alive.
     process.exit(0);
   } catch (thrown) {

@@ -1,0 +1,272 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { addressOf, type Log, noop, type Tracer } from "@quorumfs/core";
+import { installedVersion, ownDirectory, systemClock, systemRandom } from "@quorumfs/platform";
+import type { HttpServing } from "@quorumfs/service/http";
+import { createLog, type ProcessLog } from "@quorumfs/service/log";
+import { Metrics } from "@quorumfs/service/metrics";
+import {
+  hasParent,
+  keepBallast,
+  keepHeapHeadroom,
+  processFacts,
+  processProbe,
+  releaseBallastIfFull,
+  type Binary,
+  type Host,
+  type Running,
+} from "@quorumfs/service/process";
+import { openTracing } from "@quorumfs/service/tracing";
+import {
+  type KeyRing,
+  openContentFiles,
+  openDiskProbe,
+  openLmdbDisk,
+  openVolumeProbe,
+  setAsideStoresIn,
+  setStoreAside,
+} from "@quorumfs/storage";
+import { grpcNetwork } from "@quorumfs/rpc";
+import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertificate } from "@quorumfs/security";
+import { type BinaryConfig, binaryConfigOf, configFor, flags } from "../config.js";
+import { type DataNode, startDataNode } from "../datanode.js";
+import { spareStore, store } from "../machine/adapters/machine-directory.js";
+import { locateStore } from "../machine/adapters/metadata-directory.js";
+import type { Slot } from "../machine/adapters/node-process.js";
+import { startMachine } from "../machine/adapters/start-machine.js";
+import { rebuildDamagedStore, saveIdentityCopy } from "../rebuild/adapters/rebuild.js";
+import { restoreIfLost, spareDirectoryAt } from "../maintain/spare/adapters/spare-directory.js";
+import { voteRowChecks } from "../store/records/row-checks.js";
+import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "../supervisor.js";
+import { type MetricsPage, openMetricsPage } from "../metrics-page.js";
+import { metricsAddressFor } from "../metrics-settings.js";
+import { openAuditFilesWithKeyCopy } from "../observe/audit/adapters/open-audit-files.js";
+import { StoreMeter } from "../observe/store-meter.js";
+import { openEncryption } from "../store/open-encryption.js";
+
+const version = installedVersion();
+
+export const dataNodeRole: Binary<typeof flags, BinaryConfig> = {
+  name: "quorumfs-datanode",
+  description: "Stores files and coordinates reads and writes for clients.",
+  version,
+  settings: flags,
+  examples: [
+    [
+      "$0 --supernode 127.0.0.1:7000 --port 7001 --data-dir data/node-1",
+      "Start a DataNode for a cluster on this machine",
+    ],
+    [
+      "$0 --supernode s1:7000 --host 0.0.0.0 --advertise n1:7001 --zone rack-1",
+      "Start a DataNode that other machines can reach",
+    ],
+    ["$0 --supernode s1:7000 --host n1 --processes auto --machine n1", "Use all cores of this machine"],
+    ["$0 --supernode s1:7000 --host n1 --disks /mnt/a,/mnt/b,/mnt/c", "Use three disks of this machine"],
+  ],
+  configOf: binaryConfigOf,
+  start: (config, _mayServe, host) =>
+    startMachine({
+      processes: config.processes,
+      disks: config.disks,
+      machine: config.node.machine,
+      dataDirectory: config.dataDirectory,
+      configFor: (slot) => configFor(slot, config),
+      startNode: (ofSlot, slot) => startNode(ofSlot, slot, host),
+      openLog: () => openLog(config, `${config.node.port}-main`),
+    }),
+};
+
+function openLog({ logDirectory, logLevel, logFormat }: BinaryConfig, id: string | number): ProcessLog {
+  return createLog({ component: "datanode", id, directory: logDirectory, level: logLevel, console: logFormat });
+}
+
+async function startNode(config: BinaryConfig, { number, disk }: Slot, host: Host): Promise<Running> {
+  const { cleanup, isShared } = host;
+  const { port } = config.node;
+  // The log is named after the port. Processes that pick any free port are told apart by their number.
+  const log = openLog(config, port === 0 && number > 1 ? `0-${number}` : port);
+  cleanup.defer(() => log.close());
+  const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-datanode", version, log });
+  cleanup.defer(() => tracing.close());
+  const { tracer } = tracing;
+  const { dataDirectory, metadataDirectory } = config;
+  // With `--disks`, the main process has already refused a disk that may only be unmounted.
+  const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
+  releaseBallastIfFull(storesDirectory);
+  const releaseDirectory = ownDirectory(dataDirectory, { stores: [join(storesDirectory, store)] });
+  if (isShared) cleanup.defer(releaseDirectory);
+  // One for each volume with a store. A parent keeps that of the data directory.
+  if (disk || (number === 1 && (metadataDirectory || !(hasParent() || isShared))))
+    void keepBallast(storesDirectory, log);
+  const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, store, log });
+  cleanup.defer(() => keyRing?.close());
+  // Where the certificate is renewed: at the configured SuperNodes, and once the node runs, at those that it knows.
+  let superNodes = (): readonly string[] => [config.node.supernode];
+  const certificate = config.insecure ? undefined : await certificateFor(config, () => superNodes(), log);
+  cleanup.defer(() => certificate?.close());
+  const page = await openMetricsPage(config.metrics, { certificate, version, log });
+  cleanup.defer(() => page.serving?.close());
+  const onStarted = (startedNode: DataNode) => (superNodes = () => startedNode.superNodes);
+  const node = await superviseNode({
+    begin: (earlierRuns, signal) =>
+      startRun(config, earlierRuns, {
+        host,
+        storesDirectory,
+        tracer,
+        log,
+        signal,
+        page,
+        keyRing,
+        certificate,
+        onStarted,
+      }),
+    setAside: () => {
+      // First, or the next run would restore the refused store from it.
+      if (existsSync(join(dataDirectory, spareStore))) setStoreAside({ dataDirectory, store: spareStore });
+      return setStoreAside({ dataDirectory: storesDirectory, store }).directory;
+    },
+    rebuild: (cause) =>
+      rebuildDamagedStore({ directory: join(storesDirectory, store), keys: keyRing?.keys, cause, log }),
+    log,
+  });
+  cleanup.defer(() => node.close());
+  page.status = "serving";
+  cleanup.defer(() => (page.status = "closing"));
+  keepHeapHeadroom();
+  return { ready: node.address, ended: node.ended, close: cleanup.run };
+}
+
+/** @returns undefined if the node does not use TLS */
+function certificateFor(
+  { node, metrics, join: joinSetting, dataDirectory }: BinaryConfig,
+  superNodes: () => readonly string[],
+  log: Log,
+) {
+  const { host, advertise } = node;
+  return nodeCertificate({
+    files: certificateFiles(join(dataDirectory, "tls"), log),
+    join: joinSetting?.reveal(),
+    kind: "datanode",
+    hosts: certificateHosts([host, advertise.replace(/:\d+$/, ""), metrics?.host ?? host]),
+    superNodes,
+    networkFor: (tls) => grpcNetwork({ log, tls }),
+    clock: systemClock(),
+    random: systemRandom(),
+    log,
+  });
+}
+
+/** What a run of the node gets from its process. A new run begins whenever `superviseNode` sets the store aside. */
+interface RunContext {
+  readonly host: Host;
+  /** Holds the store, and those that are set aside from now on. */
+  readonly storesDirectory: string;
+  readonly tracer: Tracer;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  readonly page: MetricsPage;
+  readonly keyRing: KeyRing | undefined;
+  readonly certificate: CertificateKeeper | undefined;
+  readonly onStarted: (node: DataNode) => void;
+}
+
+/** Opens the stores and starts the node on them. */
+async function startRun(
+  baseConfig: BinaryConfig,
+  { address, events }: EarlierRuns,
+  { host, storesDirectory, tracer, log, signal, page, keyRing, certificate, onStarted }: RunContext,
+): Promise<NodeRun> {
+  const config = address === undefined ? baseConfig : onPortOf(address, baseConfig);
+  const storeMeter = new StoreMeter();
+  let endRun: (runEnd: RunEnd) => void = noop;
+  const ended = new Promise<RunEnd>((resolve) => (endRun = resolve));
+  const spare = { dataDirectory: config.dataDirectory, spareStore, storesDirectory, store, keys: keyRing?.keys, log };
+  const restored = await restoreIfLost(spare);
+  let node: DataNode | undefined;
+  // On a shared thread, a disk that hangs would also stop the health checks that are to report it.
+  const mayBlock = config.blockingJournal && !host.isShared;
+  const disk = openLmdbDisk({
+    isOnlyCopy: () => node?.hasOnlyCopies ?? true,
+    mayBlock,
+    isSuspect: (): boolean => volumes.records.isWriting,
+    directIo: config.directIo,
+    directory: join(storesDirectory, store),
+    log,
+    rowChecks: voteRowChecks,
+    onDamage: (error) => endRun({ kind: "failed", error }),
+    onCommit: storeMeter.committed.bind(storeMeter),
+    keys: keyRing?.keys,
+  });
+  const content = openContentFiles({
+    directory: join(config.dataDirectory, "chunks"),
+    directIo: config.directIo,
+    // A disk that holds only chunks may be a slow one, and must not delay the votes.
+    mayBlock: mayBlock && config.metadataDirectory === undefined,
+    keys: keyRing?.keys,
+  });
+  const volumes = {
+    records: openVolumeProbe(join(storesDirectory, store)),
+    chunks: openVolumeProbe(join(config.dataDirectory, "chunks")),
+  };
+  const probe = processProbe();
+  const closeStores = async (): Promise<void> => {
+    for (const one of [probe, volumes.records, volumes.chunks]) one.close();
+    await Promise.all([disk.close(), content.close()]);
+  };
+  try {
+    const started = await startDataNode({
+      config: config.node,
+      network: grpcNetwork({ log, tls: certificate, socketDirectory: config.socketDirectory }),
+      certificateId: certificate?.id,
+      insecure: config.insecure,
+      encrypts: keyRing !== undefined,
+      encryption: keyRing && { records: disk, chunks: content, keyRing, meter: storeMeter },
+      disk,
+      content,
+      volumes,
+      setAsideStores: setAsideStoresIn(config.dataDirectory, storesDirectory),
+      spareDirectory: spareDirectoryAt(spare),
+      hasMetadataDirectory: config.metadataDirectory !== undefined,
+      auditFiles: await openAuditFilesWithKeyCopy({
+        directory: join(config.dataDirectory, "audit"),
+        keys: keyRing?.keys,
+        log,
+      }),
+      clock: host.clock,
+      random: systemRandom(),
+      probe,
+      tracer,
+      checkup: { processFacts, diskProbe: openDiskProbe(storesDirectory) },
+      log,
+      version,
+      metrics: (page.run = new Metrics({ log })),
+      storeMeter,
+      countsOperations: config.countsOperations,
+      metricsAddress: page.serving ? metricsAddressOf(page.serving, config) : "",
+      earlierEvents: [...events, ...restored],
+      signal,
+      onFatal: (error) => endRun({ kind: "failed", error }),
+      onLeft: () => endRun({ kind: "left" }),
+    });
+    node = started;
+    await saveIdentityCopy({ disk, directory: join(storesDirectory, store), log });
+    onStarted(started);
+    page.requiresTls = () => started.tlsMode === "required";
+    let closing: Promise<void> | undefined;
+    return { address: started.address, ended, close: () => (closing ??= started.close().then(closeStores)) };
+  } catch (error) {
+    await closeStores();
+    throw error;
+  }
+}
+
+function metricsAddressOf({ port }: HttpServing, { node, metrics }: BinaryConfig): string {
+  const nodeAddress = node.advertise === "" ? addressOf(node.host, node.port) : node.advertise;
+  return metrics ? metricsAddressFor({ host: metrics.host, port, nodeAddress }) : "";
+}
+
+/** A node that picked a free port keeps it, because the cluster knows it by that address. */
+function onPortOf(address: string, config: BinaryConfig): BinaryConfig {
+  const port = Number(address.slice(address.lastIndexOf(":") + 1));
+  return { ...config, node: { ...config.node, port } };
+}

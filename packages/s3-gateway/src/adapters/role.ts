@@ -1,0 +1,203 @@
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "@quorumfs/client";
+import { addressOf, type TlsSource } from "@quorumfs/core";
+import { installedVersion, processClock, systemRandom } from "@quorumfs/platform";
+import { CachedAccessKeys, privateFile } from "@quorumfs/service/access";
+import {
+  allowsPlaintextDefault,
+  askGateway,
+  healthRoute,
+  type HttpServing,
+  sendJson,
+  serveHttp,
+  SharedCheck,
+} from "@quorumfs/service/http";
+import { createLog, type ProcessLog } from "@quorumfs/service/log";
+import { Metrics, metricsText, processMetrics } from "@quorumfs/service/metrics";
+import { type Binary, type Host, type Running } from "@quorumfs/service/process";
+import { openTracing } from "@quorumfs/service/tracing";
+import { answerMetricsRequests, isWorker, startWorkers, type WorkerProcesses } from "./worker-processes.js";
+import { actsFor } from "../auth/acting-for.js";
+import { openGatewayTls } from "./gateway-tls.js";
+import { followRevocations } from "../auth/revocations.js";
+import { followClusterTime } from "../cluster-time.js";
+import { type BinaryConfig, binaryConfigOf, flags } from "../config.js";
+import { startS3Gateway } from "../gateway.js";
+
+const version = installedVersion();
+
+export const gatewayRole: Binary<typeof flags, BinaryConfig> = {
+  name: "quorumfs-s3",
+  description: "Serves a QuorumFS cluster to S3 clients. Run as many as you like: they are stateless.",
+  version,
+  settings: flags,
+  examples: [
+    ["$0", "Serve the cluster of this machine at http://127.0.0.1:9000"],
+    ["$0 -e s1:7000 --host 0.0.0.0 --processes 4", "Serve other machines, on four cores"],
+  ],
+  configOf: binaryConfigOf,
+  start: async (config, mayServe, host) => {
+    const log = createLog({
+      component: "s3",
+      id: isWorker ? `${config.gateway.port}-${process.pid}` : config.gateway.port,
+      directory: config.logDirectory,
+      level: config.logLevel,
+      console: config.logFormat,
+    });
+    return config.processes > 1 && !isWorker
+      ? serveWithWorkers(config, log, mayServe)
+      : serve(config, log, mayServe, host);
+  },
+};
+
+async function serveWithWorkers(config: BinaryConfig, log: ProcessLog, mayServe: Promise<void>): Promise<Running> {
+  // Do this before starting the workers, or each would request its own certificate.
+  const tls = await openGatewayTls(config, log);
+  // The metrics page opens first, and reports `starting` until the workers are there.
+  const started: { workers?: WorkerProcesses } = {};
+  const page = await openMetricsPage(config, log, {
+    tls: tls.forMetrics,
+    text: async () => (await started.workers?.metricsText()) ?? "",
+    status: () => (started.workers?.areServing === true ? "serving" : "starting"),
+    s3Port: () => started.workers?.port,
+  });
+  await mayServe;
+  const workers = await startWorkers({ count: config.processes, log });
+  started.workers = workers;
+  return {
+    ready: addressOf(config.gateway.host, workers.port),
+    close: async () => {
+      await workers.close();
+      await page?.close();
+      await tls.close();
+      await log.close();
+    },
+  };
+}
+
+async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<void>, host: Host): Promise<Running> {
+  const { cleanup } = host;
+  cleanup.defer(() => log.close());
+  const { dataDirectory, endpoints, pinWrites, chunkCache } = config;
+  mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
+  const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-s3", version, log });
+  cleanup.defer(() => tracing.close());
+  const metrics = new Metrics({ log });
+  processMetrics(metrics, { process: "quorumfs-s3", version });
+  const text = (): Promise<string> => metricsText([metrics]);
+  if (isWorker) answerMetricsRequests(text);
+  let status: "starting" | "serving" | "closing" = "starting";
+  const started: { port?: number } = {};
+  const tls = await openGatewayTls(config, log);
+  cleanup.defer(() => tls.close());
+  const page = isWorker
+    ? undefined
+    : await openMetricsPage(config, log, {
+        tls: tls.forMetrics,
+        text,
+        status: () => status,
+        s3Port: () => started.port,
+      });
+  cleanup.defer(() => page?.close());
+  const cacheFile = join(dataDirectory, "cluster.json");
+  const fs = await connect({
+    ...tls.connection,
+    endpoints,
+    log,
+    tracer: tracing.tracer,
+    cacheFile,
+    actsFor,
+    pinWrites,
+    writeShards: true,
+    readsFirst: true,
+    chunkCache,
+    // The temporary directory may be in memory.
+    spillDirectory: dataDirectory,
+  });
+  cleanup.defer(() => fs.close());
+  tls.renewAt(() => fs.superNodes.known());
+  // The keys are fetched after this, so they include those that the parent has created.
+  await mayServe;
+  const closing = new AbortController();
+  cleanup.defer(() => closing.abort());
+  const clock = followClusterTime({ time: fs.time, machine: host.clock, log, signal: closing.signal });
+  const random = systemRandom();
+  const keys = new CachedAccessKeys({
+    watch: (signal) => fs.keys.watch({ signal, confirms: true }),
+    file: privateFile(join(dataDirectory, "access-keys")),
+    clock,
+    random,
+    log,
+  });
+  cleanup.defer(() => keys.close());
+  await keys.ready;
+  const revocations = await followRevocations({ fs, keys, clock });
+  cleanup.defer(() => revocations.close());
+  const gateway = await startS3Gateway({
+    config: config.gateway,
+    fs,
+    credentials: keys,
+    settingsFile: privateFile(join(dataDirectory, "bucket-settings")),
+    issuerKeysFile: privateFile(join(dataDirectory, "issuer-keys")),
+    tls: tls.forClients,
+    tlsNames: config.tls.names,
+    clock,
+    random,
+    log,
+    metrics,
+  });
+  cleanup.defer(() => gateway.close());
+  status = "serving";
+  cleanup.defer(() => (status = "closing"));
+  started.port = Number(gateway.address.slice(gateway.address.lastIndexOf(":") + 1));
+  return { ready: gateway.address, close: cleanup.run };
+}
+
+async function openMetricsPage(
+  { metrics, gateway }: BinaryConfig,
+  log: ProcessLog,
+  {
+    tls,
+    text,
+    status,
+    s3Port,
+  }: {
+    readonly tls: TlsSource | undefined;
+    readonly text: () => Promise<string>;
+    readonly status: () => "starting" | "serving" | "closing";
+    /** Undefined until the gateway listens. */
+    readonly s3Port: () => number | undefined;
+  },
+): Promise<HttpServing | undefined> {
+  if (!metrics) return undefined;
+  const { host, port, anyPortDoes } = metrics;
+  const readiness = new SharedCheck(async () => {
+    const listening = s3Port();
+    return listening === undefined
+      ? { code: "starting", reason: "it is starting" }
+      : askGateway({ host: gateway.host, port: listening });
+  }, processClock());
+  const serving = await serveHttp({
+    host,
+    port,
+    whenTaken: anyPortDoes ? "any" : "fail",
+    routes: {
+      "/metrics": async (_request, response) => {
+        const page = await text();
+        response.writeHead(200, { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" });
+        response.end(page);
+      },
+      "/healthz": healthRoute(status),
+      "/readyz": async (_request, response) => {
+        const fault = await readiness.verdict();
+        sendJson(response, fault ? { status: "failing", ...fault } : { status: "ready" }, fault ? 503 : 200);
+      },
+    },
+    tls,
+    allowsPlaintext: (request) => gateway.allowsHttp || allowsPlaintextDefault(request),
+    log,
+  });
+  log.info("metrics.serving", { url: `${serving.url}/metrics` });
+  return serving;
+}

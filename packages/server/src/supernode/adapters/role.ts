@@ -1,0 +1,150 @@
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { noop, type QuorumError } from "@quorumfs/core";
+import { doubledFile, exposureWarning, installedVersion, ownDirectory, systemRandom } from "@quorumfs/platform";
+import type { FlagValues } from "@quorumfs/service/flags";
+import { createLog } from "@quorumfs/service/log";
+import { Metrics } from "@quorumfs/service/metrics";
+import { hasParent, keepBallast, processFacts, releaseBallastIfFull, type Binary } from "@quorumfs/service/process";
+import { grpcNetwork } from "@quorumfs/rpc";
+import { ClusterSecret } from "@quorumfs/security";
+import { startSuperNode } from "@quorumfs/supernode";
+import { binaryConfigOf, flags } from "@quorumfs/supernode/config";
+import {
+  ControlStore,
+  demandedTls,
+  keepAdminLogin,
+  lostError,
+  nextSteps,
+  openStore,
+  openTls,
+  readVoter,
+} from "@quorumfs/supernode/process";
+import { consoleCertificate, consoleHosts, openConsole, reachable } from "./open-console.js";
+import { consoleFlags } from "../console-flags.js";
+import { consoleSettingsOf } from "../console-settings.js";
+
+const version = installedVersion();
+const settings = { ...flags, ...consoleFlags };
+const configOf = (values: FlagValues<typeof settings>) => ({
+  ...binaryConfigOf(values),
+  console: consoleSettingsOf(values),
+});
+
+export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>> = {
+  name: "quorumfs-supernode",
+  description: "Keeps track of a cluster's DataNodes and buckets, and decides which DataNodes hold which files.",
+  version,
+  settings,
+  examples: [
+    ["$0", "Start a SuperNode on this machine, for three or more DataNodes"],
+    ["$0 --port 7010 --data-dir data/supernode-2 --join 127.0.0.1:7000", "Add a SuperNode to a running cluster"],
+    [
+      "$0 --host 0.0.0.0 --replicas 5 --data-dir /var/lib/quorumfs",
+      "Keep five copies of each file, and accept connections from other machines",
+    ],
+  ],
+  configOf,
+  start: async (config, _mayServe, { isShared, clock, cleanup, print }) => {
+    const secret = config.secretFile === undefined ? undefined : ClusterSecret.read(config.secretFile);
+    releaseBallastIfFull(config.dataDirectory);
+    const releaseDirectory = ownDirectory(config.dataDirectory, { stores: [join(config.dataDirectory, "control")] });
+    if (isShared) cleanup.defer(releaseDirectory);
+    const log = createLog({
+      component: "supernode",
+      id: config.superNode.port,
+      directory: config.logDirectory,
+      level: config.logLevel,
+      console: config.logFormat,
+    });
+    cleanup.defer(() => log.close());
+    // A parent keeps one ballast for all its processes.
+    if (!hasParent() && !isShared) void keepBallast(config.dataDirectory, log);
+    const exposure = config.secretFile && exposureWarning(config.secretFile);
+    if (exposure) log.warn("secret.exposed", { reason: exposure });
+    let fail: (error: QuorumError) => void = noop;
+    const system = { clock, random: systemRandom(), log };
+    const { dataDirectory, copyDirectories: directories } = config;
+    const knownId =
+      directories.length > 0 ? await doubledFile(join(config.tls.directory, "cluster-id"), { log }).read() : undefined;
+    const disks = { directories, clusterId: knownId?.trim() };
+    const { disk, repair } = await openStore({ ...system, dataDirectory, disks, onDamage: (error) => fail(error) });
+    cleanup.defer(() => disk.close());
+    let leave: () => void = noop;
+    const ended = new Promise<void>((onLeft, reject) => {
+      leave = onLeft;
+      fail = reject;
+    });
+    // An error during startup fails the start itself, so this rejection may have no other handler.
+    ended.catch(noop);
+    // The SuperNodes that this one knows from its store. Without such a record, only `--join` tells of others.
+    const { group } = readVoter(disk);
+    const hasPeers = group ? group.members.length > 1 : (config.superNode.join ?? []).length > 0;
+    const isNewCluster = ControlStore.identityOn(disk) === undefined && !hasPeers;
+    const security = await openTls({
+      ...system,
+      settings: { ...config.tls, names: [...config.tls.names, ...consoleHosts(config.console)] },
+      host: config.superNode.host,
+      advertise: config.superNode.advertise,
+      isNewCluster,
+      hasPeers,
+    });
+    cleanup.defer(() => security?.tls.close());
+    // A new cluster stores its identity before its authority.
+    if (isNewCluster && config.superNode.reseedFrom.length === 0 && (await security?.tls.openKnown())) {
+      throw lostError(dataDirectory, "is missing");
+    }
+    if (!security && config.tls.names.length > 0) {
+      log.warn("tls.name-unused", { reason: "--tls-name has no effect, because this cluster has no TLS" });
+    }
+    // Set in the modes `optional` and `required`. `security` is also set if TLS was once on and is now off.
+    const activeTls = demandedTls(security);
+    const certificate =
+      config.console && (await consoleCertificate(config.console, { ...system, security: activeTls }));
+    cleanup.defer(() => certificate?.close());
+    const ports = { ...system, network: grpcNetwork({ log, tls: security?.tls }), version };
+    const metrics = new Metrics();
+    const superNode = await startSuperNode({
+      ...ports,
+      config: config.superNode,
+      metrics,
+      disk,
+      repair,
+      processFacts,
+      security: security && {
+        tlsMode: security.tlsMode,
+        open: (clusterId, clusterClock) => security.tls.open(clusterId, clusterClock),
+        openKnown: (clusterClock) => security.tls.openKnown(clusterClock),
+        keepLogin: (login) => keepAdminLogin(login, config.dataDirectory),
+        operatorKey: secret?.key,
+      },
+      runLifecycle: async ({ address, clusterId }, bucket, pass) => {
+        const { runLifecycle } = await import("@quorumfs/connectors");
+        const endpoints = [reachable(address)];
+        // The network presents this SuperNode's certificate, so the login needs no key.
+        const login = activeTls ? { endpoints, clusterId, authority: activeTls.tls.authority } : false;
+        return runLifecycle({ ...ports, endpoints, login }, bucket, pass);
+      },
+      hostName: hostname(),
+      onLeft: () => leave(),
+      onFatal: (error) => fail(error),
+    });
+    cleanup.defer(() => superNode.close());
+    const { address, clusterId } = superNode;
+    for (const line of nextSteps(superNode, config.dataDirectory)) print(line);
+    const consoleServer =
+      config.console &&
+      (await openConsole(config.console, {
+        ...ports,
+        address,
+        clusterId,
+        security: activeTls,
+        secret,
+        certificate,
+        metrics,
+        print,
+      }));
+    cleanup.defer(() => consoleServer?.close());
+    return { ready: address, ended, close: cleanup.run };
+  },
+};
