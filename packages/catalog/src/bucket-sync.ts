@@ -3,7 +3,7 @@
  *
  * The scan and the feed alternate. Both read by quorum, and each applies what it has read before the other runs, so an
  * older state never overwrites a newer one. Rows and progress share a transaction, so a crash costs no more than a
- * batch.
+ * batch. A state query would not do for the scan, since it may show a vote that never takes effect.
  */
 import { type BucketInfo, type FileInfo, isCursorExpired } from "@quorumfs/client";
 import { BackOff, bucketId, pause, QuorumError, type Semaphore } from "@quorumfs/core";

@@ -1,4 +1,7 @@
-/** A version as each side lists it, and how the two histories of a key line up. */
+/**
+ * A version as each side lists it, and how the two histories of a key line up. An import needs no checkpoint: a version
+ * is written in one step with its time and id, so the cluster's listing says what is done.
+ */
 import { canKeepVersionId, parseS3Tags, retentionMsMax, type VersionLock } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import type { History } from "./history.js";

@@ -8,7 +8,10 @@ import type { FailureStatus } from "./status.js";
 import { messageOf } from "./system-errors.js";
 import { failureOf } from "./trailers.js";
 
-/** The client's end of a duplex stream. */
+/**
+ * The client's end of a duplex stream. It writes gRPC's framing directly on `node:http2`, because grpc-js costs several
+ * times as much per message.
+ */
 export class ClientDuplex<Out, In> implements Duplex<Out, In> {
   readonly #stream: ClientHttp2Stream;
   readonly #codec: Codec<Out, In>;

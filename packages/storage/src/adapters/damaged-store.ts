@@ -4,6 +4,9 @@
  * LMDB keeps the commit before the newest, and the journal still has what was written since. So the pages that each
  * commit rewrites, such as the list of tables, exist twice. The older commit is used only together with the journal,
  * and if that cannot be shown to be complete, the result says so.
+ *
+ * A bad branch costs nothing either: its leaves are the pages that are neither reached nor free. A bad sector in a leaf
+ * costs the rows that it touches.
  */
 import { Buffer } from "node:buffer";
 import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs";

@@ -9,6 +9,9 @@
  * A page passes if its nodes fill it, its keys are in order and within the range that its parent gives it, and it is
  * not on the list of free pages, which holds its earlier versions. The rows' own checksums cover the rest; see {@link
  * RowCheck}.
+ *
+ * A key counts as absent only if its leaf has an intact row of that table, and no row whose checksum fits the key. At
+ * the edge of a leaf, the next leaf must pass as well.
  */
 import type { Buffer } from "node:buffer";
 import { checkKeysAcrossSectors } from "./garbled-keys.js";
