@@ -6,6 +6,9 @@ import {
   invalidArgument,
   isBasicPolicy,
   publicAccessBlock,
+  publicAcls,
+  QuorumError,
+  type SettingKind,
   withPublicAccess,
 } from "@quorumfs/core";
 import { readText } from "../adapters/read-text.js";
@@ -18,6 +21,10 @@ import { printable } from "../output/wording.js";
 import { confirmStore } from "./bucket-store.js";
 
 const text = { type: "string", requiresArg: true } as const;
+
+/** What the flags make of each setting: `null` removes it, and `undefined` leaves it as it is. */
+type FlagChanges = { [Kind in SettingKind]: BucketSettingsChange[Kind] };
+type Fact = readonly [label: string, values: readonly string[]];
 
 export const set = command({
   names: ["set"],
@@ -38,6 +45,11 @@ export const set = command({
     },
     prefix: { ...text, array: true, describe: "Limit --public to paths that begin with this; repeatable" },
     policy: { ...text, describe: "File with an S3 bucket policy, - for standard input, or none" },
+    acl: {
+      choices: ["private", ...publicAcls] as const,
+      describe: "The bucket's own canned ACL; see --public-acls",
+      requiresArg: true,
+    },
     "public-acls": {
       choices: ["ignore", "honor"] as const,
       describe: "Whether ACLs such as public-read open anything",
@@ -52,6 +64,11 @@ export const set = command({
       ...text,
       array: true,
       describe: "Origin of web pages that may use the bucket, or default; repeatable",
+    },
+    encryption: {
+      choices: ["AES256", "none"] as const,
+      describe: "AES256: writes through S3 fail unless all DataNodes encrypt",
+      requiresArg: true,
     },
     "leading-slash": {
       choices: ["drop", "keep"] as const,
@@ -72,7 +89,14 @@ export const set = command({
   ],
   async run({ operands: [name = ""], values }, context) {
     const { public: access, prefix: prefixes, policy: file, tag = [], untag = [] } = values;
-    const { "public-acls": acls, "block-public": block, "cors-origin": origins } = values;
+    const {
+      "public-acls": acls,
+      "block-public": block,
+      "cors-origin": origins,
+      "leading-slash": slash,
+      acl,
+      encryption,
+    } = values;
     if (prefixes && (access ?? "none") === "none")
       throw invalidArgument("--prefix needs --public read or --public list");
     if (prefixes?.some((prefix) => prefix.includes("*"))) throw invalidArgument("give --prefix without a *");
@@ -81,30 +105,46 @@ export const set = command({
     const cluster = await context.cluster();
     const currentInfo = await cluster.buckets.settings(name, operationOptions(context));
     const { revision, settings } = currentInfo;
-    // In a change, `null` removes a setting.
-    const change: { -readonly [Kind in keyof BucketSettingsChange]: BucketSettingsChange[Kind] } = protectionOf(values);
-    if (file !== undefined) change.policy = file === "none" ? null : await readText(file, context.terminal);
+    if (encryption === "AES256" && !cluster.buckets.areEncrypted()) {
+      const message = "not all DataNodes encrypt their disks, so the bucket would refuse every write through S3";
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    const { versioning, objectLock, quotaBytes } = protectionOf(values);
+    const change: FlagChanges = {
+      versioning,
+      objectLock,
+      quotaBytes,
+      policy: file === undefined ? undefined : file === "none" ? null : await readText(file, context.terminal),
+      acl: acl === "private" ? null : acl,
+      publicAccessBlock: block && (block === "on" ? publicAccessBlock(true) : null),
+      cors: origins && (origins.includes("default") ? null : [corsRuleFor(origins)]),
+      encryption: encryption === "none" ? null : encryption,
+      tags: tag.length + untag.length > 0 ? changedTags(settings.tags, { tag, untag }) : undefined,
+      leadingSlash: slash === "keep" ? null : slash,
+      // These have the commands `lifecycle` and `notify`.
+      lifecycle: undefined,
+      notifications: undefined,
+    };
     if (access !== undefined) {
       const policy = file === undefined ? settings.policy : (change.policy ?? undefined);
       const publicAccess = { bucket: name, actions: publicActions[access], prefixes: prefixes ?? [""] };
       change.policy = withPublicAccess(policy, publicAccess) ?? null;
-      if (settings.acl) change.acl = null;
+      if (settings.acl) change.acl ??= null;
     }
-    if (block !== undefined) change.publicAccessBlock = block === "on" ? publicAccessBlock(true) : null;
     // Single files may have public ACLs, so `--public none` also makes the bucket ignore those.
     if (acls !== undefined || access === "none") {
       const base = (block === undefined ? settings : change).publicAccessBlock ?? publicAccessBlock(false);
       const honors = acls === "honor";
       change.publicAccessBlock = { ...base, ignorePublicAcls: !honors, ...(honors && { blockPublicAcls: false }) };
     }
-    if (origins) change.cors = origins.includes("default") ? null : [corsRuleFor(origins)];
-    if (values["leading-slash"]) change.leadingSlash = values["leading-slash"] === "drop" ? "drop" : null;
-    if (tag.length + untag.length > 0) change.tags = changedTags(settings.tags, { tag, untag });
-    const hasSettings = Object.keys(change).length > 0;
+    const named = Object.entries(change).filter(([, document]) => document !== undefined);
+    const hasSettings = named.length > 0;
     if (!hasSettings && !store) throw invalidArgument("name a setting to change, such as --public read");
     if (store) await confirmStore(context, { name, change: store, yes: values.yes });
     const options = { ...operationOptions(context), ifRevision: revision };
-    const updatedInfo = hasSettings ? await cluster.buckets.setSettings(name, change, options) : currentInfo;
+    const updatedInfo = hasSettings
+      ? await cluster.buckets.setSettings(name, Object.fromEntries(named), options)
+      : currentInfo;
     if (access === "none") await cluster.keys.removeAnonymousRules(name, operationOptions(context));
     if (store) await cluster.buckets.setStore(name, store, operationOptions(context));
     await print(context, name, updatedInfo);
@@ -171,36 +211,40 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     ...grants.map(grantText),
     ...anonymousRules.map((rule) => `everybody, by key anonymous: ${rule}`),
   ];
-  const policyFacts: [string, readonly string[]][] = [
+  const policyFacts: Fact[] = [
     ["denies", textsOf("Deny")],
     ["policy", policy && !info.isPolicyEnforced ? ["counts for S3 only, until it is saved again with --policy"] : []],
   ];
-  const facts: [string, readonly string[]][] = [
-    [
-      "allows",
-      allowed.length > 0
-        ? allowed
-        : [policy && block?.restrictPublicBuckets ? "nothing: the policy is blocked" : "nothing"],
+  const isBlocked = policy && block?.restrictPublicBuckets;
+  const asFact = ([label, value]: readonly [string, string]): Fact => [label, [value]];
+  const protection = protectionFacts(bucket);
+  const facts: Record<SettingKind | "store", readonly Fact[]> = {
+    policy: [
+      ["allows", allowed.length > 0 ? allowed : [isBlocked ? "nothing: the policy is blocked" : "nothing"]],
+      ...policyFacts.filter(([, values]) => values.length > 0),
     ],
-    ...policyFacts.filter(([, values]) => values.length > 0),
-    ["ACLs", [`${aclStatus}; the bucket's own is ${acl ?? "private"}`]],
-    ["public block", blockFlags.length > 0 ? [blockFlags.join(", ")] : []],
-    ["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []],
-    ["encryption", info.settings.encryption ? [`${info.settings.encryption} for every write through S3`] : []],
-    ["tags", Object.entries(tags).map(([key, value]) => `${key}=${value}`)],
-    ...[...storeFacts(bucket), ...protectionFacts(bucket)].map(([label, value]): [string, string[]] => [
-      label,
-      [value],
-    ]),
-    ["lifecycle", info.settings.lifecycle ? [`see \`quorumfs lifecycle list ${name}\``] : []],
-    ["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []],
-  ];
-  if (info.settings.leadingSlash) facts.push(["leading slash", ["dropped from the keys of S3 requests"]]);
-  const lines = facts.flatMap(([label, values]) =>
-    (values.length > 0 ? values : ["none"]).map(
-      (value, index) => `  ${(index === 0 ? label : "").padEnd(13)} ${printable(value)}`,
-    ),
-  );
+    acl: [["ACLs", [`${aclStatus}; the bucket's own is ${acl ?? "private"}`]]],
+    publicAccessBlock: [["public block", blockFlags.length > 0 ? [blockFlags.join(", ")] : []]],
+    cors: [["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []]],
+    encryption: [
+      ["encryption", info.settings.encryption ? [`${info.settings.encryption} for every write through S3`] : []],
+    ],
+    tags: [["tags", Object.entries(tags).map(([key, value]) => `${key}=${value}`)]],
+    store: storeFacts(bucket).map(asFact),
+    versioning: [asFact(protection.versioning)],
+    objectLock: [asFact(protection.objectLock)],
+    quotaBytes: [asFact(protection.quotaBytes)],
+    lifecycle: [["lifecycle", info.settings.lifecycle ? [`see \`quorumfs lifecycle list ${name}\``] : []]],
+    notifications: [["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []]],
+    leadingSlash: info.settings.leadingSlash ? [["leading slash", ["dropped from the keys of S3 requests"]]] : [],
+  };
+  const lines = Object.values(facts)
+    .flat()
+    .flatMap(([label, values]) =>
+      (values.length > 0 ? values : ["none"]).map(
+        (value, index) => `  ${(index === 0 ? label : "").padEnd(13)} ${printable(value)}`,
+      ),
+    );
   return context.printer.one({ name, ...info, full: bucket.full, store: bucket.store }, [name, ...lines].join("\n"));
 }
 

@@ -256,7 +256,7 @@ function bucketBlock(bucket: BucketInfo, plan: StorePlan | undefined): string {
       ? [...storeFacts(bucket), ...planFacts(plan)]
       : [["survives", faultToleranceText(bucket)] satisfies [string, string]]),
     ["audit", auditTexts[bucket.audit]],
-    ...protectionFacts(bucket),
+    ...Object.values(protectionFacts(bucket)),
   ];
   return [name, ...facts.map(([label, value]) => `  ${label.padEnd(13)} ${value}`)].join("\n");
 }

@@ -19,6 +19,8 @@ import {
   parseBytes,
   parseDuration,
   publicAccessBlock,
+  type SettingKindIn,
+  settingKindsIn,
   withPublicAccess,
 } from "@quorumfs/core";
 import { protectionOf, publicActions, versioningText } from "../options/bucket-options.js";
@@ -28,17 +30,13 @@ import type { Entry } from "./entry.js";
 import type { PlanContext, Step } from "./step.js";
 
 /** Settings that are declared in the same form that the SDK takes. */
-const documentSettings = [
-  "policy",
-  "acl",
-  "publicAccessBlock",
-  "cors",
-  "encryption",
-  "tags",
-  "lifecycle",
-  "notifications",
-  "leadingSlash",
-] as const;
+const documentSettings = settingKindsIn("requests", "rules");
+/** The others are declared like the flags of `bucket set`. */
+const protectionFields = {
+  versioning: "versioning",
+  objectLock: "lock",
+  quotaBytes: "quota",
+} as const satisfies Record<SettingKindIn<"protection">, string>;
 /** Settings that cannot change once the bucket exists. */
 const fixedSettings = ["readQuorum", "writeQuorum", "durability"] as const;
 const fieldNames = [
@@ -47,13 +45,11 @@ const fieldNames = [
   "store",
   "audit",
   "feed",
-  "versioning",
-  "lock",
-  "quota",
+  ...Object.values(protectionFields),
   "public",
   ...documentSettings,
 ] as const;
-const fieldOfSetting: Readonly<Record<string, string>> = { objectLock: "lock", quotaBytes: "quota" };
+const fieldOfSetting: Readonly<Record<string, string>> = protectionFields;
 
 export interface DeclaredBucket {
   readonly entry: Entry;
@@ -78,7 +74,7 @@ export function readBucket(entry: Entry): DeclaredBucket {
   for (const kind of documentSettings)
     if (fields[kind]) Object.assign(settings, readDocument(fields[kind], { kind, name }));
   const versioning = fields.versioning?.oneOf(["on", "suspended"]);
-  for (const flag of ["versioning", "lock", "quota"] as const) {
+  for (const flag of Object.values(protectionFields)) {
     const fieldEntry = fields[flag];
     // Pass `versioning` with each field: alone, a lock would turn versioning on, even if the file suspends it.
     const read = () =>

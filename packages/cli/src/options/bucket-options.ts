@@ -3,7 +3,14 @@
  * shown.
  */
 import type { BucketInfo, BucketSettingsChange, DefaultRetention, ObjectLockSettings } from "@quorumfs/client";
-import { countText, formatBytes, invalidArgument, parseBytes, type PolicyAction } from "@quorumfs/core";
+import {
+  countText,
+  formatBytes,
+  invalidArgument,
+  parseBytes,
+  type PolicyAction,
+  type SettingKindIn,
+} from "@quorumfs/core";
 
 /** What `--public` lets everybody do. */
 export const publicActions: Readonly<Record<"none" | "read" | "list", readonly PolicyAction[]>> = {
@@ -32,7 +39,7 @@ export const protectionOptions = {
   },
 } as const;
 
-type Protection = Pick<BucketSettingsChange, "versioning" | "objectLock" | "quotaBytes">;
+type Protection = Pick<BucketSettingsChange, SettingKindIn<"protection">>;
 
 /** @throws QuorumError `invalid_argument` */
 export function protectionOf(values: {
@@ -66,12 +73,12 @@ export function quotaText({ quotaBytes, full }: BucketInfo): string {
   return quotaBytes === undefined ? "none" : `${formatBytes(quotaBytes)}${full ? " (full)" : ""}`;
 }
 
-export function protectionFacts(bucket: BucketInfo): [label: string, value: string][] {
-  return [
-    ["versioning", versioningText(bucket)],
-    ["Object Lock", bucket.objectLock ? `on; ${retentionText(bucket.objectLock.defaultRetention)}` : "off"],
-    ["quota", quotaText(bucket)],
-  ];
+export function protectionFacts(bucket: BucketInfo): Record<keyof Protection, [label: string, value: string]> {
+  return {
+    versioning: ["versioning", versioningText(bucket)],
+    objectLock: ["Object Lock", bucket.objectLock ? `on; ${retentionText(bucket.objectLock.defaultRetention)}` : "off"],
+    quotaBytes: ["quota", quotaText(bucket)],
+  };
 }
 
 function retentionText(retention: DefaultRetention | undefined): string {

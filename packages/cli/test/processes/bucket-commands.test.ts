@@ -97,3 +97,10 @@ test("a bucket drops leading slashes only once it has no path that begins with o
   await bucket("set", "--leading-slash", "drop");
   expect((await bucket("settings")).stdout).toContain("leading slash");
 });
+
+test("bucket set gives a bucket an ACL and a default encryption, and removes them", async () => {
+  const settingsAfter = async (...flags) => JSON.parse((await bucket("set", ...flags, "-o", "json")).stdout).settings;
+  const { acl, encryption, ...others } = await settingsAfter("--acl", "public-read", "--encryption", "AES256");
+  expect([acl, encryption]).toEqual(["public-read", "AES256"]);
+  expect(await settingsAfter("--acl", "private", "--encryption", "none")).toEqual(others);
+});

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
 import type { BucketSettings, QuorumFs } from "@quorumfs/client";
+import { settingKindsIn } from "@quorumfs/core";
 import type { BackupRun } from "./run.js";
 
 interface SavedRules {
-  readonly lifecycle: BucketSettings["lifecycle"];
-  readonly notifications: BucketSettings["notifications"];
+  readonly saved: BucketSettings;
   /** The bucket's name in the backup, and in the cluster. */
   readonly from: string;
   readonly bucket: string;
@@ -17,9 +17,9 @@ interface SavedRules {
  * notifications. A copy under another name gets no rules: it should not expire files or send the original's
  * notifications.
  */
-export async function restoreRules({ call, reporter }: BackupRun, cluster: QuorumFs, saved: SavedRules): Promise<void> {
-  const { from, bucket, mayChangeSettings } = saved;
-  for (const kind of ["lifecycle", "notifications"] as const) {
+export async function restoreRules({ call, reporter }: BackupRun, cluster: QuorumFs, rules: SavedRules): Promise<void> {
+  const { saved, from, bucket, mayChangeSettings } = rules;
+  for (const kind of settingKindsIn("rules")) {
     if (!saved[kind]) continue;
     const { revision, settings } = await cluster.buckets.settings(bucket, call);
     if (isDeepStrictEqual(settings[kind], saved[kind])) continue;

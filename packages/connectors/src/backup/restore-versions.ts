@@ -1,13 +1,13 @@
 /** Restores the older versions and settings of versioned buckets. A history is written again, oldest version first. */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketInfo, BucketSettings, FileLock, QuorumFs } from "@quorumfs/client";
-import { QuorumError, retentionMsMax } from "@quorumfs/core";
+import { QuorumError, retentionMsMax, type SettingKindIn, settingKindsIn } from "@quorumfs/core";
 import { dateOf } from "./adapters/host.js";
 import type { Entry } from "./format.js";
 import type { ListedFile } from "./listing.js";
 import type { BackupRun } from "./run.js";
 
-type Protection = Pick<BucketSettings, "versioning" | "objectLock" | "quotaBytes">;
+type Protection = Pick<BucketSettings, SettingKindIn<"protection">>;
 
 /** The settings to use while files are written. A default retention would lock versions that had no lock. */
 export function protectionDuringRestore({ versioning, objectLock }: Protection): Protection {
@@ -34,7 +34,7 @@ export async function restoreProtection(
     objectLock: existing.objectLock !== undefined && !existing.objectLock.defaultRetention,
     quotaBytes: existing.quotaBytes === undefined,
   };
-  for (const kind of ["versioning", "objectLock", "quotaBytes"] as const) {
+  for (const kind of settingKindsIn("protection")) {
     if (saved[kind] === undefined || isDeepStrictEqual(saved[kind], existing[kind])) continue;
     if (mayChangeSettings && isUnset[kind]) await cluster.buckets.setSettings(bucket, { [kind]: saved[kind] }, call);
     else reporter.note(`${bucket} keeps its settings; the backup has ${kind} ${JSON.stringify(saved[kind])}`);

@@ -20,6 +20,7 @@ import {
   s3FactsAttribute,
   s3FactsBoundDigits,
   s3FactsOf,
+  settingKindsIn,
 } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, openKeys } from "./access-keys.js";
@@ -131,13 +132,12 @@ export async function restoreSnapshot(
       ownKey: ownKey?.name,
     });
     const isNewerThanSnapshot = !before || before.createdAt.toISOString() > snapshot.startedAt;
-    const { lifecycle, notifications } = documents;
-    const rules = mayChangeSettings && bucket === name ? lifecycle : undefined;
+    const rules = mayChangeSettings && bucket === name ? documents.lifecycle : undefined;
     const originsFor = dryRun ? undefined : await restoredOrigins(run, cluster, { bucket, target, rules });
     await restorer.restoreFiles(pages, { target, originsFor, isAbsent: !before && dryRun, isNewerThanSnapshot });
     if (dryRun) continue;
     await restoreProtection(run, cluster, { bucket, saved: settings, before, mayChangeSettings });
-    await restoreRules(run, cluster, { from: name, bucket, mayChangeSettings, lifecycle, notifications });
+    await restoreRules(run, cluster, { from: name, bucket, mayChangeSettings, saved: documents });
     await finishDocuments?.();
   }
   if (path !== "" && options.files && run.progress.files === 0) {
@@ -250,7 +250,7 @@ class BucketRestorer {
   }
 
   /**
-   * Restores the policy, ACL, public access block, CORS rules, default encryption and tags. This runs before the files
+   * Restores the policy, the public access block and the other settings for requests. This runs before the files
    * are written, so that the block protects them. A copy under another name stays private, and keeps each Deny.
    *
    * @param ownKey undefined in a cluster without TLS, where no policy applies to the restore
@@ -488,16 +488,9 @@ function attributesOf(entry: Entry): Entry["attributes"] {
 
 /** The settings that are restored before the files. */
 function gatewaySettings(documents: SettingsDocuments): SettingsDocuments {
-  const { policy, acl, publicAccessBlock: block, cors, encryption, tags, leadingSlash } = documents;
-  return {
-    ...(policy && { policy }),
-    ...(acl && { acl }),
-    ...(block && { publicAccessBlock: block }),
-    ...(cors && { cors }),
-    ...(encryption && { encryption }),
-    ...(tags && { tags }),
-    ...(leadingSlash && { leadingSlash }),
-  };
+  return Object.fromEntries(
+    settingKindsIn("requests").flatMap((kind) => (documents[kind] ? [[kind, documents[kind]]] : [])),
+  );
 }
 
 function isSame(entry: Entry, file: ListedFile): boolean {

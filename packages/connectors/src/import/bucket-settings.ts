@@ -10,13 +10,16 @@ import {
   compileStoredPolicy,
   parseAccessRule,
   QuorumError,
+  settingKindsIn,
+  type SettingKind,
+  settingTable,
 } from "@quorumfs/core";
 import { denialsOf } from "../backup/restore-policy.js";
 import { unlessMissing } from "../unless-missing.js";
 import { type Destination, isSame, type Item, type Ledger } from "./ledger.js";
 import { policyAdmittingOnly } from "./policies.js";
 import type { Say } from "./remark.js";
-import { type Kind, kindTitles, type SourceSettings } from "./source-settings.js";
+import type { SourceSettings } from "./source-settings.js";
 
 export interface SourceBucket {
   readonly name: string;
@@ -35,7 +38,7 @@ export interface PresentBucket {
 }
 
 export interface SettingItem extends Item {
-  readonly kind: Kind;
+  readonly kind: SettingKind;
   readonly verdict: ReturnType<Ledger["verdict"]>;
 }
 
@@ -46,7 +49,7 @@ export function interimSettings(
 ): SourceSettings {
   // In a policy from MinIO, a Deny is only for callers without a key.
   const mayRefuseImport = !isMinio && ownKey !== undefined && denialsOf(final.policy, bucket).length > 0;
-  const postponed = (["quotaBytes", "lifecycle", "notifications"] as const).filter((kind) => kind in final);
+  const postponed = (["quotaBytes", ...settingKindsIn("rules")] as const).filter((kind) => kind in final);
   return {
     ...final,
     ...Object.fromEntries(postponed.map((kind) => [kind, undefined])),
@@ -75,7 +78,7 @@ export async function createBucket(
 }
 
 export function itemsOf(ledger: Ledger, { info, settings }: PresentBucket, source: SourceSettings): SettingItem[] {
-  return (Object.keys(source) as Kind[]).map((kind) => {
+  return (Object.keys(source) as SettingKind[]).map((kind) => {
     const [present, wanted] = [settings[kind], source[kind]];
     const via = kind === "publicAccessBlock" ? [unblocked(source)] : [];
     const item = { id: `bucket/${info.id}/${kind}`, present, wanted, via };
@@ -128,8 +131,8 @@ function obstacleIn(
   { name, final }: SourceBucket,
   hasFiles: boolean,
 ): string | undefined {
-  const hasOwn = (kind: Kind) => settings[kind] !== undefined && !isSame(settings[kind], final[kind]);
-  const gains = (kind: Kind) => settings[kind] === undefined && final[kind] !== undefined;
+  const hasOwn = (kind: SettingKind) => settings[kind] !== undefined && !isSame(settings[kind], final[kind]);
+  const gains = (kind: SettingKind) => settings[kind] === undefined && final[kind] !== undefined;
   const allows = (policy: string | undefined) =>
     policy !== undefined &&
     compileStoredPolicy(policy, { title: name, bucket: name }).some(({ effect }) => effect === "Allow");
@@ -173,7 +176,7 @@ export async function requireNoLeadingSlash(destination: ClusterCall, bucket: st
 }
 
 export function sayKept(items: readonly SettingItem[], say: Say): void {
-  const kept = items.filter(({ verdict }) => verdict === "keep").map(({ kind }) => kindTitles[kind]);
+  const kept = items.filter(({ verdict }) => verdict === "keep").map(({ kind }) => settingTable[kind].title);
   if (kept.length > 0) say(`what was set in this cluster stays, and differs from the source: ${kept.join(", ")}`);
 }
 

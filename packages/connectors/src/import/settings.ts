@@ -2,7 +2,13 @@
  * The part of an import that is not objects: buckets with their settings, and MinIO's accounts. Every call reads the
  * source and the cluster anew and writes only the difference, so each can be repeated, also after a kill.
  */
-import { type BucketVersioning, checkBucketName, isInternalBucket } from "@quorumfs/core";
+import {
+  type BucketVersioning,
+  checkBucketName,
+  isInternalBucket,
+  type SettingKind,
+  settingTable,
+} from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { inParallel } from "../backup/run.js";
 import { type AccountChanges, planAccounts } from "./access.js";
@@ -26,7 +32,7 @@ import { type Destination, isSame, type Item, Ledger } from "./ledger.js";
 import { readMinioAccounts } from "./minio-accounts.js";
 import { reasonOf, type Remark, sayTo } from "./remark.js";
 import { SettingsStore, type StoreOptions } from "./settings-store.js";
-import { type Kind, kindTitles, readSourceSettings } from "./source-settings.js";
+import { readSourceSettings } from "./source-settings.js";
 
 export type { Remark };
 
@@ -93,7 +99,9 @@ export class SettingsImport {
       }
       // Every bucket from MinIO drops leading slashes, so that is not worth a mention.
       const { versioning, objectLock, leadingSlash: _, ...others } = final;
-      const settings = Object.entries(others).flatMap(([kind, value]) => (value ? kindTitles[kind as Kind] : []));
+      const settings = Object.entries(others).flatMap(([kind, value]) =>
+        value ? settingTable[kind as SettingKind].title : [],
+      );
       buckets.push({ name, exists: !!present, ...(versioning && { versioning }), objectLock: !!objectLock, settings });
     }
     const accounts = await this.#accounts(reading);
@@ -136,7 +144,7 @@ export class SettingsImport {
       const present = await presentBucket(this.#options, name);
       if (!present) say("missing here");
       for (const item of present ? itemsOf(reading.ledger, present, final) : []) {
-        if (item.verdict !== "same") say(`${kindTitles[item.kind]} ${describe(item)}`);
+        if (item.verdict !== "same") say(`${settingTable[item.kind].title} ${describe(item)}`);
       }
     }
     const accounts = await this.#accounts(reading);

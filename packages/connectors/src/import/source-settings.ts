@@ -7,6 +7,8 @@ import {
   type NotificationRule,
   publicAccessBlock,
   type PublicAcl,
+  type SettingKind,
+  settingTable,
 } from "@quorumfs/core";
 import {
   bucketTagsOfXml,
@@ -22,10 +24,8 @@ import { bucketPolicyOf, minioBucketPolicyOf, policyAdmittingOnly } from "./poli
 import { reasonOf, type Say } from "./remark.js";
 import type { SettingsStore, StoredDocument } from "./settings-store.js";
 
-export type Kind = keyof BucketSettings;
-
 /** A setting that the source refuses to show is absent. One that it does not have is undefined. */
-export type SourceSettings = { readonly [Name in Kind]?: BucketSettings[Name] | undefined };
+export type SourceSettings = { readonly [Name in SettingKind]?: BucketSettings[Name] | undefined };
 
 export interface BucketReading {
   readonly store: SettingsStore;
@@ -45,23 +45,8 @@ interface Translation<Setting> {
   readonly fallback?: (reading: BucketReading) => readonly [setting: Setting, consequence: string] | undefined;
 }
 
-export const kindTitles: Readonly<Record<Kind, string>> = {
-  versioning: "versioning",
-  objectLock: "Object Lock",
-  quotaBytes: "quota",
-  policy: "policy",
-  acl: "ACL",
-  publicAccessBlock: "public access block",
-  cors: "CORS",
-  encryption: "default encryption",
-  tags: "tags",
-  lifecycle: "lifecycle",
-  notifications: "notifications",
-  leadingSlash: "dropping of leading slashes",
-};
-
 const translations: {
-  readonly [Name in Exclude<Kind, "quotaBytes" | "leadingSlash">]: Translation<BucketSettings[Name]>;
+  readonly [Name in Exclude<SettingKind, "quotaBytes" | "leadingSlash">]: Translation<BucketSettings[Name]>;
 } = {
   versioning: { resource: "versioning", translate: versioningOf },
   objectLock: {
@@ -120,7 +105,7 @@ const lackedFeatures: readonly (readonly [string, (document: XmlElement | undefi
 export async function readSourceSettings(reading: BucketReading): Promise<SourceSettings | undefined> {
   const { store, bucket, say } = reading;
   const settings: Record<string, unknown> = {};
-  for (const [kind, translation] of Object.entries(translations) as [Kind, Translation<unknown>][]) {
+  for (const [kind, translation] of Object.entries(translations) as [SettingKind, Translation<unknown>][]) {
     const answer = await store.setting(bucket, translation.resource);
     if (answer.outcome === "no bucket") return undefined;
     try {
@@ -130,11 +115,13 @@ export async function readSourceSettings(reading: BucketReading): Promise<Source
       settings[kind] = setting;
     } catch (thrown) {
       if (kind === "versioning" || kind === "objectLock") {
-        throw invalidArgument(`cannot read the ${kindTitles[kind]} of bucket ${bucket}: ${reasonOf(thrown)}`);
+        throw invalidArgument(`cannot read the ${settingTable[kind].title} of bucket ${bucket}: ${reasonOf(thrown)}`);
       }
       const [setting, consequence] = translation.fallback?.(reading) ?? [];
       if (consequence) settings[kind] = setting;
-      say(`${kindTitles[kind]} not carried over${consequence ? `, so ${consequence}` : ""}: ${reasonOf(thrown)}`);
+      say(
+        `${settingTable[kind].title} not carried over${consequence ? `, so ${consequence}` : ""}: ${reasonOf(thrown)}`,
+      );
     }
   }
   for (const [resource, isOn, message] of lackedFeatures) {

@@ -1,10 +1,12 @@
 /**
  * A bucket's settings: independent documents, which the SuperNode stores. A new kind of document needs a field in
- * {@link BucketSettings}, a check in `checks`, and its actions in `policy/bucket-access.ts`.
+ * {@link BucketSettings} and a row in {@link settingTable}. `apply`, backups and restores work from that table. The
+ * command line, the import and the console each have a record by {@link SettingKind}, so they fail to compile without it.
  */
 import { checkLifecycleRules, type LifecycleRule } from "../bucket-rules/lifecycle.js";
 import { checkNotificationRules, type NotificationRule } from "../bucket-rules/notifications.js";
 import { QuorumError } from "../errors.js";
+import { type Action, actionNeeds } from "../policy/actions.js";
 import { compilePolicy } from "../policy/policy.js";
 import {
   type BucketVersioning,
@@ -94,31 +96,135 @@ export function publicAccessBlock(isOn: boolean): PublicAccessBlock {
 const settingsLengthMax = 64 * 1024;
 const corsMethods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
-const checks: Readonly<Record<keyof BucketSettings, (document: unknown, bucket: string) => void>> = {
-  versioning: (state) =>
-    ensure(state === "enabled" || state === "suspended", "versioning must be enabled or suspended"),
-  objectLock: checkObjectLock,
-  quotaBytes: (bytes) => ensure(Number.isSafeInteger(bytes) && Number(bytes) > 0, "a quota must be at least 1 byte"),
-  policy: (policy, bucket) => {
-    ensure(typeof policy === "string", "the policy must be JSON text");
-    compilePolicy(policy, { title: "the policy", bucket });
+export type SettingKind = keyof BucketSettings;
+
+/**
+ * What a setting governs, which decides when a restore or an import gives it to a bucket.
+ *
+ * - `protection`: what the DataNodes keep or refuse. It is part of the cluster view.
+ * - `requests`: how requests are answered. It is set before the files arrive.
+ * - `rules`: work that is done on the files. It is set after they have arrived, and never on a copy of the bucket.
+ */
+type SettingGroup = "protection" | "requests" | "rules";
+
+interface SettingRow {
+  /** What messages call it. */
+  readonly title: string;
+  readonly group: SettingGroup;
+  /** Without `remove`, a removal counts as a change. */
+  readonly actions: { readonly read: Action; readonly change: Action; readonly remove?: Action };
+  /** @throws QuorumError `invalid_argument` */
+  readonly check: (document: unknown, bucket: string) => void;
+}
+
+const rows = {
+  versioning: {
+    title: "versioning",
+    group: "protection",
+    actions: { read: "s3:GetBucketVersioning", change: "s3:PutBucketVersioning" },
+    check: (state) => ensure(state === "enabled" || state === "suspended", "versioning must be enabled or suspended"),
   },
-  acl: (acl) => ensure(isPublicAcl(acl), `the ACL must be one of ${publicAcls.join(", ")}`),
-  publicAccessBlock: (block) => {
-    const names = Object.keys(publicAccessBlock(true));
-    const isComplete = hasOnly(block, names) && names.every((name) => typeof block[name] === "boolean");
-    ensure(isComplete, `a public access block needs true or false for each of ${names.join(", ")}`);
+  objectLock: {
+    title: "Object Lock",
+    group: "protection",
+    actions: { read: "s3:GetBucketObjectLockConfiguration", change: "s3:PutBucketObjectLockConfiguration" },
+    check: checkObjectLock,
   },
-  cors: (rules) => {
-    ensure(Array.isArray(rules) && rules.length > 0 && rules.length <= 100, "CORS needs 1 to 100 rules");
-    rules.forEach(checkCorsRule);
+  quotaBytes: {
+    title: "quota",
+    group: "protection",
+    actions: { read: "s3:GetBucketLocation", change: "quorumfs:ConfigureBucket" },
+    check: (bytes) => ensure(Number.isSafeInteger(bytes) && Number(bytes) > 0, "a quota must be at least 1 byte"),
   },
-  encryption: (algorithm) => ensure(algorithm === "AES256", "the default encryption must be AES256"),
-  tags: (tags) => checkTags(tags, { countMax: 50, owner: "a bucket" }),
-  lifecycle: checkLifecycleRules,
-  notifications: checkNotificationRules,
-  leadingSlash: (handling) => ensure(handling === "drop", "leadingSlash must be drop"),
-};
+  policy: {
+    title: "policy",
+    group: "requests",
+    actions: { read: "s3:GetBucketPolicy", change: "s3:PutBucketPolicy", remove: "s3:DeleteBucketPolicy" },
+    check: (policy, bucket) => {
+      ensure(typeof policy === "string", "the policy must be JSON text");
+      compilePolicy(policy, { title: "the policy", bucket });
+    },
+  },
+  acl: {
+    title: "ACL",
+    group: "requests",
+    actions: { read: "s3:GetBucketAcl", change: "s3:PutBucketAcl" },
+    check: (acl) => ensure(isPublicAcl(acl), `the ACL must be one of ${publicAcls.join(", ")}`),
+  },
+  publicAccessBlock: {
+    title: "public access block",
+    group: "requests",
+    actions: { read: "s3:GetBucketPublicAccessBlock", change: "s3:PutBucketPublicAccessBlock" },
+    check: (block) => {
+      const names = Object.keys(publicAccessBlock(true));
+      const isComplete = hasOnly(block, names) && names.every((name) => typeof block[name] === "boolean");
+      ensure(isComplete, `a public access block needs true or false for each of ${names.join(", ")}`);
+    },
+  },
+  cors: {
+    title: "CORS",
+    group: "requests",
+    actions: { read: "s3:GetBucketCORS", change: "s3:PutBucketCORS" },
+    check: (rules) => {
+      ensure(Array.isArray(rules) && rules.length > 0 && rules.length <= 100, "CORS needs 1 to 100 rules");
+      rules.forEach(checkCorsRule);
+    },
+  },
+  encryption: {
+    title: "default encryption",
+    group: "requests",
+    actions: { read: "s3:GetEncryptionConfiguration", change: "s3:PutEncryptionConfiguration" },
+    check: (algorithm) => ensure(algorithm === "AES256", "the default encryption must be AES256"),
+  },
+  tags: {
+    title: "tags",
+    group: "requests",
+    actions: { read: "s3:GetBucketTagging", change: "s3:PutBucketTagging" },
+    check: (tags) => checkTags(tags, { countMax: 50, owner: "a bucket" }),
+  },
+  lifecycle: {
+    title: "lifecycle",
+    group: "rules",
+    actions: { read: "s3:GetLifecycleConfiguration", change: "s3:PutLifecycleConfiguration" },
+    check: checkLifecycleRules,
+  },
+  notifications: {
+    title: "notifications",
+    group: "rules",
+    actions: { read: "s3:GetBucketNotification", change: "s3:PutBucketNotification" },
+    check: checkNotificationRules,
+  },
+  leadingSlash: {
+    title: "dropping of leading slashes",
+    group: "requests",
+    actions: { read: "s3:GetBucketLocation", change: "quorumfs:ConfigureBucket" },
+    check: (handling) => ensure(handling === "drop", "leadingSlash must be drop"),
+  },
+} satisfies Record<SettingKind, SettingRow>;
+
+export const settingTable: Readonly<Record<SettingKind, SettingRow>> = rows;
+const settingKinds = Object.keys(rows) as readonly SettingKind[];
+
+export type SettingKindIn<Group extends SettingGroup> = {
+  [Kind in SettingKind]: (typeof rows)[Kind]["group"] extends Group ? Kind : never;
+}[SettingKind];
+
+export function settingKindsIn<Group extends SettingGroup>(...groups: readonly Group[]): SettingKindIn<Group>[] {
+  return settingKinds.filter((kind): kind is SettingKindIn<Group> =>
+    groups.some((group) => group === rows[kind].group),
+  );
+}
+
+export function actionsToRead(settings: BucketSettings): Action[] {
+  return settingKinds.flatMap((kind) => (settings[kind] === undefined ? [] : settingTable[kind].actions.read));
+}
+
+export function actionsToChange(change: BucketSettingsChange): Action[] {
+  return settingKinds.flatMap((kind) => {
+    const { actions } = settingTable[kind];
+    return change[kind] === undefined ? [] : (change[kind] === null && actions.remove) || actions.change;
+  });
+}
 
 function checkCorsRule(rule: unknown): void {
   const names = ["id", "origins", "methods", "headers", "exposeHeaders", "maxAgeSeconds"];
@@ -136,9 +242,8 @@ function checkCorsRule(rule: unknown): void {
 
 /** @throws QuorumError `invalid_argument` */
 export function checkSettingsChange(change: unknown, bucket: string): BucketSettingsChange {
-  const kinds = Object.keys(checks);
-  ensure(hasOnly(change, kinds), `the settings of a bucket are ${kinds.join(", ")}`);
-  for (const [kind, check] of Object.entries(checks)) {
+  ensure(hasOnly(change, settingKinds), `the settings of a bucket are ${settingKinds.join(", ")}`);
+  for (const [kind, { check }] of Object.entries(settingTable)) {
     if (change[kind] !== undefined && change[kind] !== null) check(change[kind], bucket);
   }
   return change;
@@ -171,8 +276,7 @@ export function changeSettings(before: BucketSettings, change: BucketSettingsCha
  * send their names elsewhere.
  */
 export function rightsToChange(change: BucketSettingsChange): readonly Right[] {
-  const { policy, acl, publicAccessBlock: block, lifecycle, notifications } = change;
-  return [policy, acl, block, lifecycle, notifications].some((document) => document !== undefined) ? rights : ["admin"];
+  return actionsToChange(change).some((action) => actionNeeds[action] === "all") ? rights : ["admin"];
 }
 
 /**

@@ -1,7 +1,6 @@
-/** What a bucket's settings mean for access, and the actions that read and change them. */
-import { type BucketSettings, type BucketSettingsChange, grantsOf, type PublicAcl } from "../access/bucket-settings.js";
+/** What a bucket's settings mean for access. */
+import { type BucketSettings, grantsOf, type PublicAcl } from "../access/bucket-settings.js";
 import { everyPath } from "../access/bucket-policy.js";
-import type { Action } from "./actions.js";
 import { noPolicy } from "./decide.js";
 import { compileStoredPolicy } from "./policy.js";
 import type { Policy } from "./question.js";
@@ -44,33 +43,4 @@ export function objectAclPolicy(acl: PublicAcl | undefined): Policy {
   if (acl === undefined) return noPolicy;
   const to = acl === "authenticated-read" ? "any key" : "everybody";
   return grantStatements([{ to, action: "GetObject", paths: everyPath }], "the object's ACL");
-}
-
-const settingActions: { readonly [Kind in keyof BucketSettings]-?: readonly [read: Action, change: Action] } = {
-  versioning: ["s3:GetBucketVersioning", "s3:PutBucketVersioning"],
-  objectLock: ["s3:GetBucketObjectLockConfiguration", "s3:PutBucketObjectLockConfiguration"],
-  quotaBytes: ["s3:GetBucketLocation", "quorumfs:ConfigureBucket"],
-  policy: ["s3:GetBucketPolicy", "s3:PutBucketPolicy"],
-  acl: ["s3:GetBucketAcl", "s3:PutBucketAcl"],
-  publicAccessBlock: ["s3:GetBucketPublicAccessBlock", "s3:PutBucketPublicAccessBlock"],
-  cors: ["s3:GetBucketCORS", "s3:PutBucketCORS"],
-  encryption: ["s3:GetEncryptionConfiguration", "s3:PutEncryptionConfiguration"],
-  tags: ["s3:GetBucketTagging", "s3:PutBucketTagging"],
-  lifecycle: ["s3:GetLifecycleConfiguration", "s3:PutLifecycleConfiguration"],
-  notifications: ["s3:GetBucketNotification", "s3:PutBucketNotification"],
-  leadingSlash: ["s3:GetBucketLocation", "quorumfs:ConfigureBucket"],
-};
-
-function kindsIn(documents: BucketSettingsChange): (keyof BucketSettings)[] {
-  return (Object.keys(settingActions) as (keyof BucketSettings)[]).filter((kind) => documents[kind] !== undefined);
-}
-
-export function actionsToRead(settings: BucketSettings): Action[] {
-  return kindsIn(settings).map((kind) => settingActions[kind][0]);
-}
-
-export function actionsToChange(change: BucketSettingsChange): Action[] {
-  return kindsIn(change).map((kind) =>
-    kind === "policy" && change.policy === null ? "s3:DeleteBucketPolicy" : settingActions[kind][1],
-  );
 }

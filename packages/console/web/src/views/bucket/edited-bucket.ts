@@ -1,6 +1,7 @@
 /** What the panels of a bucket's page share. */
 import type { BucketDetails, SettingsRequest } from "../../../../src/api/index.js";
 import { api, RequestError } from "../../api.js";
+import type { Right } from "../../rights.js";
 import { formDialog } from "../../ui/form-dialog.js";
 import type { Child } from "../../ui/h.js";
 import { toast } from "../../ui/toast.js";
@@ -9,6 +10,16 @@ export interface EditedBucket {
   readonly name: string;
   readonly details: () => BucketDetails;
   readonly reload: () => Promise<void>;
+}
+
+/** A line of the panel "Settings". */
+export interface SettingRow {
+  readonly title: string;
+  readonly text: (details: BucketDetails) => string;
+  readonly change: (bucket: EditedBucket) => Promise<void>;
+  /** The rights that a change takes. Default: `admin`. */
+  readonly needs?: readonly Right[];
+  readonly isPossible?: (details: BucketDetails) => boolean;
 }
 
 export interface SettingDialog {

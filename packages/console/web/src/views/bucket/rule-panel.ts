@@ -8,8 +8,8 @@ import { icon } from "../../ui/icons.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
 import { type EditedBucket, settingsDialog } from "./edited-bucket.js";
 
-type Kind = "lifecycle" | "cors" | "notifications";
-type RuleOf<RuleKind extends Kind> = NonNullable<BucketDetails["settings"][RuleKind]>[number];
+export type RuleSetting = "lifecycle" | "cors" | "notifications";
+type RuleOf<RuleKind extends RuleSetting> = NonNullable<BucketDetails["settings"][RuleKind]>[number];
 
 export interface RuleForm<Rule> {
   readonly build: () => Child;
@@ -17,7 +17,7 @@ export interface RuleForm<Rule> {
   readonly rule: () => Rule;
 }
 
-export function rulePanel<RuleKind extends Kind>(options: {
+export function rulePanel<RuleKind extends RuleSetting>(options: {
   bucket: EditedBucket;
   kind: RuleKind;
   title: string;

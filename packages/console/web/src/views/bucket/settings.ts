@@ -13,8 +13,10 @@ import { type Child, h } from "../../ui/h.js";
 import { panel } from "../../ui/panel.js";
 import { segmented } from "../../ui/segmented.js";
 import { note } from "../../ui/state.js";
-import { changeDialog, type EditedBucket, settingsDialog } from "./edited-bucket.js";
+import { changeDialog, type EditedBucket, type SettingRow, settingsDialog } from "./edited-bucket.js";
 import { changeRedundancy, redundancySentence } from "./redundancy.js";
+import { requestSettingRows } from "./request-settings.js";
+import type { RuleSetting } from "./rule-panel.js";
 
 const auditTexts = {
   off: "Nothing is recorded.",
@@ -22,13 +24,27 @@ const auditTexts = {
   all: "Reads, listings, changes and refused requests are recorded.",
 } as const;
 
+/** Every setting that has no panel of its own needs a row. */
+const settingRows: Record<Exclude<keyof BucketDetails["settings"], "policy" | RuleSetting>, SettingRow> = {
+  versioning: {
+    title: "Versioning",
+    text: versioningText,
+    change: changeVersioning,
+    isPossible: (details) => canHaveVersions(details) && !details.bucket.hasLock,
+  },
+  objectLock: { title: "Object Lock", text: lockText, change: changeLock, isPossible: canHaveVersions },
+  quotaBytes: { title: "Quota", text: quotaText, change: changeQuota },
+  ...requestSettingRows,
+};
+
+function canHaveVersions({ bucket }: BucketDetails): boolean {
+  return bucket.durability === "fsync";
+}
+
 export function settingsPanel(bucket: EditedBucket): HTMLElement {
   const { name, details } = bucket;
   const isAdmin = (): boolean => may("admin", { bucket: name });
   const isOperator = (): boolean => mayInCluster("operate");
-  // A bucket with durability `memory` cannot have versions, and Object Lock needs them.
-  const canLock = (): boolean => isAdmin() && details().bucket.durability === "fsync";
-  const canVersion = (): boolean => canLock() && !details().bucket.hasLock;
   const row = (title: string, text: Child, change?: (bucket: EditedBucket) => unknown, isOffered = isAdmin): Child => {
     const attributes = { class: "button plain", "aria-label": `Change ${title}`, hidden: () => !isOffered() };
     const action =
@@ -52,9 +68,14 @@ export function settingsPanel(bucket: EditedBucket): HTMLElement {
       "dl",
       { class: "settings" },
       row("Redundancy", () => redundancySentence(details().bucket), changeRedundancy),
-      row("Versioning", () => versioningText(details()), changeVersioning, canVersion),
-      row("Object Lock", () => lockText(details()), changeLock, canLock),
-      row("Quota", () => quotaText(details()), changeQuota),
+      Object.values(settingRows).map(({ title, text, change, needs, isPossible = () => true }) =>
+        row(
+          title,
+          () => text(details()),
+          change,
+          () => may(needs ?? "admin", { bucket: name }) && isPossible(details()),
+        ),
+      ),
       row("Audit log", [() => `${auditTexts[details().bucket.audit]} `, auditLink], changeAudit, isOperator),
       row("Quorums", [
         `R ${readQuorum}, W ${writeQuorum}, ${durability === "fsync" ? "on disk" : "in memory"}. ${meaning.summary}`,
