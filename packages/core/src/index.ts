@@ -2,6 +2,7 @@ export { assert, AssertionError, unreachable } from "./assert.js";
 export * from "./errors.js";
 export * from "./errors/condition-failed.js";
 export * from "./errors/invalid-argument.js";
+export * from "./features.js";
 export * from "./ids.js";
 export * from "./observe/damage-counts.js";
 export * from "./observe/event-kinds.js";

@@ -1,5 +1,6 @@
 /** Decides whether this machine has caught up, so that the next one may be restarted, and whether it still works. */
 import type { ClusterStatus, NodeInfo, QuorumFs } from "@quorumfs/client";
+import { isDisplaced } from "@quorumfs/core";
 import { emptyDownNodes, lacksOnlyCopies, obstacleOf } from "@quorumfs/diagnostics";
 import { addressAt, type Peer, portOffsets } from "./config.js";
 
@@ -87,9 +88,4 @@ export function runsOnMachine(peer: Peer, { address }: NodeInfo): boolean {
   const offset = Number(address.slice(address.lastIndexOf(":") + 1)) - peer.port;
   const isDataNodePort = offset >= portOffsets.datanode && offset < portOffsets.console;
   return isDataNodePort && address === addressAt({ ...peer, port: peer.port + offset });
-}
-
-/** When an empty store joins at a node's address, the SuperNode gives the old node a placeholder address. */
-function isDisplaced({ address }: NodeInfo): boolean {
-  return address.endsWith(".invalid:1");
 }

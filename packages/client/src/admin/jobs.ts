@@ -1,4 +1,4 @@
-import { invalidArgument } from "@quorumfs/core";
+import { featureLevels, invalidArgument } from "@quorumfs/core";
 import { AdminServiceService, MaintenanceServiceService, NodeRole } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
@@ -6,9 +6,6 @@ import { type JobReport, type NodeJobs, sumJobs, toJobInfo } from "../model/job.
 import { required } from "../model/required.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { MaintenanceOptions, OperationOptions } from "../options.js";
-
-/** The `JoinRequest.file_rules` from which DataNodes report their jobs. */
-const fileRulesWithJobs = 5;
 
 /** The DataNodes' background work: repair, rebalancing, scrubbing and cleaning up. */
 export interface Jobs {
@@ -44,7 +41,7 @@ export function jobsOf({ control, nodes }: { readonly control: ControlPlane; rea
       const reports = answers.map(({ node, answer, error }): NodeJobs => {
         const jobs = answer?.jobs.map((job) => toJobInfo(node, job)) ?? [];
         const report = { node, limitBytesPerSecond: answer?.limitBytesPerSecond, jobs };
-        const isOld = error && (members.get(node)?.fileRules ?? Infinity) < fileRulesWithJobs;
+        const isOld = error && (members.get(node)?.fileRules ?? Infinity) < featureLevels.jobs;
         if (isOld) return { ...report, state: "unsupported", error: undefined };
         return { ...report, state: error ? "failed" : "reported", error };
       });

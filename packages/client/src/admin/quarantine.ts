@@ -1,4 +1,4 @@
-import type { Channel } from "@quorumfs/core";
+import { type Channel, isDisplaced } from "@quorumfs/core";
 import { MaintenanceServiceService } from "@quorumfs/proto";
 import { askNodes } from "../cluster/ask-nodes.js";
 import { type Quarantine, toQuarantineInfo } from "../model/quarantine.js";
@@ -9,8 +9,7 @@ const emptyTimeoutMs = 24 * 3_600_000;
 export function quarantineOf(
   nodes: () => ReadonlyMap<number, { readonly address: string; readonly channel: Channel }>,
 ): Quarantine {
-  // A node that has joined anew leaves its old id behind, with a placeholder for an address.
-  const present = () => new Map([...nodes()].filter(([, { address }]) => !address.endsWith(".invalid:1")));
+  const present = () => new Map([...nodes()].filter(([, node]) => !isDisplaced(node)));
   return {
     async empty(options = {}) {
       const answers = await askNodes(present, { timeoutMs: emptyTimeoutMs, ...options }, (channel, call) =>

@@ -8,10 +8,10 @@ import {
   type ChunkPiece,
   completeQuorum,
   distinctQuorums,
+  featureLevels,
   filePartition,
   firstQuorumsOf,
   isInternalBucket,
-  originFileRules,
   type PartitionTable,
   placesAtOnce,
   positionOf,
@@ -77,7 +77,7 @@ export class ClusterView {
     this.#shardTables = cluster.shardTables?.tables ?? [];
     const members = cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
     this.#fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
-    this.acceptsOrigins = this.#fileRules >= originFileRules;
+    this.acceptsOrigins = this.#fileRules >= featureLevels.origins;
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);
   }
 

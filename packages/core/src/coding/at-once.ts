@@ -2,12 +2,10 @@
  * Decides whether a new chunk may be acknowledged as shards instead of copies (PROTOCOL.md, "Writing shards at once").
  * The gateway that writes, each holder that accepts and the coordinator that counts all ask this, under their own views.
  */
+import { hasFeature } from "../features.js";
 import { hostOf, type OnHost } from "../layout/host.js";
 import { type BucketStore, schemeOfChunk, shardHolders, type ShardTable, tableOf } from "./bucket-store.js";
 import type { ShardId } from "./scheme.js";
-
-/** From this feature level on, DataNodes accept a gateway's shards and count them before a vote. */
-const fileRulesMin = 5;
 
 interface Member extends OnHost {
   readonly id: number;
@@ -51,7 +49,7 @@ export function placesAtOnce<Node extends number>(
   chunk: NewChunk,
 ): readonly ShardPlace<Node>[] | undefined {
   const { store, copies } = chunk;
-  if (store?.afterMs !== 0 || cluster.fileRules < fileRulesMin) return undefined;
+  if (store?.afterMs !== 0 || !hasFeature(cluster, "shardsAtOnce")) return undefined;
   const scheme = schemeOfChunk(store, chunk);
   const table = scheme && tableOf(cluster.shardTables, scheme);
   if (!table || table.crowded) return undefined;

@@ -43,8 +43,16 @@ export function isSingleMachine(cluster: {
   readonly nodes: readonly { readonly address: string; readonly machine?: string | undefined }[];
   readonly superNodes?: { readonly addresses: readonly string[] } | undefined;
 }): boolean {
-  // A node gets a placeholder when another store has taken its address.
-  const [first, ...others] = cluster.nodes.filter(({ address }) => !address.endsWith(".invalid:1"));
+  const [first, ...others] = cluster.nodes.filter((node) => !isDisplaced(node));
   const hasOneSuperNode = (cluster.superNodes?.addresses.length ?? 1) <= 1;
   return hasOneSuperNode && others.every(({ machine }) => machine !== undefined && machine === first?.machine);
+}
+
+/** The address that a DataNode is left with when an empty store joins at its own. It never resolves (RFC 2606). */
+export function displacedAddress(id: number): string {
+  return `node-${id}.invalid:1`;
+}
+
+export function isDisplaced(node: { readonly address: string }): boolean {
+  return node.address.endsWith(".invalid:1");
 }

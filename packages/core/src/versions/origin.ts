@@ -14,9 +14,6 @@ export interface VersionOrigin {
   readonly reservedIds: number;
 }
 
-/** The feature level from which DataNodes know of origins. */
-export const originFileRules = 6;
-
 /** Reserving numbers raises counters, which must stay far below those that a recovery starts from. */
 export const reservedIdsMax = 2 ** 31 - 1;
 

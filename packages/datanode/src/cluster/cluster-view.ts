@@ -9,6 +9,7 @@ import {
   type Electorate,
   filePartition,
   firstQuorumsOf,
+  hasFeature,
   hasTombstone,
   type Layout,
   type NodeId,
@@ -158,10 +159,9 @@ export class ClusterView {
     this.shardTables = cluster.shardTables?.tables.map((table) => ({ ...table, nodes: table.nodes.map(nodeId) })) ?? [];
     this.replicas = cluster.replicas;
     this.nodes = new Map(cluster.nodes.map(nodeView).map((node) => [node.id, node]));
-    this.earlierNodes = cluster.nodes.filter(runsEarlierRelease).map(({ id }) => id);
-    this.fileRules = Math.min(
-      ...cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST).map(({ fileRules }) => fileRules),
-    );
+    const members = cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
+    this.earlierNodes = members.filter((node) => !hasFeature(node, "anyPath")).map(({ id }) => id);
+    this.fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
     this.#nodeIds = new Set(this.nodes.keys());
     this.jobBytesPerSecond = cluster.jobBytesPerSecond ?? 0;
     this.tlsMode = tlsModes[cluster.tls];
@@ -339,12 +339,6 @@ function nodeView(node: Node): NodeView {
     host,
     isLost,
   };
-}
-
-/** Whether the node runs an earlier release. Permanently lost nodes do not count, since they hold no data. */
-function runsEarlierRelease({ fileRules, role }: Node): boolean {
-  // Release 0.1.0 does not report its file rules, so the field is 0.
-  return fileRules === 0 && role !== NodeRole.NODE_ROLE_LOST;
 }
 
 function stateOf(state: NodeState): NodeView["state"] {

@@ -3,16 +3,8 @@
  * and cannot catch up from a listing that includes one. While such a node is in the cluster, all nodes reject these
  * files.
  */
-import { invalidArgument, originFileRules, QuorumError } from "@quorumfs/core";
+import { hasFeature, invalidArgument, QuorumError } from "@quorumfs/core";
 import type { BucketView, ClusterView } from "./cluster-view.js";
-
-/** Version of the file rules that this release supports, reported on joining; see `JoinRequest`. */
-export const fileRules = 6;
-
-/** Nodes below level 4 would take a manifest with an earlier modification time for an expired one. */
-export function mayKeepManifestTime(view: ClusterView): boolean {
-  return view.fileRules >= 4;
-}
 
 /** @throws QuorumError unless this node can store a version with an origin in the bucket */
 export function checkOriginFits(
@@ -20,7 +12,7 @@ export function checkOriginFits(
   bucket: BucketView,
   origin: { readonly needsVersions: boolean },
 ): void {
-  if (view.fileRules < originFileRules) {
+  if (!hasFeature(view, "origins")) {
     const message =
       "a version cannot keep its time and id yet: some DataNodes run an earlier release; upgrade them first";
     throw new QuorumError({ code: "precondition_failed", message });

@@ -2,12 +2,21 @@
  * This node's membership: joins the cluster, sends heartbeats and watches the layout, retrying indefinitely. While no
  * SuperNode answers, the node serves with its last known view.
  */
-import { BackOff, type Clock, type Disk, type Log, nodeId, pause, QuorumError, type Random } from "@quorumfs/core";
+import {
+  BackOff,
+  type Clock,
+  currentFeatureLevel,
+  type Disk,
+  type Log,
+  nodeId,
+  pause,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import type { JoinRequest } from "@quorumfs/proto";
 import type { EventOutbox } from "../observe/event-outbox.js";
 import type { ClusterStore } from "./cluster-store.js";
 import { ClusterWatch, type ClusterWatchOptions } from "./cluster-watch.js";
-import { fileRules } from "./file-rules.js";
 import { givenUpError } from "./given-up.js";
 import { heartbeatMs, Heartbeats, type HeartbeatsOptions } from "./heartbeats.js";
 import { endForgiveness, type Identity, isFinalFault, storeMember } from "./identity.js";
@@ -219,7 +228,7 @@ export class Membership {
       epoch: store.view.position?.epoch,
       refusedEpoch: store.refusedEpoch,
       metricsAddress: settings.metricsAddress,
-      fileRules,
+      fileRules: currentFeatureLevel,
       encrypts: settings.encrypts,
     };
   }

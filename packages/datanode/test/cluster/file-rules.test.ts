@@ -1,7 +1,8 @@
 import { describe, expect, test } from "@jest/globals";
+import { currentFeatureLevel as fileRules } from "@quorumfs/core";
 import { Cluster, NodeRole } from "@quorumfs/proto";
 import { ClusterView } from "../../src/cluster/cluster-view.js";
-import { checkFileRules, fileRules } from "../../src/cluster/file-rules.js";
+import { checkFileRules } from "../../src/cluster/file-rules.js";
 
 function viewOf(third: { readonly fileRules: number; readonly role?: NodeRole }): ClusterView {
   const nodes = [

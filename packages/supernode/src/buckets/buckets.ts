@@ -43,7 +43,7 @@ import { describeCaller } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import { shardsFormat } from "../cluster/identity.js";
-import { outdatedNodeIds } from "../cluster/member.js";
+import { nodesWithout } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
@@ -277,7 +277,7 @@ export function requireChangeable(state: ClusterState, name: string): Bucket {
  * @throws QuorumError `precondition_failed`
  */
 function requireSupport(state: ClusterState, feature: "audit log" | "change log"): void {
-  const outdatedNodes = outdatedNodeIds(state.members);
+  const outdatedNodes = nodesWithout(state.members, "bucketLogs");
   if (outdatedNodes.length === 0) return;
   const message = `DataNodes ${outdatedNodes.join(", ")} run an earlier release, which keeps no ${feature}; upgrade them first`;
   throw new QuorumError({ code: "precondition_failed", message });
@@ -285,7 +285,7 @@ function requireSupport(state: ClusterState, feature: "audit log" | "change log"
 
 /** Requires that all DataNodes accept dots in bucket names. @throws QuorumError `invalid_argument` */
 function requireDottedNameSupport(state: ClusterState, name: string): void {
-  const outdatedNodes = outdatedNodeIds(state.members);
+  const outdatedNodes = nodesWithout(state.members, "dottedBucketNames");
   if (outdatedNodes.length === 0) return;
   throw invalidArgument(
     `bucket ${name} cannot be created yet: DataNodes ${outdatedNodes.join(", ")} run an earlier release, which does not accept dots in names; upgrade them first`,

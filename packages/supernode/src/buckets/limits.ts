@@ -6,14 +6,14 @@
 import { isInternalBucket, mayInCluster, type Principal, QuorumError } from "@quorumfs/core";
 import type { BucketStore } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
+import { nodesWithout } from "../cluster/member.js";
 
 const bucketsMax = 10_000;
 const classesMax = 8000;
 /** Kept for operators and for the cluster's own buckets, since any user with `s3:CreateBucket` could take all. */
 const bucketsReserved = 100;
-
-/** DataNodes below this feature level keep 20 KiB for each bucket, and need calls for each quota. */
-const manyBuckets = { from: 1000, fileRules: 4 } as const;
+/** Until all DataNodes have the feature `manyBuckets`. */
+const earlierBucketsMax = 1000;
 
 /** @throws QuorumError `resource_exhausted` */
 export function requireRoomForBucket(
@@ -28,10 +28,9 @@ export function requireRoomForBucket(
     const message = `the last ${bucketsReserved} of the cluster's ${bucketsMax} buckets are kept for operators, who can use quorumfs bucket create`;
     throw new QuorumError({ code: "resource_exhausted", message });
   }
-  const outdated = members.filter(({ fileRules, role }) => fileRules < manyBuckets.fileRules && role !== "lost");
-  if (buckets.length < manyBuckets.from || outdated.length === 0) return;
-  const ids = outdated.map(({ id }) => id).join(", ");
-  const message = `a cluster can have at most ${manyBuckets.from} buckets while DataNodes ${ids} run an earlier release; upgrade them first`;
+  const outdated = nodesWithout(members, "manyBuckets");
+  if (buckets.length < earlierBucketsMax || outdated.length === 0) return;
+  const message = `a cluster can have at most ${earlierBucketsMax} buckets while DataNodes ${outdated.join(", ")} run an earlier release; upgrade them first`;
   throw new QuorumError({ code: "resource_exhausted", message });
 }
 

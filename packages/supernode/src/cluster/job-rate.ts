@@ -12,13 +12,11 @@ import { AdminServiceService } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { Notice } from "../events/event-log.js";
 import type { ClusterState } from "./cluster-state.js";
+import { nodesWithout } from "./member.js";
 
 /** Below this, a chunk would wait for so long that its transfer times out. */
 const bytesPerSecondMin = 2 ** 20;
 const bytesPerSecondMax = 2 ** 40;
-
-/** See `JoinRequest.file_rules`. */
-const fileRulesMin = 5;
 
 export interface JobRateOptions {
   readonly state: ClusterState;
@@ -48,7 +46,7 @@ export function jobRateRoute({ state, changes, notice }: JobRateOptions): Route 
 }
 
 function requireSupport({ members }: ClusterState): void {
-  const ids = members.filter(({ fileRules, role }) => fileRules < fileRulesMin && role !== "lost").map(({ id }) => id);
+  const ids = nodesWithout(members, "jobs");
   if (ids.length === 0) return;
   const message = `DataNodes ${ids.join(", ")} run an earlier release, which would ignore the rate; upgrade them first`;
   throw new QuorumError({ code: "precondition_failed", message });

@@ -5,7 +5,15 @@
  * promise made under it. A store that was lost, copied or rolled back is refused, and so is one whose node has left:
  * numbers are never reused.
  */
-import { checkMachineName, type NodeId, nodeId, QuorumError, rollbackEvidence, type StoreFault } from "@quorumfs/core";
+import {
+  checkMachineName,
+  displacedAddress,
+  type NodeId,
+  nodeId,
+  QuorumError,
+  rollbackEvidence,
+  type StoreFault,
+} from "@quorumfs/core";
 import type { JoinRequest } from "@quorumfs/proto";
 import { nodesMax } from "../config.js";
 import type { Claim } from "../membership/copies.js";
@@ -68,7 +76,7 @@ export function admit(view: JoinView, request: JoinRequest, certificateId = ""):
     .filter((other) => other === predecessor || membersAtAddress.includes(other))
     .map((other) => ({
       ...other,
-      ...(membersAtAddress.includes(other) && { address: invalidAddress(other.id), displacedBy: id }),
+      ...(membersAtAddress.includes(other) && { address: displacedAddress(other.id), displacedBy: id }),
       ...(other === predecessor && { certificateId: "" }),
     }));
   return { member, displaced };
@@ -84,11 +92,6 @@ export function senderOf(view: JoinView, request: JoinRequest, certificateId: st
   );
   if (!member || member.role === "lost" || request.clusterId !== view.clusterId) return undefined;
   return member.certificateId === "" || member.certificateId === certificateId ? member : undefined;
-}
-
-/** A name that never resolves (RFC 2606). */
-function invalidAddress(id: NodeId): string {
-  return `node-${id}.invalid:1`;
 }
 
 function checkRequest(request: JoinRequest): void {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { hostOf, type NodeId, nodeId } from "@quorumfs/core";
+import { type Feature, featureLevels, hasFeature, hostOf, type NodeId, nodeId } from "@quorumfs/core";
 import { type JoinRequest, NodeRole } from "@quorumfs/proto";
 import { policiesFormat, settingsFormat, shardsFormat } from "./identity.js";
 import { hex, StoredRow } from "./stored-row.js";
@@ -15,9 +15,9 @@ export type Role = (typeof roles)[number];
 
 /** The minimum `JoinRequest.file_rules` that a DataNode needs in a cluster whose store has this format. */
 export function fileRulesFor(format: number): number {
-  if (format >= policiesFormat) return 6;
-  if (format >= shardsFormat) return 3;
-  return format >= settingsFormat ? 2 : 0;
+  if (format >= policiesFormat) return featureLevels.policies;
+  if (format >= shardsFormat) return featureLevels.shards;
+  return format >= settingsFormat ? featureLevels.bucketSettings : 0;
 }
 
 /** A DataNode as of its last Join. */
@@ -51,7 +51,7 @@ export interface Member {
   readonly displacedBy: number;
   /** The host:port of its HTTP metrics; empty if it serves none. */
   readonly metricsAddress: string;
-  /** The feature level of its release; see `JoinRequest.file_rules`. */
+  /** The feature level of its release; see `featureLevels`. */
   readonly fileRules: number;
   /** Present if it encrypts what it stores. */
   readonly encrypts?: true;
@@ -174,7 +174,7 @@ export function roleFromWire(wire: NodeRole): Role | undefined {
   return roles.find((role) => roleToWire[role] === wire);
 }
 
-/** The DataNodes that run release 0.1.0. */
-export function outdatedNodeIds(members: readonly Member[]): readonly number[] {
-  return members.filter(({ fileRules, role }) => fileRules === 0 && role !== "lost").map(({ id }) => id);
+/** The DataNodes whose release lacks the feature. Lost ones do not count, since they never return. */
+export function nodesWithout(members: readonly Member[], feature: Feature): readonly number[] {
+  return members.filter((member) => !hasFeature(member, feature) && member.role !== "lost").map(({ id }) => id);
 }

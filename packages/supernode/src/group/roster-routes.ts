@@ -12,7 +12,7 @@ import { type JoinGroupRequest, SuperNodeServiceService } from "@quorumfs/proto"
 import { isLoopback } from "@quorumfs/service/http";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { replicatedFormat } from "../cluster/identity.js";
-import { outdatedNodeIds } from "../cluster/member.js";
+import { nodesWithout } from "../cluster/member.js";
 import { probe } from "./joining.js";
 import type { Roster } from "./roster.js";
 
@@ -59,7 +59,7 @@ async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, opti
         "of its own that all machines can reach",
     );
   }
-  const outdatedNodes = outdatedNodeIds(options.state.members);
+  const outdatedNodes = nodesWithout(options.state.members, "severalSuperNodes");
   if (outdatedNodes.length > 0) {
     const message = `DataNodes ${outdatedNodes.join(", ")} run an earlier release, which knows only one SuperNode; upgrade them first`;
     throw new QuorumError({ code: "precondition_failed", message });

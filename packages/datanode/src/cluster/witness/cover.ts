@@ -1,5 +1,5 @@
 /** Which peers can know of votes that this node has forgotten. Pure. */
-import { assignmentsOf, type NodeId } from "@quorumfs/core";
+import { assignmentsOf, isDisplaced, type NodeId } from "@quorumfs/core";
 import type { ClusterView } from "../cluster-view.js";
 
 /** The other nodes that vote on a partition of `self`. */
@@ -30,6 +30,5 @@ export function groupsOf(view: ClusterView, self: NodeId): readonly (readonly No
 
 function canAnswer(view: ClusterView, node: NodeId, self: NodeId): boolean {
   const peer = view.nodes.get(node);
-  // A node whose address another store has taken gets a placeholder.
-  return node !== self && peer !== undefined && !peer.isLost && !peer.address.endsWith(".invalid:1");
+  return node !== self && peer !== undefined && !peer.isLost && !isDisplaced(peer);
 }

@@ -2,6 +2,7 @@
 import {
   AssertionError,
   type Clock,
+  hasFeature,
   inlineBytesMax,
   invalidArgument,
   type Log,
@@ -17,7 +18,7 @@ import { checkLockable, subjectOf, type VersionCalls } from "../versions/version
 import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import { checkFileRules, checkOriginFits, mayKeepManifestTime } from "../../cluster/file-rules.js";
+import { checkFileRules, checkOriginFits } from "../../cluster/file-rules.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -115,7 +116,8 @@ export class FileDispatcher {
       const { intent, manifest, condition, requestId, mayHaveRun, mayBeRepeated, seenVersion, origin } = params;
       const needsVersions = origin?.versionId !== undefined && origin.versionId !== "null";
       if (origin) checkOriginFits(this.#options.store.view, bucket, { needsVersions });
-      const keepsModifiedAt = request.keepModifiedAt && (!manifest || mayKeepManifestTime(this.#options.store.view));
+      const keepsModifiedAt =
+        request.keepModifiedAt && (!manifest || hasFeature(this.#options.store.view, "keptManifestTime"));
       const change = {
         bucket,
         path,
