@@ -1,5 +1,5 @@
 /** Assembles a gateway from a cluster connection, the access keys and an HTTP server. */
-import { addressOf, type Clock, type Log, type Random, type TlsSource } from "@quorumfs/core";
+import { addressOf, type Clock, type Log, parseIpRange, type Random, type TlsSource } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { PrivateFile } from "@quorumfs/platform";
 import { openKeyService, RefusalAudit, TokenVerifier } from "@quorumfs/security";
@@ -7,6 +7,7 @@ import { Metrics } from "@quorumfs/service/metrics";
 import type { MetricsPage } from "./admin/metrics-page.js";
 import type { MetricsScope } from "./admin/metrics-request.js";
 import type { Credentials } from "./auth/identity.js";
+import { refusalLogOf } from "./auth/refusal-log.js";
 import { BucketNames } from "./buckets/bucket-names.js";
 import { SettingsCache } from "./buckets/settings-cache.js";
 import type { S3GatewayConfig } from "./config.js";
@@ -78,9 +79,11 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     page ??= import("./admin/metrics-page.js").then(({ MetricsPage }) => new MetricsPage(sources));
     return (await page).text(scope);
   };
+  const proxies = (config.trustedProxies ?? []).flatMap((range) => parseIpRange(range) ?? []);
   const handler = new RequestHandler({
     context,
-    refusals,
+    proxies,
+    refusals: refusalLogOf(refusals, new FailureLog(context), proxies),
     reports,
     health,
     credentials,

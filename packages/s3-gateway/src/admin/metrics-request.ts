@@ -2,10 +2,11 @@
 import { createHmac } from "node:crypto";
 import { decide, isRecord, noPolicy } from "@quorumfs/core";
 import { type Credentials, type Identity, identityOf } from "../auth/identity.js";
-import type { RequestOrigin } from "../auth/origin.js";
+import { RequestOrigin } from "../auth/origin.js";
 import { isSameText } from "../auth/same-text.js";
 import type { Address } from "../http/address.js";
 import type { RequestHead } from "../http/request-head.js";
+import type { Incoming, Responder, ResponderOptions } from "../operations/responder.js";
 import { S3Error } from "../s3-error.js";
 
 /** `node` has only the figures of this gateway. */
@@ -25,12 +26,35 @@ export function metricsScopeOf({ method, headers, query }: RequestHead, address:
   return isSigned ? undefined : scopes.get(address.key);
 }
 
+export function metricsResponder(
+  incoming: Incoming,
+  options: ResponderOptions,
+  page: () => Promise<string>,
+): Responder {
+  const { exchange, head } = incoming;
+  const { context, credentials, config, reports, refusals, proxies } = options;
+  return {
+    operation: "Metrics",
+    async answer() {
+      if (config.minioMetrics !== "public") {
+        const origin = new RequestOrigin(exchange.request, proxies);
+        reports.keyUsed(admitScraper(head, { credentials, origin, wallMs: context.clock.wallMs() }).name);
+      }
+      const headers = { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" };
+      return { status: 200, headers, body: await page() };
+    },
+    failed({ status, code }) {
+      if (status === 403) refusals.logAdminCall(incoming, { call: head.path, code });
+    },
+  };
+}
+
 /**
  * The token is a JWT whose subject is an access key, signed with that key's secret.
  *
  * @throws S3Error `AccessDenied`
  */
-export function admitScraper(
+function admitScraper(
   { headers }: RequestHead,
   { credentials, origin, wallMs }: { credentials: Credentials; origin: RequestOrigin; wallMs: number },
 ): Identity {

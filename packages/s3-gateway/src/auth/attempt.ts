@@ -1,17 +1,9 @@
 /** Describes S3 requests in the words of the audit log. */
 import { type Action, actionNeeds, type Need } from "@quorumfs/core";
-import type { RefusalAudit } from "@quorumfs/security";
 import type { Address } from "../http/address.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { operationOf } from "../operations/operations.js";
-
-export type RefusedRequest = Parameters<RefusalAudit["record"]>[0];
-
-/**
- * A request as the audit log describes it. The object's key is in `path`. `key` is the name of the caller's access key,
- * and is empty until the caller is authenticated.
- */
-export type Attempt = Pick<RefusedRequest, "operation" | "bucket" | "path" | "key">;
+import type { Attempt } from "./refusal-log.js";
 
 const operationByMethod: Readonly<Record<string, string>> = { GET: "get", HEAD: "stat", DELETE: "delete" };
 

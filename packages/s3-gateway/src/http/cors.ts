@@ -4,7 +4,8 @@
  * S3, the origin `*` does not let a page send credentials. A name or a pattern does.
  */
 import type { CorsRule } from "@quorumfs/core";
-import type { AnswerHeaders } from "./answer.js";
+import { S3Error } from "../s3-error.js";
+import type { Answer, AnswerHeaders } from "./answer.js";
 import type { RequestHead } from "./request-head.js";
 
 const preflightSeconds = 3600;
@@ -49,6 +50,15 @@ export function bucketCorsHeaders(head: RequestHead, rules: readonly CorsRule[])
     "Access-Control-Max-Age": rule.maxAgeSeconds,
     Vary: "Origin, Access-Control-Request-Headers, Access-Control-Request-Method",
   };
+}
+
+/** @param isAllowed whether the request has got CORS headers. @throws S3Error */
+export function answerPreflight({ headers }: RequestHead, isAllowed: boolean): Answer {
+  if (headers["origin"] === undefined || headers["access-control-request-method"] === undefined) {
+    throw new S3Error("InvalidRequest", "Insufficient information. Origin and Access-Control-Request-Method needed.");
+  }
+  if (isAllowed) return { status: 200 };
+  throw new S3Error("AccessDenied", "CORSResponse: This CORS request is not allowed.");
 }
 
 /** In a request with credentials, a browser takes `*` for the name of a header. So this adds the names to `cors`. */

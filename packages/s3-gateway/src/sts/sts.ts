@@ -28,15 +28,17 @@ import { isoTimeOf } from "../auth/adapters/time-text.js";
 import { tokenHeader } from "../auth/authenticate.js";
 import { type Credentials, identityOf, withSession } from "../auth/identity.js";
 import { isSignedV4, verifyHeaderV4 } from "../auth/signature-v4.js";
+import { openBody } from "../body/request-body.js";
 import { messageAsSentence } from "../buckets/settings-operations.js";
 import type { Answer } from "../http/answer.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { element, text } from "../http/xml.js";
+import type { Incoming, Responder, ResponderOptions } from "../operations/responder.js";
 import type { Reports } from "../reports.js";
 import { S3Error } from "../s3-error.js";
 
 /** Room for AWS's longest token and policy, with every character escaped. */
-export const stsBodyBytesMax = 72 * 1024;
+const bodyBytesMax = 72 * 1024;
 /** AWS's limits. */
 const policyBytesMax = 2048;
 const secondsMin = 900;
@@ -44,7 +46,7 @@ const secondsDefault = 3600;
 const account = "quorumfs";
 const namespace = "https://sts.amazonaws.com/doc/2011-06-15/";
 
-export interface StsRequest {
+interface StsRequest {
   readonly head: RequestHead;
   readonly body: Uint8Array;
   readonly requestId: string;
@@ -52,7 +54,7 @@ export interface StsRequest {
   readonly onOperation: (name: string) => void;
 }
 
-export interface StsContext {
+interface StsContext {
   readonly credentials: Credentials;
   readonly tokens: TokenVerifier;
   readonly reports: Pick<Reports, "keyUsed">;
@@ -88,8 +90,27 @@ export function isStsRequest(head: RequestHead): boolean {
   return isForm === true || parameterOf(head, "Action") !== undefined;
 }
 
+export function stsResponder({ exchange, head, requestId }: Incoming, options: ResponderOptions): Responder {
+  const { context, config } = options;
+  let operation: string | undefined;
+  return {
+    get operation() {
+      return operation;
+    },
+    errorAnswer: (failure: S3Error) => stsErrorAnswer(failure, requestId),
+    async answer(): Promise<Answer> {
+      const unsigned = { payload: { kind: "unsigned" }, headers: head.headers } as const;
+      const body = openBody(exchange.request, head, unsigned, { clock: context.clock, bytesMax: bodyBytesMax });
+      exchange.askForBody();
+      const onOperation = (name: string) => void (operation = name);
+      const request = { head, body: await body.readAll(bodyBytesMax), requestId, onOperation };
+      return answerSts(request, { ...context, ...options, domains: config.domains });
+    },
+  };
+}
+
 /** @throws S3Error */
-export async function answerSts(request: StsRequest, context: StsContext): Promise<Answer> {
+async function answerSts(request: StsRequest, context: StsContext): Promise<Answer> {
   const { head, body, requestId } = request;
   const parameters = new URLSearchParams([
     ...head.query.map(([...pair]) => pair),
@@ -114,7 +135,7 @@ export async function answerSts(request: StsRequest, context: StsContext): Promi
   };
 }
 
-export function stsErrorAnswer({ status, code, message }: S3Error, requestId: string): Answer {
+function stsErrorAnswer({ status, code, message }: S3Error, requestId: string): Answer {
   const stsCode = code === "InvalidAccessKeyId" ? "InvalidClientTokenId" : code;
   const error = element(
     "Error",

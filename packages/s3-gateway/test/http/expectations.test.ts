@@ -10,7 +10,7 @@ beforeAll(async () => {
     host: "127.0.0.1",
     port: 0,
     log: { ...log, child: () => log as never },
-    handle: async ({ response, expectsContinue }) => void response.end(String(expectsContinue)),
+    handle: async ({ response, awaitsContinue }) => void response.end(String(awaitsContinue)),
   });
 });
 afterAll(() => server.close());
@@ -31,7 +31,7 @@ describe("Expect", () => {
     ["100-Continue", "200 true"],
     ["200", "200 false"],
     ["", "200 false"],
-  ])("an Expect header of %j gives the status and expectsContinue %j", async (expectation, answer) => {
+  ])("an Expect header of %j gives the status and awaitsContinue %j", async (expectation, answer) => {
     expect(await answerTo(expectation)).toBe(answer);
   });
 });

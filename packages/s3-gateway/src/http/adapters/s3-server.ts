@@ -6,6 +6,7 @@ import { shareConnections } from "@quorumfs/platform";
 import { type SortedConnections, sortConnections } from "@quorumfs/service/http";
 import { S3Error } from "../../s3-error.js";
 import { errorDocument } from "../answer.js";
+import { Exchange } from "../exchange.js";
 
 export interface S3ServerOptions {
   readonly host: string;
@@ -15,13 +16,6 @@ export interface S3ServerOptions {
   readonly tls?: TlsSource | undefined;
   readonly handle: (exchange: Exchange) => Promise<void>;
   readonly log: Log;
-}
-
-export interface Exchange {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-  /** The client waits for `100 Continue` before it sends the body. */
-  readonly expectsContinue: boolean;
 }
 
 export interface S3Server {
@@ -68,7 +62,7 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
     // The client may disconnect at any time.
     response.on("error", noop);
     request.on("error", noop);
-    void handle({ request, response, expectsContinue });
+    void handle(new Exchange(request, response, expectsContinue));
   };
   server.on("request", (request, response) => answer(request, response, false));
   server.on("checkContinue", (request, response) => answer(request, response, true));
