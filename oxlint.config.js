@@ -92,7 +92,7 @@ const typed = Object.fromEntries(
 );
 
 export default defineConfig({
-  plugins: ["typescript"],
+  plugins: ["typescript", "import"],
   options: { typeAware: true, reportUnusedDisableDirectives: "error" },
   categories: { correctness: "off" },
   ignorePatterns: [
@@ -159,6 +159,13 @@ export default defineConfig({
           .filter((rule) => rule.includes("/no-unsafe-"))
           .map((rule) => [rule, "off"]),
       ),
+    },
+    { files: ["packages/*/src/**/*.ts"], rules: { "import/no-cycle": "error" } },
+    {
+      // One imported type is enough to tie a whole package into a circle. These packages have none of those either.
+      files: ["packages/{supernode,s3-gateway}/src/**/*.ts"],
+      excludeFiles: ["packages/s3-gateway/src/body/{request,checked}-body.ts"],
+      rules: { "import/no-cycle": ["error", { ignoreTypes: false }] },
     },
     ...packages.flatMap(({ name, patterns }) => [
       {

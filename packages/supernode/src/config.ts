@@ -2,8 +2,7 @@ import { join as joinPath, resolve } from "node:path";
 import { checkQuorum, dayMs, invalidArgument, parseDuration, parseEndpoint, partitionCount } from "@quorumfs/core";
 import { parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, logFlags } from "@quorumfs/service/flags";
-import type { TlsSettings } from "./authority/adapters/open-tls.js";
-import { tlsFlags } from "./authority/tls-setting.js";
+import { tlsFlags, type TlsSettings } from "./authority/tls-setting.js";
 
 /** A SuperNode's settings. */
 export interface SuperNodeConfig {

@@ -15,7 +15,7 @@ import { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts } from "@quorumfs/service/process";
 import { watchedDisk } from "@quorumfs/storage";
 import type { Authority } from "./authority/authority.js";
-import type { TlsSetting } from "./cluster/cluster-state.js";
+import type { TlsSetting } from "./authority/tls-setting.js";
 import { checkReplicas, ControlStore } from "./cluster/control-store.js";
 import type { SuperNodeConfig } from "./config.js";
 import { controlRoutes } from "./group/control-routes.js";

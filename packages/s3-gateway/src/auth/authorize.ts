@@ -2,12 +2,13 @@
  * Asks the evaluator in core about one S3 request. Most requests are decided at once, with the cached settings. If only
  * the bucket allows a request, the DataNodes must first confirm that those settings are current.
  */
-import type { BucketInfo, FileInfo } from "@quorumfs/client";
+import type { BucketInfo, FileInfo, QuorumFs } from "@quorumfs/client";
 import {
   type Action,
   actionOnVersion,
   type ActionRequest,
   auditNameOf,
+  type Clock,
   decide,
   type Decision,
   hasBusinessIn,
@@ -17,14 +18,13 @@ import {
   type RequestFacts,
   scopeOf,
 } from "@quorumfs/core";
-import type { CachedSettings } from "../buckets/settings-cache.js";
+import type { BucketNames } from "../buckets/bucket-names.js";
+import type { CachedSettings, SettingsCache } from "../buckets/settings-cache.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Address } from "../http/address.js";
 import { decodePercent, parameterOf, type RequestHead } from "../http/request-head.js";
-import { aclOf } from "../objects/object-options.js";
-import { currentFile } from "../objects/write-condition.js";
-import type { GatewayContext } from "../operations/call.js";
-import type { Operation } from "../operations/operations.js";
+import { aclOf, currentFile } from "../objects/stored-file.js";
+import type { FailureLog } from "../operations/failure-log.js";
 import { S3Error } from "../s3-error.js";
 import { actingFor } from "./acting-for.js";
 import type { Identity } from "./identity.js";
@@ -36,8 +36,27 @@ const takesVersion =
 /** Operations that an object's ACL can allow. They call {@link RequestAccess.checkAcl} for each version that they read. */
 const grantableByAcl: ReadonlySet<string> = new Set(["GetObject", "HeadObject"]);
 
+export interface AccessContext {
+  readonly fs: QuorumFs;
+  readonly buckets: BucketNames;
+  readonly settings: SettingsCache;
+  readonly anonymousRefusals: FailureLog;
+  readonly clock: Clock;
+}
+
+/** `visible`: any right in the bucket is enough. `own`: the operation checks permissions itself. */
+export type Permission = Action | "visible" | "own";
+
+export interface GuardedOperation {
+  /** The name in S3's documentation, also used in metrics. */
+  readonly name: string;
+  readonly permission: Permission;
+  /** Its headers do not have all that conditions may ask about. */
+  readonly isPartial: boolean;
+}
+
 export interface S3Request {
-  readonly operation: Operation;
+  readonly operation: GuardedOperation;
   readonly address: Address;
   readonly head: RequestHead;
   readonly headers: RequestHead["headers"];
@@ -99,7 +118,7 @@ export class RequestAccess {
   /** For a browser's upload, this becomes the signer of the form. */
   identity: Identity;
   readonly origin: RequestOrigin;
-  readonly #context: GatewayContext;
+  readonly #context: AccessContext;
   readonly #onRefused: (request: ActionRequest) => void;
   /** What the operation asks for, apart from a version. */
   #request: ActionRequest | undefined;
@@ -110,7 +129,7 @@ export class RequestAccess {
 
   /** @param onRefused audits the refusal of anything but the operation itself */
   constructor(
-    context: GatewayContext,
+    context: AccessContext,
     identity: Identity,
     origin: RequestOrigin,
     onRefused: (request: ActionRequest) => void,

@@ -6,7 +6,6 @@ import { noop, QuorumError, s3UploadRecords, type S3UploadTarget } from "@quorum
 import type { FileInfo, ListEntry, QuorumFs, UploadedPart } from "@quorumfs/client";
 import type { Checksum, ChecksumAlgorithm } from "@quorumfs/platform";
 import { isoDateOf } from "../http/adapters/http-date.js";
-import type { Lock } from "../objects/object-lock.js";
 import { classAttributeOf, storageClassOf } from "../objects/storage-class.js";
 import { S3Error } from "../s3-error.js";
 
@@ -26,7 +25,7 @@ export interface OpenUpload {
   /** The object's metadata and tags. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly checksum: { readonly algorithm: ChecksumAlgorithm; readonly type: Checksum["type"] } | undefined;
-  readonly lock?: Lock;
+  readonly lock?: NonNullable<FileInfo["lock"]>;
   readonly initiatedAtMs: number;
 }
 

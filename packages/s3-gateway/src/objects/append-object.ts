@@ -16,13 +16,8 @@ import { encryptionAttribute } from "./object-options.js";
 import { newVersionHeaders } from "./object-version.js";
 import { uploadIdFor } from "./storage-class.js";
 import { attributesOfRequest, factsOfBody, requestedChecksum } from "./store-object.js";
-import {
-  currentFile,
-  isConditionFailure,
-  onlyIfAlreadyApplied,
-  runConditional,
-  type WriteOptions,
-} from "./write-condition.js";
+import { currentFile } from "./stored-file.js";
+import { isConditionFailure, onlyIfAlreadyApplied, runConditional, type WriteOptions } from "./write-condition.js";
 
 /** @throws S3Error `InvalidWriteOffset`, `NoSuchKey`, and those of any PutObject: nothing was appended then */
 export async function appendObject(call: Call, offsetText: string): Promise<Answer> {

@@ -8,7 +8,8 @@ import { attributeOfFacts, type ContentFacts, factsOf } from "@quorumfs/platform
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { type ObjectVersion, onVersion, statVersion } from "./object-version.js";
-import { currentFile, isConditionFailure } from "./write-condition.js";
+import { currentFile } from "./stored-file.js";
+import { isConditionFailure } from "./write-condition.js";
 
 /** Computes the new attributes. May throw to reject the change. */
 type AttributesFrom = (file: FileInfo) => FileInfo["attributes"];

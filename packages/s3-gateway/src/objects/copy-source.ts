@@ -6,7 +6,7 @@ import { decodePercent } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { resolveVersion, type ObjectVersion, onVersion } from "./object-version.js";
-import { currentFile } from "./write-condition.js";
+import { currentFile } from "./stored-file.js";
 
 interface Source {
   readonly bucket: string;

@@ -89,12 +89,6 @@ export async function checkNotBlocked(call: Call): Promise<void> {
   }
 }
 
-/** @returns undefined if the object is private */
-export function aclOf({ attributes }: HasAttributes): PublicAcl | undefined {
-  const acl = attributes[s3AclAttribute];
-  return isPublicAcl(acl) ? acl : undefined;
-}
-
 export function withAcl(attributes: Attributes, acl: PublicAcl | undefined): Attributes {
   const { [s3AclAttribute]: _replaced, ...others } = attributes;
   return acl === undefined ? others : { ...others, [s3AclAttribute]: acl };

@@ -8,6 +8,7 @@ import { factsOf } from "@quorumfs/platform";
 import type { Call, RepeatableMutation } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { matches, preconditionFailed } from "./conditions.js";
+import { currentFile } from "./stored-file.js";
 
 /** What is passed to the cluster: the conditions, and the id that makes a retry safe. */
 export type WriteOptions = ConditionOptions & RepeatableMutation & { readonly ifAbsent?: boolean };
@@ -107,15 +108,6 @@ export async function findEarlierWrite(
 
 export function isConditionFailure(thrown: unknown): boolean {
   return QuorumError.from(thrown).code === "precondition_failed";
-}
-
-export async function currentFile(fs: Pick<QuorumFs, "stat">, name: string): Promise<FileInfo | undefined> {
-  try {
-    return (await fs.stat(name)).file;
-  } catch (thrown) {
-    if (QuorumError.from(thrown).code === "not_found") return undefined;
-    throw thrown;
-  }
 }
 
 /** @throws S3Error `PreconditionFailed` */

@@ -1,9 +1,9 @@
 /** One request, as operations see it: the caller, the target, and the means to answer. */
 import { hash } from "node:crypto";
-import type { Clock, Log, Random } from "@quorumfs/core";
+import type { Log, Random } from "@quorumfs/core";
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
 import type { KeyService } from "@quorumfs/security";
-import type { RequestAccess } from "../auth/authorize.js";
+import type { AccessContext, RequestAccess } from "../auth/authorize.js";
 import type { Identity } from "../auth/identity.js";
 import type { Address } from "../http/address.js";
 import { clientOriginOf } from "../http/client-origin.js";
@@ -11,22 +11,14 @@ import { parameterOf, type RequestHead } from "../http/request-head.js";
 import type { AllowedPost } from "../auth/post-policy.js";
 import type { PostForm } from "../body/form.js";
 import type { BodyOptions, RequestBody } from "../body/request-body.js";
-import type { BucketNames } from "../buckets/bucket-names.js";
-import type { SettingsCache } from "../buckets/settings-cache.js";
 import type { UploadRecords } from "../multipart/upload-records.js";
-import type { FailureLog } from "./failure-log.js";
 
 /** What all requests share. */
-export interface GatewayContext {
-  readonly fs: QuorumFs;
-  readonly buckets: BucketNames;
-  readonly settings: SettingsCache;
+export interface GatewayContext extends AccessContext {
   readonly region: string | undefined;
-  readonly anonymousRefusals: FailureLog;
   readonly uploads: UploadRecords;
   /** The named keys, if the gateway has any. Its calls throw S3 errors. */
   readonly kms?: KeyService | undefined;
-  readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
 }

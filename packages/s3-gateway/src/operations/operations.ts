@@ -1,5 +1,6 @@
 /** Every supported S3 operation, with the action that it requires. Only operations in this table can run. */
 import { type Action, actionNeeds } from "@quorumfs/core";
+import type { GuardedOperation, Permission } from "../auth/authorize.js";
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from "../buckets/acl-operations.js";
 import {
   createBucket,
@@ -55,17 +56,9 @@ import { stsOperationNames } from "../sts/sts.js";
 import type { Call } from "./call.js";
 import { extractHeader, extractOperation, forceDeleteHeader } from "./request-headers.js";
 
-/** `visible`: any right in the bucket is enough. `own`: the operation checks permissions itself. */
-export type Permission = Action | "visible" | "own";
-
-export interface Operation {
-  /** The name in S3's documentation, also used in metrics. */
-  readonly name: string;
+export interface Operation extends GuardedOperation {
   /** The query parameter that selects it, if any. */
   readonly parameter: string | undefined;
-  readonly permission: Permission;
-  /** Its headers do not have all that conditions may ask about; see {@link isPartial}. */
-  readonly isPartial: boolean;
   readonly run: (call: Call) => Promise<Answer>;
 }
 

@@ -12,10 +12,10 @@ import { S3Error } from "../s3-error.js";
 import { isStsRequest, stsResponder } from "../sts/sts.js";
 import { FailureLog } from "./failure-log.js";
 import { answerHealth, healthPrefix } from "./health.js";
-import type { Incoming, Responder, ResponderOptions } from "./responder.js";
-import { s3Responders } from "./s3-responder.js";
+import type { Incoming, Responder } from "./responder.js";
+import { type S3ResponderOptions, s3Responders } from "./s3-responder.js";
 
-export interface RequestHandlerOptions extends ResponderOptions {
+export interface RequestHandlerOptions extends S3ResponderOptions {
   /** Renders MinIO's page of metrics. */
   readonly metricsPage: (scope: MetricsScope) => Promise<string>;
   /** If set, requests from other machines must use TLS. */

@@ -8,7 +8,6 @@ import type { Health } from "../health.js";
 import type { Answer, errorAnswer } from "../http/answer.js";
 import type { Exchange } from "../http/exchange.js";
 import type { RequestHead } from "../http/request-head.js";
-import type { GatewayInstruments } from "../metrics.js";
 import type { Reports } from "../reports.js";
 import type { S3Error } from "../s3-error.js";
 import type { GatewayContext } from "./call.js";
@@ -41,5 +40,4 @@ export interface ResponderOptions {
   readonly health: Health;
   readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins" | "transfersMax" | "minioMetrics">;
   readonly proxies: readonly IpRange[];
-  readonly instruments: GatewayInstruments;
 }

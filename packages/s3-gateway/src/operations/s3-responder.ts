@@ -17,6 +17,7 @@ import { listenersMax, listenToBucket } from "../buckets/listen.js";
 import type { Address } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
+import type { GatewayInstruments } from "../metrics.js";
 import { hasLeadingSlash, withStoredKeys } from "../objects/leading-slash.js";
 import { S3Error } from "../s3-error.js";
 import { Call } from "./call.js";
@@ -27,14 +28,18 @@ import type { Incoming, Responder, ResponderOptions } from "./responder.js";
 
 type Transfer = "uploads" | "downloads" | "listeners";
 
-interface S3Options extends ResponderOptions {
+export interface S3ResponderOptions extends ResponderOptions {
+  readonly instruments: GatewayInstruments;
+}
+
+interface Shared extends S3ResponderOptions {
   readonly running: RunningRequests;
   readonly proxyWarnings: ProxyWarnings;
   readonly transfers: Readonly<Record<Transfer, Shares>>;
 }
 
 /** @returns a maker of responders that share the limits on transfers */
-export function s3Responders(options: ResponderOptions): (incoming: Incoming, address: Address) => Responder {
+export function s3Responders(options: S3ResponderOptions): (incoming: Incoming, address: Address) => Responder {
   const { transfersMax } = options.config;
   const shared = {
     ...options,
@@ -51,7 +56,7 @@ export function s3Responders(options: ResponderOptions): (incoming: Incoming, ad
 
 class S3Responder implements Responder {
   operation: string | undefined;
-  readonly #options: S3Options;
+  readonly #options: Shared;
   readonly #incoming: Incoming;
   readonly #address: Address;
   readonly #attempt: Attempt;
@@ -59,7 +64,7 @@ class S3Responder implements Responder {
   #endUpload: (() => void) | undefined;
   #endDownload: (() => void) | undefined;
 
-  constructor(options: S3Options, incoming: Incoming, address: Address) {
+  constructor(options: Shared, incoming: Incoming, address: Address) {
     this.#options = options;
     this.#incoming = incoming;
     this.#address = address;

@@ -1,7 +1,20 @@
 import { invalidArgument } from "@quorumfs/core";
-import type { TlsSetting } from "../cluster/cluster-state.js";
 
 export const tlsFlags = ["auto", "off", "optional", "required"] as const;
+
+/** With `optional`, plaintext is still served, and plaintext callers may do everything. */
+export type TlsSetting = "off" | "optional" | "required";
+
+export interface TlsSettings {
+  readonly flag: (typeof tlsFlags)[number];
+  readonly insecure: boolean;
+  /** Where the authority is stored. */
+  readonly directory: string;
+  /** Further names and addresses under which clients know this machine. */
+  readonly names: readonly string[];
+  /** `TOKEN@HOST:PORT` with which a new SuperNode gets the authority from the others. */
+  readonly join?: string | undefined;
+}
 
 export interface TlsFacts {
   readonly flag: (typeof tlsFlags)[number];

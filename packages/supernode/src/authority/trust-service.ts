@@ -32,9 +32,9 @@ import {
 import { answerProof, checkHosts } from "@quorumfs/security";
 import type { GatewayKeys } from "../access/gateway-keys.js";
 import type { KnownKeys } from "../access/guard.js";
-import type { TlsSetting } from "../cluster/cluster-state.js";
 import type { Notice } from "../events/event-log.js";
 import { type Authority, nodeCertificateDays } from "./authority.js";
+import type { TlsSetting } from "./tls-setting.js";
 
 const hourMs = 60 * 60 * 1000;
 const dayMs = 24 * hourMs;

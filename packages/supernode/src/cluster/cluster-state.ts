@@ -34,6 +34,7 @@ import {
   SyncState,
   TlsMode,
 } from "@quorumfs/proto";
+import type { TlsSetting } from "../authority/tls-setting.js";
 import { type Change, isUnderWay } from "../layout/change.js";
 import type { Health } from "../membership/membership.js";
 import { Notifier } from "../notifier.js";
@@ -58,9 +59,6 @@ interface Observation {
   /** For each partition that the node has finished taking over: the number of the layout in which it joined. */
   readonly synced: ReadonlyMap<number, number>;
 }
-
-/** With `optional`, plaintext is still served, and plaintext callers may do everything. */
-export type TlsSetting = "off" | "optional" | "required";
 
 const tlsModeToWire: Readonly<Record<TlsSetting, TlsMode>> = {
   off: TlsMode.TLS_MODE_UNSPECIFIED,

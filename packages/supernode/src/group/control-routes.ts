@@ -1,7 +1,7 @@
 import { type CallContext, type Clock, notAllowed, type Route, unaryRoute } from "@quorumfs/core";
 import { ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
 import { Callers, type KeyLookup } from "@quorumfs/security";
-import type { TlsSetting } from "../cluster/cluster-state.js";
+import type { TlsSetting } from "../authority/tls-setting.js";
 import { minioFormat } from "../cluster/identity.js";
 import { addressesOf } from "./group.js";
 import type { LeaderGate } from "./leader-gate.js";

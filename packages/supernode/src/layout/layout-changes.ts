@@ -21,7 +21,8 @@ import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 import { type Change, changesKept, type ChangeState } from "./change.js";
 import { remainingIn } from "./next-step.js";
-import { makePlan, type Plan, type PlanView, type PlanRequest, type RoleChange } from "./planning.js";
+import type { Plan, PlanRequest, PlanView, RoleChange } from "./plan.js";
+import { makePlan } from "./planning.js";
 import { reasonOf } from "./reason.js";
 import { currentTableOptions, replanTables, withTables } from "./shard-tables.js";
 

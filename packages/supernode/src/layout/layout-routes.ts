@@ -27,7 +27,8 @@ import type { Clock } from "@quorumfs/core";
 import type { LayoutChanges } from "./layout-changes.js";
 import type { LayoutDriver } from "./layout-driver.js";
 import { estimateMs } from "./eta.js";
-import { planToWire, type RoleChange, sharesOf } from "./planning.js";
+import type { RoleChange } from "./plan.js";
+import { planToWire, sharesOf } from "./planning.js";
 import { watchChange } from "./watch-change.js";
 
 export interface LayoutRoutesOptions extends UpgradeGateOptions {

@@ -1,4 +1,4 @@
-import type { Plan, RoleChange } from "./planning.js";
+import type { Plan, RoleChange } from "./plan.js";
 
 const verbs = { active: "gets its share", draining: "is drained", leaving: "leaves", lost: "is lost" } as const;
 

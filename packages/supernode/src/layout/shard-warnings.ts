@@ -1,7 +1,7 @@
 /** Human-readable warnings about what a plan means for erasure-coded files. */
 import { countText, groupsLackingShards, schemeName } from "@quorumfs/core";
 import type { Failures } from "@quorumfs/proto";
-import type { Plan, PlanView } from "./planning.js";
+import type { Plan, PlanView } from "./plan.js";
 import { shardsSurvive } from "./protection.js";
 import { dataNodes } from "./reason.js";
 

@@ -10,7 +10,7 @@ import {
 } from "@quorumfs/core";
 import { placementNodes, unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
-import type { Plan, PlanView } from "./planning.js";
+import type { Plan, PlanView } from "./plan.js";
 import { shardWarnings } from "./shard-warnings.js";
 
 /** @param holders the members that the plan may give partitions to */

@@ -22,7 +22,8 @@ import {
   quorumSize,
 } from "@quorumfs/core";
 import { placementNodes } from "../cluster/machines.js";
-import { makePlan, type Plan, type PlanView } from "../layout/planning.js";
+import type { Plan, PlanView } from "../layout/plan.js";
+import { makePlan } from "../layout/planning.js";
 import { dataNodes } from "../layout/reason.js";
 
 /**

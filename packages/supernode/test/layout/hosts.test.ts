@@ -3,7 +3,8 @@ import { destinations, firstLayout, hostOf, type Layout, nodeId, type Targets } 
 import { JoinRequest } from "@quorumfs/proto";
 import { decodeMember, encodeMember, type Member, memberOf } from "../../src/cluster/member.js";
 import { placementNode } from "../../src/cluster/machines.js";
-import { makePlan, type PlanRequest } from "../../src/layout/planning.js";
+import type { PlanRequest } from "../../src/layout/plan.js";
+import { makePlan } from "../../src/layout/planning.js";
 import { replacementDue, type ReplacementView } from "../../src/layout/replacement.js";
 
 const partitions = 64;

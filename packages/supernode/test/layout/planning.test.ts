@@ -3,14 +3,8 @@ import { firstLayout, type NodeId, nodeId } from "@quorumfs/core";
 import { Load } from "@quorumfs/proto";
 import type { Member } from "../../src/cluster/member.js";
 import { estimateMs, Eta } from "../../src/layout/eta.js";
-import {
-  bytesPerPartition,
-  makePlan,
-  type Plan,
-  type PlanView,
-  type PlanRequest,
-  sharesOf,
-} from "../../src/layout/planning.js";
+import type { Plan, PlanRequest, PlanView } from "../../src/layout/plan.js";
+import { bytesPerPartition, makePlan, sharesOf } from "../../src/layout/planning.js";
 import { reasonOf } from "../../src/layout/reason.js";
 import type { Health } from "../../src/membership/membership.js";
 

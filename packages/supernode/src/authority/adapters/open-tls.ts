@@ -7,20 +7,8 @@ import { certificateHosts, fetchSharedAuthority, formatLogin, type Login } from 
 import { isLoopback } from "@quorumfs/service/http";
 import type { SuperNode } from "../../supernode.js";
 import { SuperNodeTls } from "../supernode-tls.js";
-import type { TlsSetting } from "../../cluster/cluster-state.js";
-import { type tlsFlags, tlsSettingFor } from "../tls-setting.js";
+import { type TlsSetting, tlsSettingFor, type TlsSettings } from "../tls-setting.js";
 import { authorityFiles } from "./authority-files.js";
-
-export interface TlsSettings {
-  readonly flag: (typeof tlsFlags)[number];
-  readonly insecure: boolean;
-  /** Where the authority is stored. */
-  readonly directory: string;
-  /** Further names and addresses under which clients know this machine. */
-  readonly names: readonly string[];
-  /** `TOKEN@HOST:PORT` with which a new SuperNode gets the authority from the others. */
-  readonly join?: string | undefined;
-}
 
 export interface OpenTls {
   readonly tlsMode: TlsSetting;
