@@ -79,10 +79,19 @@ const advice: Readonly<Record<EventKind, string>> = {
   "overload.over": "",
 };
 
+/** The events that may call for an action come first. */
 export function eventsTable(): string {
   const kinds = Object.keys(eventKinds).filter((kind): kind is EventKind => Object.hasOwn(advice, kind));
-  return table(
+  const isRoutine = (kind: EventKind) => eventKinds[kind].severity === "info" && advice[kind] === "";
+  const notable = table(
     ["event", "severity", "meaning", "what to do"],
-    kinds.map((kind) => [`\`${kind}\``, eventKinds[kind].severity, eventKinds[kind].meaning, advice[kind]]),
+    kinds
+      .filter((kind) => !isRoutine(kind))
+      .map((kind) => [`\`${kind}\``, eventKinds[kind].severity, eventKinds[kind].meaning, advice[kind]]),
   );
+  const routine = table(
+    ["event", "meaning"],
+    kinds.filter(isRoutine).map((kind) => [`\`${kind}\``, eventKinds[kind].meaning]),
+  );
+  return `${notable}\n\nThe others have the severity \`info\`, and need no action:\n\n${routine}`;
 }

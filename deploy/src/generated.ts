@@ -8,7 +8,7 @@ import { grafanaJson } from "./grafana.js";
 import { withPart } from "./markdown.js";
 import { metricsPage } from "./metrics-reference.js";
 import { registries } from "./registries.js";
-import { binaries, clone, ownSettingsOf, settingsTable } from "./settings-reference.js";
+import { clone, settingsSections, settingsTable } from "./settings-reference.js";
 
 export interface GeneratedFile {
   /** Relative to the root of the repository. */
@@ -22,7 +22,7 @@ export function generated(): readonly GeneratedFile[] {
     { path: "docs/METRICS.md", content: metricsPage(registries()) },
     withParts(
       "docs/SETTINGS.md",
-      binaries.map((binary) => [`settings of ${binary}`, settingsTable(ownSettingsOf(binary))]),
+      settingsSections().map(([name, settings]) => [`settings of ${name}`, settingsTable(settings)]),
     ),
     withParts("docs/ALERTS.md", [["alerts", alertsChapter(alerts)]]),
     withParts("docs/EVENTS.md", [["events", eventsTable()]]),

@@ -18,12 +18,11 @@ A histogram has the series \`_bucket\`, \`_sum\` and \`_count\`. Prometheus adds
 export function metricsPage(registries: readonly Registry[]): string {
   const chapters = registries.map(({ title, served, metrics }) => {
     const rows = metrics.map(({ name, type, labels, help }) => [
-      `\`${name}\``,
+      labels.length === 0 ? `\`${name}\`` : `\`${name}{${labels.join(",")}}\``,
       type,
-      labels.map((label) => `\`${label}\``).join(", "),
       help,
     ]);
-    return `## ${title}\n\n${served}\n\n${table(["metric", "type", "labels", "meaning"], rows)}`;
+    return `## ${title}\n\n${served}\n\n${table(["metric and labels", "type", "meaning"], rows)}`;
   });
   return `${[intro, ...chapters].join("\n\n")}\n`;
 }

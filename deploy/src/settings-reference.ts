@@ -45,12 +45,20 @@ export function settingsOf(binary: Binary): readonly Setting[] {
   return parseHelp(run(binary, ["--help"]));
 }
 
-/** Like {@link settingsOf}, but leaves out the flags that the server passes on, so that each is described once. */
-export function ownSettingsOf(binary: Binary): readonly Setting[] {
-  const others = binary === "quorumfs-server" ? binaries.filter((other) => other !== binary).flatMap(settingsOf) : [];
-  const isPassedOn = (setting: Setting) =>
-    !setting.flag.startsWith("log-") && others.some((other) => isDeepStrictEqual(other, setting));
-  return settingsOf(binary).filter((setting) => !isPassedOn(setting));
+/** The settings by section of the page. Those that all binaries share, or that the server passes on, appear once. */
+export function settingsSections(): readonly (readonly [name: string, settings: readonly Setting[]])[] {
+  const has = (settings: readonly Setting[], setting: Setting) =>
+    settings.some((other) => isDeepStrictEqual(other, setting));
+  const server = settingsOf("quorumfs-server");
+  const roles = binaries
+    .filter((binary) => binary !== "quorumfs-server")
+    .map((binary) => ({ binary, settings: settingsOf(binary) }));
+  const shared = server.filter((setting) => roles.every(({ settings }) => has(settings, setting)));
+  return [
+    ["all commands", shared],
+    ["quorumfs-server", server.filter((setting) => !roles.some(({ settings }) => has(settings, setting)))],
+    ...roles.map(({ binary, settings }) => [binary, settings.filter((setting) => !has(shared, setting))] as const),
+  ];
 }
 
 const notSettings = ["config", "print-config", "version", "help"];
@@ -72,7 +80,13 @@ export function parseHelp(help: string): readonly Setting[] {
 
 export function settingsTable(settings: readonly Setting[]): string {
   return table(
-    ["setting", "value", "default", "meaning"],
-    settings.map(({ flag, type, byDefault, meaning }) => [`\`${flag}\``, type, byDefault, meaning]),
+    ["setting", "default", "meaning"],
+    settings.map(({ flag, type, byDefault, meaning }) => [`\`${flag}\`${valueNote(type)}`, byDefault, meaning]),
   );
+}
+
+/** Names lists and choices. The other types are plain from a setting's default and meaning. */
+function valueNote(type: string): string {
+  if (["string", "number", "boolean"].includes(type)) return "";
+  return ` (${type === "array" ? "list" : type})`;
 }
