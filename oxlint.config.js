@@ -59,6 +59,17 @@ const packages = readdirSync(new URL("packages", import.meta.url)).map((name) =>
   return { name, patterns: [boundary, { regex: "^(\\.\\./)+[a-z-]+/(src|dist)/", message: "Import the package." }] };
 });
 
+// In a DataNode, `serve` and `maintain` are siblings above `content`.
+const dataNodeLayers = Object.entries({ content: "serve|maintain", serve: "maintain", maintain: "serve" }).map(
+  ([layer, others]) => ({
+    folder: `packages/datanode/src/${layer}`,
+    patterns: [
+      ...packages.find(({ name }) => name === "datanode").patterns,
+      { regex: `^(\\.\\./)+(${others})/`, message: "What serve and maintain share belongs in content." },
+    ],
+  }),
+);
+
 // They look at types; what they need of them comes from the native compiler.
 const typed = Object.fromEntries(
   [
@@ -176,6 +187,13 @@ export default defineConfig({
         files: adapters.map((glob) => glob.replace("*", name)),
         rules: { "no-restricted-imports": ["error", { patterns }] },
       },
+    ]),
+    ...dataNodeLayers.flatMap(({ folder, patterns }) => [
+      {
+        files: [`${folder}/**/*.ts`],
+        rules: { "no-restricted-imports": ["error", { patterns: [...patterns, ...worldModules] }] },
+      },
+      { files: [`${folder}/**/adapters/**/*.ts`], rules: { "no-restricted-imports": ["error", { patterns }] } },
     ]),
     {
       files: ["packages/*/src/**/*.ts"],

@@ -12,6 +12,7 @@ import { Cluster } from "./cluster/cluster.js";
 import { openLocalState } from "./cluster/local-state.js";
 import { clockPrecisionMs } from "./cluster/time/clock-round.js";
 import { Timekeeper } from "./cluster/time/timekeeper.js";
+import { createContent } from "./content/content.js";
 import type { DataNodeOptions } from "./datanode-options.js";
 import { jobsRoute } from "./jobs/jobs-route.js";
 import { Jobs } from "./jobs/jobs.js";
@@ -30,13 +31,13 @@ import { holdsChunk } from "./serve/chunks/chunk-routes.js";
 import { Feed } from "./serve/feed/feed.js";
 import { noteLostJournal } from "./rebuild/lost-journal.js";
 import { Serving } from "./serve/serve.js";
+import { ChunkStore } from "./store/chunks/chunk-store.js";
 import { OwedFiles } from "./store/chunks/debts/owed-files.js";
 import { stopOnDiskFailure } from "./store/disk-failure.js";
 import { DiskWatch } from "./store/disk-watch.js";
 import { ChangeLog } from "./store/feed/change-log.js";
 import { ChangedBuckets } from "./store/records/changed-buckets.js";
 import { Conflicts } from "./store/records/conflicts.js";
-import { Store } from "./store/store.js";
 import { replicaContext } from "./vote/replica/cluster-context.js";
 import { LocalReplica } from "./vote/replica/local-replica.js";
 import { Voting } from "./vote/vote.js";
@@ -80,7 +81,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const ports = { clock, random, log };
   const onFatal = once(options.onFatal);
   // The parts depend on each other, so these callbacks refer to parts that are created further down.
-  const isFull = () => store.chunks.isFull;
+  const isFull = () => chunks.isFull;
   const isBusy = () => serve.loadMeter.isBusy;
   const sync = () => maintain.syncStatus;
   const hasCaughtUp = () => maintain.catchUp.hasCaughtUp;
@@ -159,15 +160,13 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     manifestAgeMaxMs: config.uploadLeaseMs / 2,
     ...ports,
   });
-  const store: Store = await Store.open({
+  const chunks: ChunkStore = await ChunkStore.open({
     disk,
     onDiskFailure,
     files: options.content,
-    dataVolume,
     // An old copy may lack the row of any chunk, also of one that was written before its last commit.
     opened: { storeId: local.identity.storeId, commits: local.identity.isForgiven ? 0 : commitsAtStart },
     runs: local.identity,
-    storeMeter: options.storeMeter,
     self: () => local.self.id,
     belongsHere: (upload, index) => holdsChunk(context, upload, index),
     partitionOf: (upload, index) => chunkPartition(local.store.view.layout, upload, index),
@@ -208,18 +207,21 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   if (audit) noteAuditChanges(local.store, audit);
   const auditHeads =
     audit && new AuditHeads({ audit, node: () => local.self.id, record: cluster.recordAuditHead, ...ports });
-  const shared = { ...config, ...ports, jobs, disk, tracer, observe, local, store, cluster, audit, fileAudit };
-  const vote = new Voting({ ...shared, context, replica, owed: store.chunks.owed, hasCaughtUp });
+  const shared = { ...config, ...ports, jobs, disk, tracer, observe, local, chunks, cluster, audit, fileAudit };
+  const vote = new Voting({ ...shared, context, replica, owed: chunks.owed, hasCaughtUp });
+  const content = createContent({ ...shared, store: local.store, vote, owedFiles });
   const serve: Serving = new Serving({
     ...shared,
+    ...content,
+    conflicts,
     time,
     vote,
     owedFiles,
     sync,
     damage: () => maintain.damage,
-    coding: () => maintain.reconciler.codingStatus,
+    coding: () => maintain.chunkUpkeep.codingStatus,
     quarantine: () => maintain.quarantine.usage,
-    onReview: (chunks) => void store.chunks.owed.owe(chunks, { isRequested: true }).catch(noop),
+    onReview: (keys) => void chunks.owed.owe(keys, "requested").catch(noop),
     probe: options.probe,
     countsOperations: options.countsOperations ?? true,
   });
@@ -227,8 +229,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const isStoreRebuilt = options.earlierEvents?.some(({ kind }) => kind === "store.rebuilt");
   const maintain: Maintenance = new Maintenance({
     ...shared,
+    ...content,
     vote,
-    serve,
+    owedFiles,
     conflicts,
     digests,
     diskFault,
@@ -241,7 +244,10 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     ...observe.metrics,
     audit,
     time,
-    ...store.metrics,
+    chunks,
+    disk,
+    dataVolume,
+    storeMeter: options.storeMeter,
     diskWatch,
     ...cluster.metrics,
     ...vote.metrics,
@@ -256,7 +262,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     diskWatch.close();
     time.close();
     await cluster.stop();
-    serve.close();
+    content.notices.close();
     const backgroundEnded = Promise.all([feed.close(), maintain.close()]);
     // Drain clients first, because their requests still need this node's votes.
     await Promise.all([listener?.close(closeGraceMs), serve.drain().then(() => vote.drain())]);
@@ -267,7 +273,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     await cluster.close();
     await backgroundEnded;
     sources = undefined;
-    await store.close();
+    await chunks.close();
     await vote.close();
     await spare?.close();
   };
@@ -346,7 +352,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     maintain.start();
     log.info("datanode.serving", { node: nodeId, address, incarnation });
   });
-  if (options.encryption) startReencryption({ ...options.encryption, spare, node: store.chunks, jobs, clock, log });
+  if (options.encryption) startReencryption({ ...options.encryption, spare, node: chunks, jobs, clock, log });
   await clocksRead;
   return {
     nodeId,
@@ -358,10 +364,10 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       return spare?.isWanted ?? false;
     },
     get lostChunks() {
-      return store.chunks.lostChunks;
+      return chunks.lostChunks;
     },
     get isTakingInventory() {
-      return store.chunks.shelvesLeft > 0;
+      return chunks.shelvesLeft > 0;
     },
     get tlsMode() {
       return local.store.view.tlsMode;

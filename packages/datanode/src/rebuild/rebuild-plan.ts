@@ -48,18 +48,18 @@ export interface RebuildPlan extends RebuiltStore {
 }
 
 /** @returns undefined if nothing says which node the store belongs to */
-export function planRebuild(store: DamagedStore, identityCopy: IdentityCopy | undefined): RebuildPlan | undefined {
-  const disk = tablesOf(store);
-  const hasLost = (table: string): boolean => store.table(table).lost.length > 0;
+export function planRebuild(remains: DamagedStore, identityCopy: IdentityCopy | undefined): RebuildPlan | undefined {
+  const disk = tablesOf(remains);
+  const hasLost = (table: string): boolean => remains.table(table).lost.length > 0;
   const identity = identityWrites(disk, { copy: identityCopy, mayBeLost: hasLost("node") });
   if (!identity) return undefined;
   const clusterRow = new SealedTable(disk.table("node")).get(Buffer.from("cluster"));
   const cluster = clusterRow && Cluster.decode(clusterRow);
   const view = cluster && ClusterView.of(cluster);
   const isOnlyCopy = view !== undefined && assignmentsOf(view.layout).every(({ nodes }) => nodes.length <= 1);
-  const { lostKeys, ranges: inTables } = lostRecordsOf(store);
+  const { lostKeys, ranges: inTables } = lostRecordsOf(remains);
   // Lost commits may have been to any file, and only replicas would know which.
-  const ranges = isOnlyCopy && store.isJournalDamaged ? [everyKey] : inTables;
+  const ranges = isOnlyCopy && remains.isJournalDamaged ? [everyKey] : inTables;
   // If the list of lost ranges is damaged itself, any record may be lost.
   const rangeWrites = new LostRanges(disk).add(hasLost(lostTable) ? [everyKey] : ranges, view?.buckets.keys());
   const isCeilingGuessed = !Ceiling.isStoredIn(disk) && ["records", "promises", "floors"].some(hasLost);
@@ -67,54 +67,58 @@ export function planRebuild(store: DamagedStore, identityCopy: IdentityCopy | un
   const repairs = [
     ...identity,
     ...rangeWrites,
-    ...boundWrites(store, disk, isCeilingGuessed),
+    ...boundWrites(remains, disk, isCeilingGuessed),
     ...(hasLost("holdings") && cluster ? [formatWrite(disk, cluster)] : []),
     // No row fails its checksum as surely as an empty one.
     ...lostKeys.map((key) => ({ table: disk.table("records"), key, value: Buffer.alloc(0) })),
   ];
   function* writes(): Generator<{ table: string; key: Uint8Array; value: Uint8Array | undefined }> {
-    yield* keptRows(store);
+    yield* keptRows(remains);
     for (const { table, key, value } of repairs) yield { table: table.name, key, value };
   }
-  const areCommitsLost = store.areCommitsLost || (hasForgottenVotes && !isOnlyCopy);
-  return { writes: writes(), areCommitsLost, lostKeys, lostRanges: ranges, isOnlyCopy, damage: store.damage };
+  const areCommitsLost = remains.areCommitsLost || (hasForgottenVotes && !isOnlyCopy);
+  return { writes: writes(), areCommitsLost, lostKeys, lostRanges: ranges, isOnlyCopy, damage: remains.damage };
 }
 
-function* keptRows(store: DamagedStore): Generator<{ table: string; key: Buffer; value: Buffer }> {
+function* keptRows(remains: DamagedStore): Generator<{ table: string; key: Buffer; value: Buffer }> {
   // Without its stamps, readers of the change feed learn that they have missed changes.
-  const droppedNodeRows = store.table("changes").lost.length > 0 ? /^(summarized$|feed-run-)/ : /^summarized$/;
-  for (const table of store.tableNames.filter((name) => !derivedTables.includes(name))) {
+  const droppedNodeRows = remains.table("changes").lost.length > 0 ? /^(summarized$|feed-run-)/ : /^summarized$/;
+  for (const table of remains.tableNames.filter((name) => !derivedTables.includes(name))) {
     // A store without any row of `holdings` holds what its layout assigns to it.
-    if (table === "holdings" && store.table(table).lost.length > 0) continue;
-    for (const { key, value } of store.table(table).rows()) {
+    if (table === "holdings" && remains.table(table).lost.length > 0) continue;
+    for (const { key, value } of remains.table(table).rows()) {
       if (table !== "node" || !droppedNodeRows.test(key.toString("latin1"))) yield { table, key, value };
     }
   }
-  if (store.table("chunk-places").lost.length === 0) return;
-  for (const { key, value } of store.table("chunks").rows()) {
+  if (remains.table("chunk-places").lost.length === 0) return;
+  for (const { key, value } of remains.table("chunks").rows()) {
     const row = openChunkRow(key, value);
     if (row) yield { table: "chunk-places", key: placeKey(row.place), value: key };
   }
 }
 
-function lostRecordsOf(store: DamagedStore): { readonly lostKeys: Buffer[]; readonly ranges: readonly LostRange[] } {
-  const records = store.table("records");
+function lostRecordsOf(remains: DamagedStore): { readonly lostKeys: Buffer[]; readonly ranges: readonly LostRange[] } {
+  const records = remains.table("records");
   const ranges = records.lost.filter((range) => !soleKeyOf(range));
   const lostKeys = records.lost.flatMap((range) => soleKeyOf(range) ?? []);
   // Content that has a row of its own is stored under the key of its record.
-  for (const { key } of ranges.length > 0 ? store.table("contents").rows() : []) {
+  for (const { key } of ranges.length > 0 ? remains.table("contents").rows() : []) {
     if (ranges.some((range) => isInRange(key, range)) && !records.get(key)) lostKeys.push(Buffer.from(key));
   }
   return { lostKeys, ranges };
 }
 
 /** Restores the ceiling and the floors, if either is lost. Too high a value only makes the replica refuse more. */
-function boundWrites(store: DamagedStore, disk: Pick<Disk, "table">, isCeilingGuessed: boolean): readonly TableWrite[] {
+function boundWrites(
+  remains: DamagedStore,
+  disk: Pick<Disk, "table">,
+  isCeilingGuessed: boolean,
+): readonly TableWrite[] {
   const floors = new Floors(disk);
   const known = new Ceiling({ disk, highestFloor: floors.highest }).counter ?? 0;
   // Nothing bounds the lost counters then. This is beyond any file's number of writes, and only the only copy goes on.
   const ceiling = isCeilingGuessed ? known + counterJumpMax / 2 : known;
-  const lostFloors = store.table("floors").lost;
+  const lostFloors = remains.table("floors").lost;
   const floorWrites = Array.from({ length: partitionCount }, (_, partition) => floors.raise(partition, ceiling)).filter(
     ({ key }) => lostFloors.some((range) => isInRange(key, range)),
   );
@@ -122,16 +126,16 @@ function boundWrites(store: DamagedStore, disk: Pick<Disk, "table">, isCeilingGu
 }
 
 /** Lets the classes that read a store's small tables read what is left of them. */
-function tablesOf(store: DamagedStore): Pick<Disk, "table"> {
+function tablesOf(remains: DamagedStore): Pick<Disk, "table"> {
   return {
     table: (name) => ({
       name,
-      get: (key) => store.table(name).get(key),
+      get: (key) => remains.table(name).get(key),
       *range({ start, end }) {
         const range = { start: Buffer.from(start), end: end && Buffer.from(end) };
-        for (const row of store.table(name).rows()) if (isInRange(row.key, range)) yield row;
+        for (const row of remains.table(name).rows()) if (isInRange(row.key, range)) yield row;
       },
-      count: () => [...store.table(name).rows()].length,
+      count: () => [...remains.table(name).rows()].length,
     }),
   };
 }

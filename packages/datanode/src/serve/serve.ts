@@ -2,10 +2,12 @@ import type { Clock, Log, Random, Route, Tracer } from "@quorumfs/core";
 import type { Cluster } from "../cluster/cluster.js";
 import type { LocalState } from "../cluster/local-state.js";
 import type { Timekeeper } from "../cluster/time/timekeeper.js";
-import type { Jobs } from "../jobs/jobs.js";
+import type { Content } from "../content/content.js";
 import type { AuditLog } from "../observe/audit/audit-log.js";
 import type { Observability } from "../observe/observe.js";
-import type { Store } from "../store/store.js";
+import type { ChunkStore } from "../store/chunks/chunk-store.js";
+import type { Conflicts } from "../store/records/conflicts.js";
+import type { Coordinator } from "../vote/coordinator/coordinator.js";
 import type { Voting } from "../vote/vote.js";
 import { Admission, type AdmissionLimits } from "./admission/admission.js";
 import { LoadMeter, type LoadMeterOptions } from "./admission/load-meter.js";
@@ -14,21 +16,25 @@ import type { FileAudit } from "./audit/file-audit.js";
 import { type ChunkRoutes, chunkRoutes, type ChunkRoutesOptions } from "./chunks/chunk-routes.js";
 import { Explainer, explainRoutes } from "./explain/explainer.js";
 import { Inspector } from "./explain/inspector.js";
+import { conflictRoutes } from "./files/conflict-routes.js";
+import { FileChanges } from "./files/file-changes.js";
 import { FileDispatcher, hasOtherWriter } from "./files/file-dispatcher.js";
 import { type FileRoutes, fileRoutes } from "./files/file-routes.js";
-import { LargeContent } from "./large-files/large-content.js";
-import { Lister } from "../content/listing/lister.js";
-import { RangeQuorum } from "../content/listing/range-quorum.js";
+import { VersionCalls } from "./files/version-calls.js";
+import { DurabilityCheck } from "./large-files/durability-check.js";
+import { LargePuts } from "./large-files/large-puts.js";
+import { ReceiptCheck } from "./large-files/receipt-check.js";
+import { UploadCheck } from "./large-files/upload-check.js";
 import type { AdmissionSources } from "./metrics.js";
-import { VersionHistory } from "../content/files/history.js";
-import { VersionCalls } from "./versions/version-calls.js";
 
 export interface ServingOptions
   extends
+    Content,
     Pick<LoadMeterOptions, "probe" | "disk" | "damage" | "sync" | "coding" | "quarantine">,
     Pick<ChunkRoutesOptions, "onReview" | "owedFiles"> {
   readonly local: LocalState;
-  readonly store: Store;
+  readonly chunks: ChunkStore;
+  readonly conflicts: Conflicts;
   readonly cluster: Cluster;
   readonly time: Timekeeper;
   readonly vote: Voting;
@@ -36,9 +42,7 @@ export interface ServingOptions
   /** Undefined if the node has no audit log. */
   readonly audit: AuditLog | undefined;
   readonly fileAudit: FileAudit;
-  readonly jobs: Jobs;
   readonly limits: AdmissionLimits;
-  readonly ownersPerSecond: number;
   /** If false, operations are not counted. */
   readonly countsOperations: boolean;
   readonly tracer: Tracer;
@@ -53,24 +57,18 @@ export interface ServingOptions
 export class Serving {
   readonly routes: readonly Route[];
   readonly metrics: AdmissionSources;
-  readonly large: LargeContent;
   readonly loadMeter: LoadMeter;
-  readonly lister: Lister;
-  readonly history: VersionHistory;
   readonly #files: FileRoutes;
   readonly #chunks: ChunkRoutes;
 
   constructor(options: ServingOptions) {
-    const { local, vote, observe, audit, fileAudit, limits, ownersPerSecond, tracer, clock, random, log } = options;
+    const { local, vote, observe, audit, fileAudit, limits, tracer, clock, random, log } = options;
     const { self, store, localPartitions } = local;
-    const { chunks } = options.store;
-    const { peers, buckets, refresh, follow } = options.cluster;
+    const { chunks, pieces, pages, current, lister, history, versions, notices } = options;
+    const { peers, buckets, follow } = options.cluster;
     const { context, replica, links, coordinator, isLocal } = vote;
     const { operations, lanes, meter, hotFiles, chunkTraffic: traffic } = observe;
 
-    const ranges = new RangeQuorum({ scans: replica.scans, context, isLocal, peers, clock });
-    const lister = (this.lister = new Lister({ store, ranges, coordinator, clock, refresh: follow }));
-    const history = (this.history = new VersionHistory({ coordinator, lister }));
     const admission = new Admission(limits, clock);
     const loadMeter = (this.loadMeter = new LoadMeter({
       ...options,
@@ -79,27 +77,18 @@ export class Serving {
       replica,
       chunks,
     }));
-    const large = (this.large = new LargeContent({
-      chunks,
-      coordinator,
-      history,
-      replica,
-      owedFiles: options.owedFiles,
-      peers,
-      store,
-      isLocal,
-      clock,
-      random,
-      log,
-      jobs: options.jobs,
-      refresh,
-      ownersPerSecond,
-    }));
+    const receipts = new ReceiptCheck({ pieces, store, clock, validityMs: chunks.receiptValidityMs });
+    const durability = new DurabilityCheck({ pieces, receipts, store, clock });
+    const check = new UploadCheck({ durability, pages, current });
+    const mutate: Coordinator["mutate"] = (request, done) =>
+      request.bucket.versioning ? versions.mutate(request, done) : coordinator.mutate(request, done);
+    const largePuts = new LargePuts({ coordinator, mutate, check, clock });
+    const changes = new FileChanges({ mutate, largePuts, history, notices, replica, chunks });
     const dispatcher = new FileDispatcher({
       store,
       coordinator,
-      changes: large.changes,
-      versions: new VersionCalls({ history, changes: large.versions, files: large.changes, clock, random }),
+      changes,
+      versions: new VersionCalls({ history, changes: versions, files: changes, clock, random }),
       lister,
       buckets,
       time: options.time,
@@ -124,25 +113,22 @@ export class Serving {
       log,
     });
     const inspector = new Inspector({ replica, context, localPartitions });
-    const explainer = new Explainer({ self, store, buckets, inspector, peers, links, large, clock, follow });
-    const { fetch, assembler, pieces, receipts, withdraw } = large;
+    const explainer = new Explainer({ self, store, buckets, inspector, peers, links, pieces, pages, clock, follow });
     this.#chunks = chunkRoutes({
       ...options,
-      store: chunks,
       context,
       view: () => store.view,
       traffic,
       audit: fileAudit,
-      fetch,
-      assembler,
-      pieces,
       receipts,
-      withdraw,
+      withdraw: async (node, receipt) =>
+        isLocal(node) ? receipts.withdraw(node, receipt) : pieces.withdrawReceipt(node, receipt),
     });
     this.routes = [
       ...this.#files.routes,
       ...explainRoutes({ explainer, inspector, context }),
       ...this.#chunks.routes,
+      ...conflictRoutes({ ...options, self, store }),
       ...auditRoutes(audit, fileAudit),
     ];
     this.metrics = { admission, loadMeter };
@@ -152,10 +138,5 @@ export class Serving {
   async drain(): Promise<void> {
     await this.#files.drain();
     await this.#chunks.drain();
-  }
-
-  /** Drops the notices that have not been sent. Idempotent. */
-  close(): void {
-    this.large.notices.close();
   }
 }

@@ -118,9 +118,11 @@ function admits(principal, number: number | "copy", settings = {}) {
   const { routes } = chunkRoutes({
     context: { self: shard ? 4 : 1, bucket: () => ({ ...bucket, ...settings }), layout: () => view.layout },
     view: () => view,
-    fetch: { copy: (_source, { into }) => into({ size: mib, checksum: 7 }) },
-    store: { begin: async () => "held" },
-    assembler: { findShards: async () => [{ size: mib, crc32c: 7, kept: false }] },
+    chunks: { begin: async () => "held" },
+    assembler: {
+      copy: (_source, { into }) => into({ size: mib, checksum: 7 }),
+      findShards: async () => [{ size: mib, crc32c: 7, kept: false }],
+    },
     clock: {},
   });
   const name = { ...chunk, owner: { bucket: 1, path: "a" } };
@@ -131,12 +133,12 @@ function admits(principal, number: number | "copy", settings = {}) {
 
 /** The coordinator's verdict if each holder reports the shard that `shardOf` describes. */
 function verdictOn(shardOf) {
-  const peers = {
+  const pieces = {
     stat: async () => [undefined],
     statShards: async (node) =>
       shardOf(node).map(({ number, crc32c = 7 }) => ({ chunk: 0, shard: { ...scheme, number }, size: mib, crc32c })),
   };
-  const check = new DurabilityCheck({ peers, store: { view: viewOf() } });
+  const check = new DurabilityCheck({ pieces, store: { view: viewOf() } });
   return outcomeOf(check.check({ bucket, path: "a" }, [extent], new AbortController().signal));
 }
 

@@ -99,7 +99,7 @@ const mutants = [
   [
     "shards of open uploads follow their table",
     "holdersLeave",
-    "datanode/src/maintain/reconcile/chunk-review.ts",
+    "datanode/src/maintain/reconcile/reconciler.ts",
     "openSends.length > 0",
     "false",
   ],

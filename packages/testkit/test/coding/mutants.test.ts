@@ -21,7 +21,7 @@ describe("dropping pieces while schemes and holders change", () => {
 
   test.each([
     ["every holder has confirmed its piece", nextStep, "missing.length === 0 &&", "missing.length <= 1 &&"],
-    ["only kept pieces count", survey, "own ? reported.filter(({ kept }) => kept) : reported", "reported"],
+    ["only kept pieces count", survey, "own ? keptAnywhere : reported", "reported"],
     [
       "only pieces of the same content count",
       survey,
@@ -31,7 +31,7 @@ describe("dropping pieces while schemes and holders change", () => {
     ["confirmations carry the dropping node's revision", nextStep, "chunk.isInStep(node)", "true"],
     [
       "the deleting commit checks the revision again",
-      "datanode/src/maintain/reconcile/chunk-review.ts",
+      "datanode/src/maintain/reconcile/reconciler.ts",
       "() => store.view.revision === view.revision",
       "() => true",
     ],
@@ -60,14 +60,14 @@ test.each([
   {
     rule: "a node that was replaced keeps the chunks of its conflicts",
     script: "dropsChunkOfConflict",
-    file: "datanode/src/maintain/reconcile/chunk-review.ts",
+    file: "datanode/src/maintain/reconcile/reconciler.ts",
     find: "conflicts.has(task.chunk.owner)",
     replace: "false",
   },
   {
     rule: "it drops no copy before it has checked its records for conflicts",
     script: "dropsBeforeConflictIsKnown",
-    file: "datanode/src/maintain/reconcile/chunk-review.ts",
+    file: "datanode/src/maintain/reconcile/reconciler.ts",
     find: "foreign && hasRecordsToCheck()",
     replace: "false",
   },

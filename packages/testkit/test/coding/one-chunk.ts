@@ -4,7 +4,7 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { includesPiece } from "@quorumfs/core";
-import { ChunkReview } from "../../../datanode/src/maintain/reconcile/chunk-review.js";
+import { ChunkReview } from "../../../datanode/src/maintain/reconcile/reconciler.js";
 import { targetsOf } from "../../../datanode/src/content/pieces/chunk-targets.js";
 import { reportOf } from "../../../datanode/src/content/pieces/piece-peers.js";
 import { Prng } from "../../src/simulation/prng.js";

@@ -1,5 +1,5 @@
 /** Short scripted scenarios for single components of a DataNode. Each returns true if a guarantee was broken. */
-import { ChunkReview } from "../../../datanode/src/maintain/reconcile/chunk-review.js";
+import { ChunkReview } from "../../../datanode/src/maintain/reconcile/reconciler.js";
 import { PieceDelivery } from "../../../datanode/src/maintain/reconcile/piece-delivery.js";
 import { buildPieces } from "../../../datanode/src/content/pieces/build-pieces.js";
 import {

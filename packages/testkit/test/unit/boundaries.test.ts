@@ -79,7 +79,7 @@ const parts: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     vote: ["observe", "store", "cluster"],
     content: ["observe", "jobs", "store", "cluster", "vote"],
     serve: ["observe", "jobs", "store", "cluster", "vote", "content"],
-    maintain: ["observe", "jobs", "store", "cluster", "vote", "content", "serve"],
+    maintain: ["observe", "jobs", "store", "cluster", "vote", "content"],
   },
 };
 

@@ -15,7 +15,7 @@ import {
 } from "@quorumfs/core";
 import { NeededChunks } from "../../../datanode/src/content/files/needed-chunks.js";
 import { VersionHistory } from "../../../datanode/src/content/files/history.js";
-import { VersionedChanges } from "../../../datanode/src/serve/versions/versioned-changes.js";
+import { VersionedChanges } from "../../../datanode/src/content/files/versioned-changes.js";
 
 type Round = `${"read" | "list" | "update"} ${"head" | "entry"}`;
 

@@ -7,7 +7,7 @@ import { mutantLoader, type SourcePatch } from "../patched-sources.js";
 import { play, type Race, raceNames } from "./races.js";
 
 const entry = "core/src/versions/entry.ts";
-const changes = "datanode/src/serve/versions/versioned-changes.ts";
+const changes = "datanode/src/content/files/versioned-changes.ts";
 const history = "datanode/src/content/files/history.ts";
 
 const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatch[] }[] = [

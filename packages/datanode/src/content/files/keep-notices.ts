@@ -23,7 +23,7 @@ import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { Confirmation } from "../../store/chunks/debts/owed-files.js";
 import { shardPlacesOf } from "../pieces/chunk-targets.js";
-import type { ChunkPeers, KeepNotice } from "../pieces/chunk-peers.js";
+import type { KeepNotice, PiecePeers } from "../pieces/piece-peers.js";
 
 // About a second of writes on a busy node. All queues share a notice's ranges.
 const waitingMax = 1024;
@@ -112,7 +112,7 @@ export class KeepNotices {
     if (!queue) {
       queue = new NoticeQueue({
         clock: this.#options.clock,
-        send: (notices) => this.#options.peers.keepAll(node, notices),
+        send: (notices) => this.#options.pieces.keepAll(node, notices),
         onDropped: (droppedNotice, reason) => this.#onDropped(node, droppedNotice, reason),
       });
       this.#queues.set(node, queue);
@@ -145,7 +145,7 @@ export class KeepNotices {
 
   #sendConfirmations(node: NodeId): void {
     // A replica that misses them only sends the notices again.
-    this.#options.peers.confirm(node, this.#confirmations.get(node) ?? []).catch(noop);
+    this.#options.pieces.confirm(node, this.#confirmations.get(node) ?? []).catch(noop);
     this.#confirmations.delete(node);
   }
 
@@ -158,7 +158,7 @@ export class KeepNotices {
 }
 
 export interface KeepNoticesOptions {
-  readonly peers: Pick<ChunkPeers, "keepAll" | "confirm">;
+  readonly pieces: Pick<PiecePeers, "keepAll" | "confirm">;
   readonly store: Pick<ClusterStore, "view">;
   readonly clock: Clock;
   readonly log: Log;

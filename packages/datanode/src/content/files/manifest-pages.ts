@@ -17,8 +17,8 @@ import {
 import { crc32c } from "@quorumfs/platform";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
-import type { ChunkPeers } from "../pieces/chunk-peers.js";
 import type { ChunkPlaces } from "../pieces/chunk-places.js";
+import type { PiecePeers } from "../pieces/piece-peers.js";
 import { uploadName } from "../pieces/upload-name.js";
 
 /** Extents of 5 TiB in chunks of 4 MiB take 5.3 MiB; this leaves room for shorter chunks. */
@@ -34,15 +34,15 @@ export function lacksPages(thrown: unknown): boolean {
 }
 
 export class ManifestPages {
-  readonly #peers: Pick<ChunkPeers, "read">;
+  readonly #pieces: Pick<PiecePeers, "read">;
   readonly #places: Pick<ChunkPlaces, "nearestFirst" | "elsewhere">;
   readonly #reads = new Semaphore({ unitsMax: readAtOnceMax });
 
   constructor(options: {
-    readonly peers: Pick<ChunkPeers, "read">;
+    readonly pieces: Pick<PiecePeers, "read">;
     readonly places: Pick<ChunkPlaces, "nearestFirst" | "elsewhere">;
   }) {
-    this.#peers = options.peers;
+    this.#pieces = options.pieces;
     this.#places = options.places;
   }
 
@@ -85,12 +85,7 @@ export class ManifestPages {
     let lastError: QuorumError | undefined;
     for (const node of [...this.#places.nearestFirst(page), ...this.#places.elsewhere(page)]) {
       try {
-        let filledBytes = 0;
-        const range = { offset: 0, length: page.bytes };
-        for await (const bytes of this.#peers.read(node, { owner, ...page }, range, signal)) {
-          target.set(bytes, filledBytes);
-          filledBytes += bytes.byteLength;
-        }
+        await this.#pieces.read(node, { owner, ...page }, { offset: 0, target }, signal);
         if (crc32c(target) === page.checksum) return;
       } catch (thrown) {
         lastError = QuorumError.from(thrown);

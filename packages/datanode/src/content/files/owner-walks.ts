@@ -25,7 +25,7 @@ export interface OwnerWalksOptions {
   readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "leasedOwners" | "knowsChosenVersion">;
   readonly owedFiles: Pick<OwedFiles, "owe">;
   /** Finds the chunks that a file needs now: `read` by a quorum read, `settle` by an identity round. */
-  readonly current: Pick<NeededChunks, "read" | "settle">;
+  readonly neededChunks: Pick<NeededChunks, "read" | "settle">;
   readonly notices: Pick<KeepNotices, "notifyAll">;
   readonly store: Pick<ClusterStore, "view">;
   readonly clock: Clock;
@@ -50,13 +50,13 @@ export class OwnerWalks {
   }
 
   lapsed(signal: AbortSignal): Promise<WalkResult> {
-    const { chunks, current } = this.#options;
+    const { chunks, neededChunks } = this.#options;
     return this.#walk(this.#lapsedOwners(), signal, async (owner) => {
       const file = await this.#fileOf(owner);
       if (file === "unknown") return;
       if (file === "deleted") return chunks.release(owner);
       if (this.#isAtRisk(file)) return;
-      const needed = await current.settle({ ...file, orTombstone: true }, signal);
+      const needed = await neededChunks.settle({ ...file, orTombstone: true }, signal);
       await chunks.keep(owner, needed?.value.version ?? zeroBallot, needed?.ranges ?? [], {
         afterIdentityRound: true,
         ...this.#cautionFor(file, needed),
@@ -94,7 +94,7 @@ export class OwnerWalks {
    * @throws QuorumError `unavailable`, `quorum_unavailable`; `cancelled` by `signal`
    */
   async check(owner: FileOwner, signal: AbortSignal): Promise<readonly ChunkRange[] | undefined> {
-    const { chunks, current } = this.#options;
+    const { chunks, neededChunks } = this.#options;
     const file = await this.#fileOf(owner);
     if (file === "unknown") return undefined;
     if (file === "deleted") {
@@ -102,15 +102,15 @@ export class OwnerWalks {
       return [];
     }
     if (this.#isAtRisk(file)) {
-      const surviving = await current.read(file, signal);
+      const surviving = await neededChunks.read(file, signal);
       // With `adds`, these chunks are kept and no others are retired.
       if (surviving) await chunks.keep(owner, surviving.value.version, surviving.ranges, { adds: true });
       return surviving?.ranges ?? [];
     }
     // A read shows that the file is absent, but only an identity round gives the tombstone's version.
     const needed =
-      (await current.read(file, signal)) ??
-      (await current.settle(file, signal)) ??
+      (await neededChunks.read(file, signal)) ??
+      (await neededChunks.settle(file, signal)) ??
       (await this.#renewTombstone(file, signal));
     if (needed) await chunks.keep(owner, needed.value.version, needed.ranges, this.#cautionFor(file, needed));
     return needed?.ranges ?? [];
@@ -126,14 +126,15 @@ export class OwnerWalks {
     owner: FileOwner,
     { isRemoval, signal }: { readonly isRemoval: boolean; readonly signal: AbortSignal },
   ): Promise<void> {
-    const { current, notices } = this.#options;
+    const { neededChunks, notices } = this.#options;
     const file = await this.#fileOf(owner);
     if (file === "unknown") return;
     // A notice needs a version, but the tombstone of a file whose last version is gone may have been collected already.
     const needed =
       file === "deleted" || this.#isAtRisk(file)
         ? undefined
-        : ((await current.read(file, signal)) ?? (await current.settle({ ...file, orTombstone: isRemoval }, signal)));
+        : ((await neededChunks.read(file, signal)) ??
+          (await neededChunks.settle({ ...file, orTombstone: isRemoval }, signal)));
     const isProof = needed && file !== "deleted" && !this.#isAtRisk(file) && (isRemoval || !needed.lacksRemoval);
     const fits = needed && needed.ranges.length <= noticeRangesMax;
     const named = fits ? { version: needed.value.version, ranges: needed.ranges } : { version: zeroBallot, ranges: [] };
@@ -154,9 +155,9 @@ export class OwnerWalks {
 
   /** If a deleted file's tombstone was collected, writes a new one. A file that never existed is left alone. */
   async #renewTombstone(file: FileRequest, signal: AbortSignal): Promise<FileChunks | undefined> {
-    const { chunks, current } = this.#options;
+    const { chunks, neededChunks } = this.#options;
     if (!chunks.knowsChosenVersion({ bucket: file.bucket.id, path: file.path })) return undefined;
-    return current.settle({ ...file, orTombstone: true }, signal);
+    return neededChunks.settle({ ...file, orTombstone: true }, signal);
   }
 
   /** Yields each file once, even if several of its uploads have lapsed. */

@@ -1,6 +1,6 @@
 /**
- * Reads the chunks of erasure-coded buckets, wherever their copies and shards are. A node that has the wanted blocks
- * serves them from its disk. Any other node fetches them, and decodes those of a missing shard.
+ * Reads chunks, wherever their copies and shards are. A node that has the wanted blocks serves them from its disk. Any
+ * other node fetches them, and decodes those of a missing shard.
  */
 import {
   assert,
@@ -11,6 +11,7 @@ import {
   dataShardSpan,
   invalidArgument,
   type NodeId,
+  noop,
   type PiecePlace,
   QuorumError,
   sameScheme,
@@ -22,11 +23,13 @@ import {
 } from "@quorumfs/core";
 import { computeShards, crc32c, plainBuffers } from "@quorumfs/platform";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { ChunkContent, ChunkDigest, StoredPiece } from "../../store/chunks/chunk.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { shardPlacesOf, targetsOf } from "./chunk-targets.js";
-import type { PiecePeers, ReportedPiece } from "./piece-peers.js";
+import type { ChunkContent, ChunkDigest, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
+import { buildPieces } from "./build-pieces.js";
+import type { ChunkPlaces } from "./chunk-places.js";
+import { mayHaveShards, shardPlacesOf, targetsOf } from "./chunk-targets.js";
+import { copyAt, type PiecePeers, type ReportedPiece } from "./piece-peers.js";
 import { isReadable, searchPieces } from "./piece-search.js";
 
 /** The most chunks assembled at once. Each takes up to 8 MiB. */
@@ -43,7 +46,8 @@ export interface WholeChunk {
 }
 
 export interface ChunkAssemblerOptions {
-  readonly pieces: Pick<PiecePeers, "find" | "read">;
+  readonly pieces: Pick<PiecePeers, "find" | "sources" | "read">;
+  readonly places: Pick<ChunkPlaces, "nearestFirst">;
   readonly chunks: Pick<ChunkStore, "pieces" | "read">;
   readonly store: Pick<ClusterStore, "view">;
   readonly isLocal: (node: NodeId) => boolean;
@@ -56,12 +60,19 @@ interface Range {
   readonly length: number;
 }
 
+const wholeRange: Range = { offset: 0, length: 0 };
+
 interface AssemblyOptions {
   /** The chunk's size and checksum, if known. A search ignores pieces that differ. */
   readonly expected?: ChunkContent | undefined;
   /** Pieces that are probably there, which make a search unnecessary. */
   readonly known?: readonly ReportedPiece[];
   readonly signal: CancelSignal;
+}
+
+export interface RestoreOptions extends AssemblyOptions {
+  /** Opens the write: `ChunkStore.begin` for a piece that is not there, `ChunkStore.replace` for a damaged one. */
+  readonly into: (content: ChunkContent) => Promise<"held" | ChunkWrite>;
 }
 
 /** Whole blocks of a chunk. */
@@ -86,10 +97,6 @@ export class ChunkAssembler {
     this.#options = options;
   }
 
-  mayHaveShards({ owner }: ChunkKey): boolean {
-    return this.#options.store.view.buckets.get(owner.bucket)?.store !== undefined;
-  }
-
   /** Works like `ChunkStore.read`. @throws QuorumError as {@link searchPieces} */
   async *read(
     chunk: ChunkKey,
@@ -109,11 +116,8 @@ export class ChunkAssembler {
       if (QuorumError.from(thrown).code === "invalid_argument") throw thrown;
     }
     const remainingRange = { offset, length: range.length && range.offset + range.length - offset };
-    const {
-      offset: start,
-      data,
-      digest,
-    } = await this.#assemble(chunk, remainingRange, { known: this.#guessPieces(chunk), signal });
+    const assemble = () => this.#assemble(chunk, remainingRange, { known: this.#guessPieces(chunk), signal });
+    const { offset: start, data, digest } = await this.#assemblies.run(assemble, signal);
     const chunkChecksums = Uint32Array.from(digest.blocks);
     let unsentPieces = Math.ceil(data.length / pieceBytes);
     const release = (): void => {
@@ -130,8 +134,36 @@ export class ChunkAssembler {
 
   /** Assembles the whole chunk in memory. @throws QuorumError as {@link searchPieces} */
   async whole(chunk: ChunkKey, assemblyOptions: AssemblyOptions): Promise<WholeChunk> {
-    const { data, digest } = await this.#assemble(chunk, { offset: 0, length: 0 }, assemblyOptions);
+    const assemble = () => this.#assemble(chunk, wholeRange, assemblyOptions);
+    const { data, digest } = await this.#assemblies.run(assemble, assemblyOptions.signal);
     return { bytes: data, checksum: checksumOfBlocks(digest), blocks: digest.blocks };
+  }
+
+  /**
+   * Stores a copy or a shard here, from whichever pieces of its chunk are left. Resolves when it is durable.
+   *
+   * @throws QuorumError as {@link searchPieces}; what `into` throws; `cancelled` by `signal`
+   */
+  async restore(key: ChunkKey, options: RestoreOptions): Promise<void> {
+    const chunk = { ...key, shard: undefined };
+    if (key.shard) {
+      for (const { content, bytes } of buildPieces(await this.whole(chunk, options), [key.shard]))
+        await complete(await options.into(content), async () => bytes);
+      return;
+    }
+    const known = options.known && isReadable(options.known) ? options.known : await this.#search(chunk, options);
+    assert(known[0] !== undefined, "a readable chunk has a piece");
+    const expected = { size: known[0].size, checksum: known[0].crc32c };
+    // The write comes first: it reserves the memory, and nothing is transferred if the copy is here already.
+    const write = await options.into(expected);
+    await complete(write, async () => (await this.#assemble(chunk, wholeRange, { ...options, known, expected })).data);
+  }
+
+  /** Like {@link restore}, for an `into` that stores the chunk under another key. Tries the nearest replica first. */
+  copy(chunk: ChunkKey, options: RestoreOptions & { readonly expected: ChunkContent }): Promise<void> {
+    const { store, places } = this.#options;
+    const nearest = mayHaveShards(store.view, chunk) ? [] : places.nearestFirst(chunk).slice(0, 1);
+    return this.restore(chunk, { ...options, known: nearest.map((node) => copyAt(node, options.expected)) });
   }
 
   /** The shards of the chunk on the holders that are up. */
@@ -197,44 +229,41 @@ export class ChunkAssembler {
     return [];
   }
 
-  #assemble(chunk: ChunkKey, range: Range, assemblyOptions: AssemblyOptions): Promise<Blocks> {
-    const { store } = this.#options;
-    const { expected, signal } = assemblyOptions;
+  #search(chunk: ChunkKey, { expected, signal }: AssemblyOptions, isThorough = false) {
+    return searchPieces({ ...this.#options, view: this.#options.store.view, chunk, expected, isThorough, signal });
+  }
+
+  async #assemble(chunk: ChunkKey, range: Range, assemblyOptions: AssemblyOptions): Promise<Blocks> {
+    const { pieces, isLocal } = this.#options;
+    const { signal } = assemblyOptions;
     let usablePieces = assemblyOptions.known ?? [];
     const read: Attempt["read"] = async (piece, offset, target) => {
       try {
-        return await this.#options.pieces.read(
-          piece.node,
-          { ...chunk, shard: piece.shard },
-          { offset, target },
-          signal,
-        );
+        return await pieces.read(piece.node, { ...chunk, shard: piece.shard }, { offset, target }, signal);
       } catch (thrown) {
         usablePieces = usablePieces.filter((other) => other !== piece);
         throw thrown;
       }
     };
-    return this.#assemblies.run(async () => {
-      for (let searches = 0; ;) {
-        if (!isReadable(usablePieces)) {
-          searches += 1;
-          usablePieces = await searchPieces({ ...this.#options, view: store.view, chunk, expected, signal });
-        }
-        const triedPieces = usablePieces;
-        try {
-          return await this.#assembleFrom(triedPieces, range, read);
-        } catch (thrown) {
-          // If no read has failed, the request or the result is at fault, and the next attempt starts a new search.
-          if (usablePieces === triedPieces) usablePieces = [];
-          if (signal.aborted || (searches >= searchesMax && !isReadable(usablePieces))) throw thrown;
-        }
+    for (let searches = 0; ;) {
+      if (!isReadable(usablePieces)) {
+        searches += 1;
+        usablePieces = await this.#search(chunk, assemblyOptions, searches > 1);
       }
-    }, signal);
+      const triedPieces = usablePieces.toSorted((a, b) => Number(isLocal(b.node)) - Number(isLocal(a.node)));
+      try {
+        return await this.#assembleFrom(triedPieces, range, read);
+      } catch (thrown) {
+        // If no read has failed, the result is wrong. That rules out its copy; of shards, any may be at fault.
+        const copy = triedPieces.find(({ shard }) => !shard);
+        if (usablePieces.length === triedPieces.length)
+          usablePieces = copy ? usablePieces.filter((other) => other !== copy) : [];
+        if (signal.aborted || (searches >= searchesMax && !isReadable(usablePieces))) throw thrown;
+      }
+    }
   }
 
-  async #assembleFrom(reportedPieces: readonly ReportedPiece[], range: Range, read: Attempt["read"]): Promise<Blocks> {
-    const { isLocal } = this.#options;
-    const pieces = reportedPieces.toSorted((a, b) => Number(isLocal(b.node)) - Number(isLocal(a.node)));
+  async #assembleFrom(pieces: readonly ReportedPiece[], range: Range, read: Attempt["read"]): Promise<Blocks> {
     const copy = pieces.find(({ shard }) => !shard);
     const group = shardsByScheme(pieces).find(({ scheme, shards }) => shards.size >= scheme.data);
     const source = copy ?? group?.shards.values().next().value;
@@ -247,6 +276,16 @@ export class ChunkAssembler {
     const blocks = { offset: start, data: attempt.data, digest };
     if (checksumOfBlocks(digest) === source.crc32c && isIntact(blocks)) return blocks;
     throw new QuorumError({ code: "corrupt", message: "the assembled chunk does not match its checksums" });
+  }
+}
+
+async function complete(write: "held" | ChunkWrite, read: () => Promise<Uint8Array>): Promise<void> {
+  if (write === "held") return;
+  try {
+    write.gather(await read(), noop);
+    await write.commit();
+  } finally {
+    await write.discard();
   }
 }
 

@@ -45,9 +45,4 @@ export class ChunkPlaces {
     const rank = (node: NodeId) => (this.#isLocal(node) ? 0 : nodes.get(node)?.state === "up" ? 1 : 2);
     return [...members].sort((a, b) => rank(a) - rank(b));
   }
-
-  /** Whether this node is a replica of the chunk. */
-  isHere(chunk: ChunkName): boolean {
-    return this.nearestFirst(chunk).some(this.#isLocal);
-  }
 }

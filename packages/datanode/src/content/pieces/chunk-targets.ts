@@ -26,6 +26,11 @@ export interface ChunkTargets {
   readonly isCrowded: boolean;
 }
 
+/** False if the chunk's bucket has never used erasure coding. */
+export function mayHaveShards(view: ClusterView, { owner }: ChunkKey): boolean {
+  return view.buckets.get(owner.bucket)?.store !== undefined;
+}
+
 /** @param bytes the size of the whole chunk */
 export function targetsOf(view: ClusterView, chunk: ChunkKey, bytes: number): ChunkTargets {
   const assignment = chunkAssignmentOf(view.layout, chunk.upload, chunk.index);

@@ -3,19 +3,30 @@ import {
   bulkPieceBytesMax,
   type CancelSignal,
   checksumOfBlocks,
+  type ChunkRange,
   type Clock,
   invalidArgument,
   type NodeId,
   QuorumError,
 } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
-import { ChunkServiceService, type FindPiecesResponse, type FoundPiece } from "@quorumfs/proto";
+import {
+  ChunkServiceService,
+  type FindPiecesResponse,
+  type FoundPiece,
+  type ReceiptKey,
+  type StoredShard,
+  SyncServiceService,
+  type WithdrawReceiptRequest,
+} from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Peer, Peers } from "../../cluster/peers.js";
-import type { ChunkContent, LocalPiece, StoredPiece } from "../../store/chunks/chunk.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import type { ChosenVersion, ChunkContent, LocalPiece, StoredPiece } from "../../store/chunks/chunk.js";
+import type { Confirmation, OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { pushChunk } from "./chunk-push.js";
+import { mayHaveShards } from "./chunk-targets.js";
 import { ProgressWatch } from "./progress-watch.js";
 
 /** Chunks in one FindPieces call. */
@@ -24,7 +35,14 @@ export const findChunksMax = 256;
 // A lookup only reads rows, but may wait for one commit.
 const findTimeoutMs = 5_000;
 // A live peer sends a piece in a few milliseconds. A reader can go on with other shards, so it need not wait long.
-const readStallMs = 5_000;
+const codedStallMs = 5_000;
+// Copies have few sources, and a rebuild sends many at once over a link that may be slow.
+const copyStallMs = 30_000;
+// Every holder of a shard must answer, so the client needs time to write copies if one has stopped.
+const statShardsTimeoutMs = 2_000;
+const keepTimeoutMs = 10_000;
+// Half the time that a client waits for the abort of a failed upload.
+const withdrawTimeoutMs = 1000;
 
 /** A piece that a node has reported. `size` and `crc32c` are those of the whole chunk. */
 export interface ReportedPiece extends FoundPiece {
@@ -40,7 +58,8 @@ export interface FindOptions {
 
 export interface PiecePeersOptions {
   readonly peers: Pick<Peers, "find">;
-  readonly chunks: Pick<ChunkStore, "pieces" | "read" | "begin" | "listUploads">;
+  readonly chunks: ChunkStore;
+  readonly owedFiles: Pick<OwedFiles, "owe" | "confirm">;
   readonly store: Pick<ClusterStore, "view">;
   readonly isLocal: (node: NodeId) => boolean;
   readonly clock: Clock;
@@ -73,6 +92,16 @@ export class PiecePeers {
           signal,
         });
     return { pieces: pieces.map((piece) => ({ ...piece, node })), revision };
+  }
+
+  /** The pieces of one chunk that a node can deliver. @throws QuorumError `unavailable` */
+  async sources(node: NodeId, chunk: ChunkKey, signal: CancelSignal): Promise<readonly ReportedPiece[]> {
+    if (mayHaveShards(this.#options.store.view, chunk))
+      return (await this.find(node, [chunk], { withBlocks: true, signal })).pieces;
+    // Release 0.1.0 has no FindPieces, and no shards either.
+    const ranges = [{ upload: chunk.upload, first: chunk.index, count: 1 }];
+    const [content] = await this.stat(node, chunk.owner, ranges, { renew: false, signal });
+    return content ? [copyAt(node, content)] : [];
   }
 
   /** This node's answer to FindPieces. */
@@ -145,6 +174,94 @@ export class PiecePeers {
     await write.commit();
   }
 
+  /**
+   * The size and checksum of each chunk in `ranges`, in order; undefined if the node lacks it. At most 65,536 chunks.
+   *
+   * @param options.renew renews the lease of chunks that no version references
+   * @param options.forVote omits chunks that a new version must not reference
+   * @throws QuorumError `unavailable`
+   */
+  async stat(
+    node: NodeId,
+    owner: FileOwner,
+    ranges: readonly ChunkRange[],
+    options: { readonly renew: boolean; readonly forVote?: boolean; readonly signal?: CancelSignal },
+  ): Promise<readonly (ChunkContent | undefined)[]> {
+    const { renew, forVote = false, signal } = options;
+    if (this.#options.isLocal(node)) return await this.#options.chunks.stat(owner, ranges, { renew, forVote });
+    const { chunks } = await this.#peer(node).chunks.stat(
+      { owner, ranges: [...ranges], renew, forVote },
+      { timeoutMs: findTimeoutMs, ...(signal && { signal }) },
+    );
+    if (chunks.length !== ranges.reduce((sum, { count }) => sum + count, 0)) {
+      throw new QuorumError({ code: "internal", message: `DataNode ${node} did not answer for every chunk` });
+    }
+    return chunks.map(({ size, crc32c: checksum }) => (size === 0 ? undefined : { size, checksum }));
+  }
+
+  /**
+   * The shards of these chunks that the node has and a new version may reference. Renews their leases.
+   *
+   * @throws QuorumError `unavailable`
+   */
+  async statShards(
+    node: NodeId,
+    owner: FileOwner,
+    ranges: readonly ChunkRange[],
+    signal: CancelSignal,
+  ): Promise<readonly StoredShard[]> {
+    const forVote = { renew: true, forVote: true };
+    if (this.#options.isLocal(node))
+      return await this.#options.chunks.statShards(owner, ranges, { ...forVote, reliedOn: true });
+    const { shards } = await this.#peer(node).chunks.stat(
+      { owner, ranges: [...ranges], ...forVote, withShards: true },
+      { timeoutMs: statShardsTimeoutMs, signal },
+    );
+    return shards?.shards ?? [];
+  }
+
+  /**
+   * Tells a node which chunks the chosen versions of some files reference, in one message and one commit.
+   *
+   * @throws QuorumError `unavailable`; some of the notices may have been applied
+   */
+  keepAll(node: NodeId, notices: readonly KeepNotice[]): Promise<void> {
+    if (this.#options.isLocal(node)) return applyNotices(notices, this.#options);
+    const requests = notices.map((notice) => ({ ...notice, ranges: [...notice.ranges] }));
+    const peer = this.#options.peers.find(node);
+    return peer?.chunks.keep(requests, { timeoutMs: keepTimeoutMs }) ?? Promise.reject(unknownAddressError(node));
+  }
+
+  /** The same object for as long as the node is known to have kept running. Undefined if it is not connected. */
+  connectionTo(node: NodeId): object | undefined {
+    return this.#options.isLocal(node) ? this : this.#options.peers.find(node)?.chunks.connection;
+  }
+
+  /** @throws QuorumError `unavailable`; `invalid_argument` if the node's release has no receipts */
+  async receiptKey(node: NodeId): Promise<ReceiptKey> {
+    if (this.#options.isLocal(node)) return this.#options.chunks.receipts.keyFor(node);
+    return this.#peer(node).chunks.receiptKey({ timeoutMs: findTimeoutMs });
+  }
+
+  /** For another node than this one. @returns whether it has never used the receipt; false without an answer */
+  async withdrawReceipt(node: NodeId, receipt: WithdrawReceiptRequest): Promise<boolean> {
+    try {
+      return await this.#peer(node).chunks.withdrawReceipt(receipt, { timeoutMs: withdrawTimeoutMs });
+    } catch {
+      return false;
+    }
+  }
+
+  /** Tells a replica of these files that their notices have been delivered. @throws QuorumError `unavailable` */
+  async confirm(node: NodeId, confirmations: readonly Confirmation[]): Promise<void> {
+    if (this.#options.isLocal(node)) {
+      for (const confirmation of confirmations) this.#options.owedFiles.confirm(confirmation);
+      return;
+    }
+    const request = { notices: [...confirmations] };
+    await this.#peer(node).bulk.unary(SyncServiceService.confirmNotices, request, { timeoutMs: keepTimeoutMs });
+  }
+
   #readRemote(
     node: NodeId,
     request: ChunkKey & { readonly offset: number; readonly length: number },
@@ -158,7 +275,8 @@ export class PiecePeers {
         reject(new QuorumError({ code: "unavailable", message: `DataNode ${node} is not sending any data` }));
         stream.cancel();
       };
-      const watch = new ProgressWatch({ clock: this.#options.clock, limitMs: readStallMs, onStall });
+      const limitMs = mayHaveShards(this.#options.store.view, request) ? codedStallMs : copyStallMs;
+      const watch = new ProgressWatch({ clock: this.#options.clock, limitMs, onStall });
       stream.onMessage(({ offset, data, chunkCrc32c }) => {
         watch.wait();
         filler.take({ offset, data, chunkChecksums: chunkCrc32c });
@@ -178,8 +296,35 @@ export class PiecePeers {
   #peer(node: NodeId): Peer {
     const peer = this.#options.peers.find(node);
     if (peer) return peer;
-    throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
+    throw unknownAddressError(node);
   }
+}
+
+export interface KeepNotice extends ChosenVersion {
+  /** The sender cannot tell which chunks may go, so a node that has any of the file reads it itself. */
+  readonly check?: boolean | undefined;
+}
+
+/** Resolves when the notices have had their effect on this node, durably. */
+export function applyNotices(
+  notices: readonly KeepNotice[],
+  { chunks, owedFiles }: Pick<PiecePeersOptions, "chunks" | "owedFiles">,
+): Promise<void> {
+  const keeping = chunks.keepAll(notices);
+  if (!notices.some(({ check }) => check)) return keeping;
+  return keeping.then(() => {
+    const toCheck = notices.filter(({ check, owner }) => check && chunks.knowsOwner(owner)).map(({ owner }) => owner);
+    return owedFiles.owe(toCheck, "check", { isRoutine: true });
+  });
+}
+
+function unknownAddressError(node: NodeId): QuorumError {
+  return new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
+}
+
+/** A copy that a node is said to have. */
+export function copyAt(node: NodeId, { size, checksum }: ChunkContent): ReportedPiece {
+  return { node, chunk: 0, size, crc32c: checksum, blockCrc32c: [], kept: false };
 }
 
 /** A copy or a shard in memory. */

@@ -12,11 +12,11 @@ import {
 } from "@quorumfs/core";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
-import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
-import { uploadName } from "./upload-name.js";
-import { shardPlacesOf } from "./chunk-targets.js";
+import type { ChunkContent } from "../../store/chunks/chunk.js";
+import { mayHaveShards, shardPlacesOf } from "./chunk-targets.js";
 import type { PiecePeers, ReportedPiece } from "./piece-peers.js";
+import { uploadName } from "./upload-name.js";
 
 /** Once the chunk can be decoded, other nodes get this long to offer a copy or a data shard, which is cheaper. */
 const graceMs = 20;
@@ -24,12 +24,14 @@ const graceMs = 20;
 const widenAfterMs = 1_000;
 
 export interface PieceSearchOptions {
-  readonly pieces: Pick<PiecePeers, "find">;
+  readonly pieces: Pick<PiecePeers, "sources">;
   readonly clock: Clock;
   readonly view: ClusterView;
   readonly chunk: ChunkKey;
   /** Pieces of a chunk with other content are ignored. */
   readonly expected: ChunkContent | undefined;
+  /** Waits for slower nodes too, because the pieces of the fastest could not be read. */
+  readonly isThorough?: boolean;
   readonly signal: CancelSignal;
 }
 
@@ -46,7 +48,7 @@ export function isReadable(pieces: readonly ReportedPiece[]): boolean {
 export async function searchPieces(options: PieceSearchOptions): Promise<readonly ReportedPiece[]> {
   const { view, chunk } = options;
   const assignment = chunkAssignmentOf(view.layout, chunk.upload, chunk.index);
-  const holders = shardPlacesOf(view, chunk).map(({ node }) => node);
+  const holders = mayHaveShards(view, chunk) ? shardPlacesOf(view, chunk).map(({ node }) => node) : [];
   const likelyHolders = [...holders, ...(assignment ? membersOf(assignment) : [])];
   const search = new Search(options);
   await search.ask(
@@ -75,13 +77,13 @@ class Search {
 
   /** Resolves when all nodes have answered, soon after the chunk has become readable, or after `limitMs`. */
   async ask(nodes: readonly NodeId[], limitMs: number | undefined): Promise<void> {
-    const { clock } = this.#options;
+    const { clock, isThorough } = this.#options;
     const timers: CancelTimer[] = [];
     await new Promise<void>((resolve) => {
       if (limitMs !== undefined) timers.push(clock.after(limitMs, resolve));
       this.#onAnswer = () => {
         if (this.#pendingRequests === 0) resolve();
-        else if (this.readablePieces) timers.push(clock.after(graceMs, resolve));
+        else if (this.readablePieces) timers.push(clock.after(isThorough ? widenAfterMs : graceMs, resolve));
       };
       for (const node of nodes) if (!this.#askedNodes.has(node)) void this.#askOne(node);
       this.#onAnswer();
@@ -94,7 +96,7 @@ class Search {
     const { upload, index } = this.#options.chunk;
     const name = `chunk ${index} of upload ${uploadName(upload)}`;
     if (this.#firstFailure) {
-      const message = `too few shards of ${name} can be reached: ${this.#firstFailure.message}`;
+      const message = `too few copies or shards of ${name} can be reached: ${this.#firstFailure.message}`;
       return new QuorumError({ code: "unavailable", message, cause: this.#firstFailure });
     }
     if (this.#foundPieces.length === 0)
@@ -107,7 +109,7 @@ class Search {
     this.#askedNodes.add(node);
     this.#pendingRequests += 1;
     try {
-      for (const piece of (await pieces.find(node, [chunk], { withBlocks: true, signal })).pieces) {
+      for (const piece of await pieces.sources(node, chunk, signal)) {
         if (expected && !matchesContent(piece, expected)) continue;
         this.#foundPieces.push(piece);
         const matchingPieces = this.#foundPieces.filter((other) =>

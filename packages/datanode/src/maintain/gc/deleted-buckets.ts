@@ -3,12 +3,17 @@
  * that this replica was never told are deleted. Collecting them would take votes, which such a bucket no longer gets.
  * So each node removes its own, on the proof of the bucket's tombstone in the view.
  */
-import { type BucketId, bucketOfTwin, isTwinBucketId } from "@quorumfs/core";
+import { type BucketId, bucketOfTwin, type Clock, isTwinBucketId, type Log } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ReplicaBuckets } from "../../vote/replica/replica-buckets.js";
-import type { Parts } from "../parts.js";
 
-export interface DeletedBucketsOptions extends Parts<"store" | "clock" | "log" | "jobs"> {
+export interface DeletedBucketsOptions {
+  readonly store: ClusterStore;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly jobs: Jobs;
   readonly buckets: ReplicaBuckets;
 }
 

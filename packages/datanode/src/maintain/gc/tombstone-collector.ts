@@ -12,19 +12,25 @@ import {
   assignmentAt,
   assignmentsOf,
   type CancelSignal,
+  type Clock,
   dayMs,
+  type Disk,
   filePartition,
+  type Log,
+  type NodeId,
   QuorumError,
   replicasMax,
   replicasOf,
   Semaphore,
 } from "@quorumfs/core";
-import type { Job } from "../../jobs/job.js";
-import type { Worker } from "../../jobs/worker.js";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { asPromise } from "../../content/files/current-file.js";
-import type { CollectResult } from "../../vote/coordinator/operations.js";
+import type { Job } from "../../jobs/job.js";
+import type { Jobs } from "../../jobs/jobs.js";
+import type { Worker } from "../../jobs/worker.js";
 import { type Tombstone, TombstoneIndex } from "../../store/records/tombstone-index.js";
-import type { Parts } from "../parts.js";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
+import type { CollectResult } from "../../vote/coordinator/operations.js";
 import { IntegrityRow } from "../scrub/integrity-row.js";
 
 /** Default minimum age of a tombstone before it is collected. By then the delete has reached every replica. */
@@ -40,9 +46,18 @@ const timeoutMs = 10_000;
 /** After a crash, at most this much of a scan of all records is repeated. */
 const saveEveryMs = 5000;
 
-export interface TombstoneCollectorOptions extends Parts<
-  "disk" | "run" | "summarizedSince" | "coordinator" | "store" | "isLocal" | "clock" | "log" | "jobs"
-> {
+export interface TombstoneCollectorOptions {
+  readonly disk: Disk;
+  readonly coordinator: Coordinator;
+  readonly store: ClusterStore;
+  readonly isLocal: (node: NodeId) => boolean;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly jobs: Jobs;
+  /** The incarnation of this run. */
+  readonly run: number;
+  /** No earlier release has run since this incarnation. */
+  readonly summarizedSince: number;
   readonly graceMs: number;
 }
 

@@ -1,8 +1,18 @@
 /** Lists this node's chunks of given partitions for other nodes, in one scan of all chunk rows. */
-import { type CancelSignal, chunkPartition, QuorumError, type Route, serverStreamRoute } from "@quorumfs/core";
-import { type PulledChunk, type PullChunksRequest, type PullChunksResponse, SyncServiceService } from "@quorumfs/proto";
+import {
+  type CancelSignal,
+  chunkPartition,
+  type Clock,
+  QuorumError,
+  type Route,
+  serverStreamRoute,
+} from "@quorumfs/core";
+import { type PullChunksRequest, type PullChunksResponse, type PulledChunk, SyncServiceService } from "@quorumfs/proto";
+import type { Jobs } from "../../jobs/jobs.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { votingCaller } from "../../vote/replica/caller.js";
-import type { Parts } from "../parts.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import type { PartitionGate } from "../resync/partition-gate.js";
 import { inMessages, keepAliveMs } from "../resync/scan-stream.js";
 
 /** Maximum concurrent scans: one for each node of a large cluster. Each holds a page of rows in memory. */
@@ -11,7 +21,13 @@ const scansMax = 64;
 /** Rows scanned before yielding to the event loop: less than a millisecond of work. */
 const rowsPerTurn = 256;
 
-export type ChunkSourceOptions = Parts<"chunks" | "context" | "gate" | "clock" | "jobs">;
+export interface ChunkSourceOptions {
+  readonly chunks: ChunkStore;
+  readonly context: ReplicaContext;
+  readonly gate: PartitionGate;
+  readonly clock: Clock;
+  readonly jobs: Jobs;
+}
 
 /**
  * SyncService.PullChunks: lists the live local copies of some partitions, producing each message on demand.

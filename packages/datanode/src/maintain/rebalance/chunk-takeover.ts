@@ -3,15 +3,24 @@
  * each old replica is enough. An upload may add chunks after the listing; the node that gives up the partition hands
  * those over before it deletes them.
  */
-import { assignmentAt, type NodeId, type PartitionId, QuorumError } from "@quorumfs/core";
+import { assignmentAt, type Clock, type NodeId, type PartitionId, QuorumError } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { LocalNode } from "../../cluster/local-node.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import type { Parts } from "../parts.js";
+import type { Peers } from "../../cluster/peers.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { groupBy } from "../reconcile/grouping.js";
 import { bulkChannelTo } from "../resync/scan-stream.js";
 import { oweListedChunks } from "./pull-chunks.js";
 import type { PassResult } from "./record-takeover.js";
 
-export type ChunkTakeoverOptions = Parts<"self" | "store" | "chunks" | "peers" | "clock">;
+export interface ChunkTakeoverOptions {
+  readonly self: LocalNode;
+  readonly store: ClusterStore;
+  readonly chunks: ChunkStore;
+  readonly peers: Peers;
+  readonly clock: Clock;
+}
 
 /** A partition is done if enough old replicas have listed all of it. Never throws. */
 export async function listChunks(
@@ -26,7 +35,7 @@ export async function listChunks(
     try {
       if (node === options.self.id) return;
       const channel = bulkChannelTo(options.peers, node);
-      await oweListedChunks({ ...options, channel, partitions, signal }, { isListed: true });
+      await oweListedChunks({ ...options, channel, partitions, signal }, "listed");
     } catch (thrown) {
       failures.set(node, `DataNode ${node}: ${QuorumError.from(thrown).message}`);
     }

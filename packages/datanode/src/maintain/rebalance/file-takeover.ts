@@ -4,6 +4,7 @@
  */
 import {
   type Ballot,
+  type Clock,
   compareBallots,
   hasContent,
   type HeldState,
@@ -17,10 +18,12 @@ import {
   type Value,
 } from "@quorumfs/core";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import { contentMatches } from "../../vote/coordinator/content-check.js";
-import { noRequestId } from "../../vote/coordinator/operations.js";
 import type { ReplicaTarget } from "../../store/records/messages.js";
-import type { Parts } from "../parts.js";
+import { contentMatches } from "../../vote/coordinator/content-check.js";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
+import { noRequestId } from "../../vote/coordinator/operations.js";
+import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
 
 /** The same timeout as a client's. A round that takes longer is retried in the next pass. */
 const roundTimeoutMs = 10_000;
@@ -44,7 +47,12 @@ export interface FileToTake {
 /** The bytes that were moved. `held`: nothing had to be, because this node already had the file, or there is none. */
 export type TakeoverResult = number | "held";
 
-export type FileTakeoverOptions = Parts<"links" | "replica" | "coordinator" | "clock">;
+export interface FileTakeoverOptions {
+  readonly links: VoteLinks;
+  readonly replica: LocalReplica;
+  readonly coordinator: Coordinator;
+  readonly clock: Clock;
+}
 
 export class FileTakeover {
   readonly #options: FileTakeoverOptions;

@@ -2,19 +2,23 @@
  * Deletes the data of partitions that this node no longer holds. Records are deleted at once, since nothing reads them;
  * the reconciler hands over the chunks. A partition that the node rejoins is cleared of records first.
  */
-import { assignmentAt, type PartitionId } from "@quorumfs/core";
-import type { Parts } from "../parts.js";
-import type { Reconciler } from "../reconcile/reconciler.js";
-import type { PartitionVersion } from "../../cluster/local-partitions.js";
+import { assignmentAt, type Log, type PartitionId } from "@quorumfs/core";
+import type { LocalNode } from "../../cluster/local-node.js";
+import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
+import type { ChunkUpkeep } from "../reconcile/chunk-upkeep.js";
 import { keepMovedConflicts, type MovedConflictsOptions } from "./moved-conflicts.js";
 
 /** How often to look whether the chunks are gone. */
 const pollMs = 250;
 
-export interface PartitionCleanupOptions
-  extends MovedConflictsOptions, Parts<"self" | "store" | "localPartitions" | "log" | "jobs"> {
-  readonly reconciler: Pick<Reconciler, "hasHandedOver">;
+export interface PartitionCleanupOptions extends MovedConflictsOptions {
+  readonly self: LocalNode;
+  readonly localPartitions: LocalPartitions;
+  readonly log: Log;
+  readonly jobs: Jobs;
+  readonly chunkUpkeep: Pick<ChunkUpkeep, "hasHandedOver">;
 }
 
 export class PartitionCleanup {
@@ -43,7 +47,7 @@ export class PartitionCleanup {
 
   /** @returns whether nothing is left to do */
   async #pass(signal: AbortSignal): Promise<boolean> {
-    const { localPartitions, reconciler, log } = this.#options;
+    const { localPartitions, chunkUpkeep, log } = this.#options;
     const dropping = localPartitions.dropping;
     for (const partition of this.#clearedOfRecords)
       if (!dropping.includes(partition)) this.#clearedOfRecords.delete(partition);
@@ -60,7 +64,7 @@ export class PartitionCleanup {
     await localPartitions.begin(rejoined);
     // They get records again now, which have to go if the node loses them once more.
     for (const { partition } of rejoined) this.#clearedOfRecords.delete(partition);
-    const finished = [...departed].filter((partition) => reconciler.hasHandedOver(partition));
+    const finished = [...departed].filter((partition) => chunkUpkeep.hasHandedOver(partition));
     await localPartitions.forget(finished);
     if (finished.length > 0)
       log.info("leaving.dropped", { partitions: finished.length, left: departed.size - finished.length });

@@ -2,13 +2,21 @@
  * Keeps the versions that a fork has lost on a node that was replaced while it was away (PROTOCOL.md, "A DataNode that
  * went back"). Such a node gets no more votes that could show a conflict, so it reads each file before it drops it.
  */
-import type { PartitionId } from "@quorumfs/core";
-import { overrules } from "../../store/records/conflicts.js";
-import type { Parts } from "../parts.js";
+import type { Clock, Disk, PartitionId } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { VersionHistory } from "../../content/files/history.js";
+import { type Conflicts, overrules } from "../../store/records/conflicts.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
 
 const readTimeoutMs = 10_000;
 
-export interface MovedConflictsOptions extends Parts<"conflicts" | "replica" | "history" | "store" | "disk" | "clock"> {
+export interface MovedConflictsOptions {
+  readonly conflicts: Conflicts;
+  readonly replica: LocalReplica;
+  readonly history: VersionHistory;
+  readonly store: ClusterStore;
+  readonly disk: Disk;
+  readonly clock: Clock;
   /** Resolves when each peer of the last run has answered or failed once, which is how a fork becomes known. */
   readonly whenWitnessesAsked: () => Promise<void>;
 }

@@ -1,21 +1,23 @@
-import type { CancelSignal, Channel } from "@quorumfs/core";
+import type { CancelSignal, Channel, Clock } from "@quorumfs/core";
 import { SyncServiceService } from "@quorumfs/proto";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { chunkKeyFromWire } from "../../store/chunks/chunk-wire.js";
-import type { Debt } from "../../store/chunks/debts/owed-chunks.js";
-import type { Parts } from "../parts.js";
+import type { Cause } from "../../store/chunks/debts/owed-chunks.js";
 import { watchedStream } from "../resync/scan-stream.js";
 
 const scanTimeoutMs = 24 * 3_600_000;
 
-export interface PullChunksOptions extends Parts<"chunks" | "clock"> {
+export interface PullChunksOptions {
+  readonly chunks: ChunkStore;
+  readonly clock: Clock;
   readonly channel: Channel;
   readonly partitions: readonly PartitionVersion[];
   readonly signal: CancelSignal;
 }
 
 /** Owes each copy of some partitions that another DataNode has, and this one lacks. @throws as `pullChunksRoute` */
-export async function oweListedChunks({ channel, partitions, chunks, clock, signal }: PullChunksOptions, cause: Debt) {
+export async function oweListedChunks({ channel, partitions, chunks, clock, signal }: PullChunksOptions, cause: Cause) {
   const request = { partitions: [...partitions] };
   const open = (callSignal: CancelSignal) =>
     channel.serverStream(SyncServiceService.pullChunks, request, { timeoutMs: scanTimeoutMs, signal: callSignal });

@@ -14,10 +14,11 @@ import {
   type Takeover,
   takeoverOf,
 } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import type { Parts } from "../parts.js";
-import { FileTakeover, type FileTakeoverOptions, type TakeoverResult } from "./file-takeover.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
+import type { Jobs } from "../../jobs/jobs.js";
+import { FileTakeover, type FileTakeoverOptions, type TakeoverResult } from "./file-takeover.js";
 import {
   type FileName,
   readWindow,
@@ -33,8 +34,10 @@ import {
  */
 const filesAtOnce = 32;
 
-export interface RecordTakeoverOptions
-  extends RecordWindowsOptions, FileTakeoverOptions, Parts<"store" | "replica" | "jobs" | "refresh"> {
+export interface RecordTakeoverOptions extends RecordWindowsOptions, FileTakeoverOptions {
+  readonly store: ClusterStore;
+  readonly jobs: Jobs;
+  readonly refresh: () => Promise<void>;
   /** Called when a file has been copied or settled. */
   readonly onFileCopied: (bytes: number) => void;
 }

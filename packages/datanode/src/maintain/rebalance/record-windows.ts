@@ -6,6 +6,7 @@
  */
 import {
   type BucketId,
+  type Clock,
   comparePaths,
   filePartition,
   type HeldState,
@@ -13,11 +14,13 @@ import {
   type PartitionId,
   QuorumError,
 } from "@quorumfs/core";
-import type { Parts } from "../parts.js";
+import type { PartitionVersion } from "../../cluster/local-partitions.js";
+import type { Peers } from "../../cluster/peers.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { groupBy } from "../reconcile/grouping.js";
 import { type PulledPage, type PulledRecord, pullRecords } from "../resync/pull-records.js";
 import { bulkChannelTo } from "../resync/scan-stream.js";
-import type { PartitionVersion } from "../../cluster/local-partitions.js";
 
 /** Records per node and window: four messages, and about 2 MiB of memory with long paths. */
 const windowRecords = 4096;
@@ -54,7 +57,11 @@ export interface WindowPartition extends PartitionVersion {
   readonly sources: readonly NodeId[];
 }
 
-export interface RecordWindowsOptions extends Parts<"replica" | "context" | "peers" | "clock"> {
+export interface RecordWindowsOptions {
+  readonly replica: LocalReplica;
+  readonly context: ReplicaContext;
+  readonly peers: Peers;
+  readonly clock: Clock;
   readonly self: NodeId;
 }
 

@@ -2,21 +2,18 @@
  * Takes over the partitions that this node is joining: copies records, then chunks, until it has all that the joint
  * layout requires. Failures are retried for as long as the layout is current.
  */
-import { assignmentsOf, layoutNumberAt, type PartitionId } from "@quorumfs/core";
-import type { Parts } from "../parts.js";
-import { type ChunkTakeoverOptions, listChunks } from "./chunk-takeover.js";
-import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import { RecordTakeover, type RecordTakeoverOptions } from "./record-takeover.js";
+import { assignmentsOf, layoutNumberAt, type Log, type PartitionId } from "@quorumfs/core";
+import type { LocalPartitions, PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Worker } from "../../jobs/worker.js";
+import { type ChunkTakeoverOptions, listChunks } from "./chunk-takeover.js";
+import { RecordTakeover, type RecordTakeoverOptions } from "./record-takeover.js";
 
 /** How often to look whether the owed chunks have arrived. */
 const pollMs = 250;
 
-export interface TakeoverOptions
-  extends
-    Omit<RecordTakeoverOptions, "self" | "onFileCopied">,
-    ChunkTakeoverOptions,
-    Parts<"self" | "store" | "localPartitions" | "log"> {
+export interface TakeoverOptions extends Omit<RecordTakeoverOptions, "self" | "onFileCopied">, ChunkTakeoverOptions {
+  readonly localPartitions: LocalPartitions;
+  readonly log: Log;
   /** Called when partitions are fully copied. */
   readonly onSynced: () => void;
 }

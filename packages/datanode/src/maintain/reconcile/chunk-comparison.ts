@@ -4,6 +4,7 @@
  */
 import {
   type Channel,
+  type Clock,
   differingSubRanges,
   type NodeId,
   QuorumError,
@@ -20,14 +21,17 @@ import {
   type ListKeptChunksResponse,
   SyncServiceService,
 } from "@quorumfs/proto";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { type ChunkKey, chunkKeyBytes } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { chunkKeyFromWire } from "../../store/chunks/chunk-wire.js";
 import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { digestBytes, groupOf } from "../../store/chunks/kept-digests.js";
 import { votingCaller } from "../../vote/replica/caller.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { malformed } from "../../vote/replica/wire-check.js";
-import type { Parts } from "../parts.js";
 import { oweListedChunks } from "../rebalance/pull-chunks.js";
 import type { DigestDifference } from "../resync/compare-digests.js";
 import { SeenDifferences } from "../resync/seen-differences.js";
@@ -42,7 +46,13 @@ const listedSubRangesMax = 256;
 
 const timeoutMs = 10_000;
 
-export interface ChunkComparisonOptions extends Parts<"context" | "store" | "chunks" | "isLocal" | "clock" | "jobs"> {
+export interface ChunkComparisonOptions {
+  readonly context: ReplicaContext;
+  readonly store: ClusterStore;
+  readonly chunks: ChunkStore;
+  readonly isLocal: (node: NodeId) => boolean;
+  readonly clock: Clock;
+  readonly jobs: Jobs;
   readonly owedFiles: Pick<OwedFiles, "owe">;
   /** Whether the digests match the store. */
   readonly isReady: () => boolean;
@@ -96,7 +106,7 @@ export class ChunkComparison {
     if (answer === "earlier-release") {
       // A peer without digests can only list all its copies.
       if (compared.isFirst && peer.partitions.length > 0)
-        await oweListedChunks({ ...this.#options, ...peer, signal }, { isMissing: true });
+        await oweListedChunks({ ...this.#options, ...peer, signal }, "missing");
       compared.isFirst = false;
       return "compared";
     }
@@ -208,7 +218,7 @@ export class ChunkComparison {
   async #record(onlyTheirs: readonly ChunkKey[], onlyOurs: readonly ChunkKey[]): Promise<void> {
     const { chunks, owedFiles } = this.#options;
     const owners = byFile(onlyOurs, ({ owner }) => owner).map(({ owner }) => owner);
-    await Promise.all([chunks.owed.owe(onlyTheirs, { isMissing: true }), owedFiles.owe(owners, "check")]);
+    await Promise.all([chunks.owed.owe(onlyTheirs, "missing"), owedFiles.owe(owners, "check")]);
   }
 }
 

@@ -1,13 +1,13 @@
 /** Works off the files that are owed a check or a notice (`owed-files.ts`). A duty ends only when it has succeeded. */
-import { QuorumError, Semaphore } from "@quorumfs/core";
+import { type Clock, type Log, QuorumError, Semaphore } from "@quorumfs/core";
 import { lacksPages } from "../../content/files/manifest-pages.js";
 import { wasOvertaken } from "../../content/files/needed-chunks.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
+import type { Jobs } from "../../jobs/jobs.js";
+import type { Worker } from "../../jobs/worker.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { isRecent } from "../../store/chunks/debts/debt-row.js";
 import type { Duty, DutyKind, DutyReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";
-import type { Worker } from "../../jobs/worker.js";
-import type { Parts } from "../parts.js";
 import { byFile } from "./grouping.js";
 
 /**
@@ -27,9 +27,12 @@ const retryLongestMs = 10_000;
 /** How often the work is retried that needs lost data. */
 export const lostRetryMs = 600_000;
 
-export interface FileDutiesOptions extends Parts<"clock" | "log" | "jobs"> {
+export interface FileDutiesOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly jobs: Jobs;
   readonly owedFiles: OwedFiles;
-  readonly walks: Pick<OwnerWalks, "check" | "announce">;
+  readonly ownerWalks: Pick<OwnerWalks, "check" | "announce">;
 }
 
 export class FileDuties {
@@ -108,9 +111,9 @@ export class FileDuties {
   }
 
   async #perform(owner: FileOwner, duties: readonly Duty[], signal: AbortSignal): Promise<void> {
-    const { walks } = this.#options;
+    const { ownerWalks } = this.#options;
     const has = (wanted: DutyReason) => duties.some(({ reason }) => reason === wanted);
-    if (has("check")) await walks.check(owner, signal);
-    else await walks.announce(owner, { isRemoval: has("removed"), signal });
+    if (has("check")) await ownerWalks.check(owner, signal);
+    else await ownerWalks.announce(owner, { isRemoval: has("removed"), signal });
   }
 }

@@ -1,7 +1,9 @@
 /** Schedules the walks of `owner-walks.ts`. Each has a worker of its own, so a long one does not hold up the other. */
 import { isRecovering, noop } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
-import type { Parts } from "../parts.js";
+import type { Jobs } from "../../jobs/jobs.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 
 /** Each file takes a read or an identity round, so this rate uses a few percent of one core. */
 export const ownersPerSecondDefault = 20;
@@ -10,22 +12,32 @@ const lapsedEveryMsMax = 60_000;
 // The first walk needs other nodes, which usually start at the same time.
 const startDelayMs = 5_000;
 
-export interface OwnerChecksOptions extends Parts<"store" | "chunks" | "uploadLeaseMs" | "jobs"> {
-  readonly walks: Pick<OwnerWalks, "lapsed" | "owners">;
+export interface OwnerChecksOptions {
+  readonly store: ClusterStore;
+  readonly chunks: ChunkStore;
+  readonly uploadLeaseMs: number;
+  readonly jobs: Jobs;
+  readonly ownerWalks: Pick<OwnerWalks, "lapsed" | "owners">;
 }
 
 /** @returns a function that has every file checked that has chunks here, slowly */
-export function scheduleOwnerChecks({ walks, store, chunks, uploadLeaseMs, jobs }: OwnerChecksOptions): () => void {
+export function scheduleOwnerChecks({
+  ownerWalks,
+  store,
+  chunks,
+  uploadLeaseMs,
+  jobs,
+}: OwnerChecksOptions): () => void {
   const { ownerRound } = chunks;
   const job = jobs.get("owner-checks");
   const walkLapsed = async (signal: AbortSignal) => {
     lapsed.wakeWithin(Math.min(lapsedEveryMsMax, uploadLeaseMs));
     // The next walk finds the uploads again that this one fails to settle.
-    await walks.lapsed(signal);
+    await ownerWalks.lapsed(signal);
     return true;
   };
   const walkOwners = async (signal: AbortSignal) => {
-    await walks.owners(signal, ownerRound.owners(signal));
+    await ownerWalks.owners(signal, ownerRound.owners(signal));
     return true;
   };
   const lapsed = job.worker({ name: "lapsed-uploads", firstAfterMs: startDelayMs, work: walkLapsed });

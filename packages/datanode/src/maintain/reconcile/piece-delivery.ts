@@ -1,12 +1,14 @@
 /** Stores copies and shards on the nodes that lack them. */
 import { compareBallots, includesPiece, type NodeId, type PiecePlace, sameShard, Semaphore } from "@quorumfs/core";
-import type { JobName } from "../../jobs/jobs.js";
+import type { NeededChunks } from "../../content/files/needed-chunks.js";
+import type { OwnerWalks } from "../../content/files/owner-walks.js";
 import { buildPieces } from "../../content/pieces/build-pieces.js";
+import type { ChunkAssembler } from "../../content/pieces/chunk-assembler.js";
 import type { BuiltPiece } from "../../content/pieces/piece-peers.js";
-import type { ChunkContent } from "../../store/chunks/chunk.js";
+import type { JobName, Jobs } from "../../jobs/jobs.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import type { ChunkContent } from "../../store/chunks/chunk.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
-import type { Parts } from "../parts.js";
 import type { Finding, SurveyOptions } from "./survey.js";
 
 /** Each chunk takes up to 12 MiB. Handling several at once overlaps their waits for the network and the disks. */
@@ -14,7 +16,12 @@ const chunksAtOnce = 4;
 
 const readTimeoutMs = 10_000;
 
-export type PieceDeliveryOptions = SurveyOptions & Parts<"jobs">;
+export interface PieceDeliveryOptions extends SurveyOptions {
+  readonly assembler: ChunkAssembler;
+  readonly neededChunks: NeededChunks;
+  readonly ownerWalks: OwnerWalks;
+  readonly jobs: Jobs;
+}
 
 export class PieceDelivery {
   /** The bytes of the chunks whose coding steps this node has carried out. */
@@ -32,17 +39,17 @@ export class PieceDelivery {
    * @throws QuorumError the first failure, once the other chunks have been tried
    */
   async deliver(owner: FileOwner, findings: readonly Finding[], signal: AbortSignal): Promise<void> {
-    const { large, chunks, store, clock } = this.#options;
+    const { pieces, neededChunks, ownerWalks, chunks, store, clock } = this.#options;
     const bucket = store.view.buckets.get(owner.bucket);
     if (!bucket) return;
     const readFile = () =>
-      large.needed.read({ bucket, path: owner.path, deadlineMs: clock.nowMs() + readTimeoutMs }, signal);
+      neededChunks.read({ bucket, path: owner.path, deadlineMs: clock.nowMs() + readTimeoutMs }, signal);
     // This node may have missed that the file was replaced, and must not spread its chunks again.
     const file = await readFile();
     const referencedChunks = new ChunkSet(file?.ranges ?? []);
-    const needed = findings.filter(({ task }) => referencedChunks.has(task.chunk.upload, task.chunk.index));
-    if (needed.length < findings.length) await large.ownerWalks.check(owner, signal);
-    const sendings = needed.map(async (finding) => {
+    const wanted = findings.filter(({ task }) => referencedChunks.has(task.chunk.upload, task.chunk.index));
+    if (wanted.length < findings.length) await ownerWalks.check(owner, signal);
+    const sendings = wanted.map(async (finding) => {
       // A piece that exists but is not kept needs only the KEEP.
       const places = finding.step.send.filter((place) => !includesPiece(finding.reported, place));
       if (places.length === 0) return;
@@ -51,28 +58,27 @@ export class PieceDelivery {
       this.doneBytes += finding.content?.size ?? 0;
     });
     await Promise.allSettled(sendings);
-    const receivers = new Set(needed.flatMap(({ step }) => step.send.map(({ node }) => node)));
+    const receivers = new Set(wanted.flatMap(({ step }) => step.send.map(({ node }) => node)));
     if (!file || receivers.size === 0) return;
     // A piece counts only once it is kept. The KEEP must not retire chunks of versions that the file may have lost.
     const adds = file.lacksRemoval === true || findings.some(({ view }) => view.isAnyVersionAtRisk(bucket, owner.path));
-    await Promise.allSettled(
-      [...receivers].map((node) => large.peers.keep(node, owner, file.value.version, file.ranges, { adds })),
-    );
+    const notice = { owner, version: file.value.version, ranges: file.ranges, adds };
+    await Promise.allSettled([...receivers].map((node) => pieces.keepAll(node, [notice])));
     // The KEEP of a newer version may have reached the receivers before the pieces did.
     const currentFile = await readFile();
     if (!currentFile || compareBallots(currentFile.value.version, file.value.version) !== 0)
-      await large.ownerWalks.announce(owner, { isRemoval: true, signal });
+      await ownerWalks.announce(owner, { isRemoval: true, signal });
     await Promise.all(sendings);
   }
 
   /** Resolves when these pieces of a chunk are durable on their nodes. @throws QuorumError */
   send(finding: Finding, places: readonly PiecePlace<NodeId>[], job: JobName, signal: AbortSignal): Promise<void> {
-    const { large, jobs } = this.#options;
+    const { pieces, jobs } = this.#options;
     return this.#chunkSlots.run(async () => {
       await jobs.get(job).spend(finding.content?.size ?? 0, signal);
-      const pieces = await this.#build(finding, places, signal);
+      const built = await this.#build(finding, places, signal);
       const writes = places.map(async ({ node, shard }, at) => {
-        if (pieces[at]) await large.pieces.write(node, { ...finding.task.chunk, shard }, pieces[at], signal);
+        if (built[at]) await pieces.write(node, { ...finding.task.chunk, shard }, built[at], signal);
       });
       await Promise.allSettled(writes);
       await Promise.all(writes);
@@ -81,16 +87,16 @@ export class PieceDelivery {
 
   /** Pieces that only have to move are read as they are. Anything else is computed from the whole chunk. */
   async #build(finding: Finding, places: readonly PiecePlace[], signal: AbortSignal): Promise<readonly BuiltPiece[]> {
-    const { self, large } = this.#options;
+    const { self, pieces, assembler } = this.#options;
     const { task, local, reported: known, content: expected } = finding;
     const shards = places.map(({ shard }) => shard);
     const stored = shards.map((shard) => local.find(({ key }) => shard && sameShard(key.shard, shard))?.content);
     if (!stored.every((content): content is ChunkContent => content !== undefined))
-      return buildPieces(await large.assembler.whole(task.chunk, { expected, known, signal }), shards);
+      return buildPieces(await assembler.whole(task.chunk, { expected, known, signal }), shards);
     return Promise.all(
       stored.map(async ({ size, checksum, whole }, at) => {
         const bytes = Buffer.allocUnsafeSlow(size);
-        await large.pieces.read(self.id, { ...task.chunk, shard: shards[at] }, { offset: 0, target: bytes }, signal);
+        await pieces.read(self.id, { ...task.chunk, shard: shards[at] }, { offset: 0, target: bytes }, signal);
         return { bytes, content: { size, checksum, whole } };
       }),
     );

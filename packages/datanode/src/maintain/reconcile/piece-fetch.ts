@@ -1,12 +1,15 @@
 /** Gets the pieces that this node lacks, or has damaged, from the other holders of their chunks. */
-import { QuorumError, sameShard, Semaphore } from "@quorumfs/core";
-import type { FetchOptions } from "../../content/pieces/chunk-fetch.js";
+import { type Log, QuorumError, sameShard, Semaphore } from "@quorumfs/core";
 import { lacksPages } from "../../content/files/manifest-pages.js";
 import { wasOvertaken } from "../../content/files/needed-chunks.js";
+import type { OwnerWalks } from "../../content/files/owner-walks.js";
+import type { ChunkAssembler, RestoreOptions } from "../../content/pieces/chunk-assembler.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
+import type { ChunkContent } from "../../store/chunks/chunk.js";
+import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
-import type { Parts } from "../parts.js";
 import type { DataIntegrity } from "../scrub/data-integrity.js";
 import type { Finding, SurveyOptions } from "./survey.js";
 
@@ -17,7 +20,12 @@ const chunkBytesMin = inFlightBytesMax / 32;
 /** `done`: the piece is here, or not needed. `lost`: no running node can deliver it. */
 export type FetchResult = "done" | "lost" | { readonly failure: string };
 
-export interface PieceFetchOptions extends SurveyOptions, Parts<"jobs" | "log"> {
+export interface PieceFetchOptions extends SurveyOptions {
+  readonly assembler: ChunkAssembler;
+  readonly ownerWalks: OwnerWalks;
+  readonly owedFiles: OwedFiles;
+  readonly jobs: Jobs;
+  readonly log: Log;
   readonly integrity: Pick<DataIntegrity, "damagedPiecesOf" | "onChunkMended">;
 }
 
@@ -33,10 +41,10 @@ export class PieceFetch {
 
   /** Fetches what the findings lack of one file. Never throws. @returns the result of each */
   async fetch(owner: FileOwner, findings: readonly Finding[], signal: AbortSignal): Promise<readonly FetchResult[]> {
-    const { ownerWalks, owedFiles } = this.#options.large;
+    const { ownerWalks, owedFiles } = this.#options;
     try {
       // A takeover also copies uploads that no version names yet.
-      const isListed = ({ task, isLost }: Finding) => task.debt.isListed === true && !isLost;
+      const isListed = ({ task, isLost }: Finding) => task.debt.causes.has("listed") && !isLost;
       // The node that has the chunk may have missed that the file was replaced. Constant purges hide that, though.
       const ranges = findings.every(isListed)
         ? "unread"
@@ -73,7 +81,8 @@ export class PieceFetch {
         // The piece can be intact without a fetch if a repeated upload has rewritten it.
         const before = await chunks.verify(key);
         if (before !== "damaged") return before;
-        await this.#restore(key, { into: (found, writeSignal) => chunks.replace(key, found, writeSignal), signal });
+        const expected = chunks.pieces.recorded(key);
+        await this.#restore(key, { expected, into: (found) => chunks.replace(key, found, signal), signal });
         return chunks.verify(key);
       });
       if (state === "damaged") throw new QuorumError({ code: "corrupt", message: "its new copy is damaged too" });
@@ -94,11 +103,16 @@ export class PieceFetch {
       // The disk may be full of the very chunks that it is asked for.
       if (chunks.isFull)
         return content && (await chunks.adopt(key, content)) ? "done" : { failure: "the disk is nearly full" };
-      const from = source && content && { from: source.node, expected: content };
+      const known = reported.toSorted((a, b) => Number(b.kept) - Number(a.kept));
       await this.#withMemory(content?.size, () =>
-        this.#restore(key, { into: (found, writeSignal) => chunks.begin(key, found, writeSignal), ...from, signal }),
+        this.#restore(key, {
+          into: (found) => chunks.begin(key, found, signal),
+          known,
+          expected: source && content,
+          signal,
+        }),
       );
-      if (task.debt.isListed) this.joinedBytes += content?.size ?? 0;
+      if (task.debt.causes.has("listed")) this.joinedBytes += content?.size ?? 0;
       log.debug("chunk.fetched", logFieldsOf(key));
       return "done";
     } catch (thrown) {
@@ -109,13 +123,13 @@ export class PieceFetch {
     }
   }
 
-  #restore(key: ChunkKey, options: FetchOptions): Promise<void> {
-    const { large, jobs } = this.#options;
-    const into: FetchOptions["into"] = async (content, signal) => {
-      await jobs.get("chunks").spend(content.size, signal);
-      return options.into(content, signal);
+  #restore(key: ChunkKey, options: RestoreOptions): Promise<void> {
+    const { assembler, jobs } = this.#options;
+    const into = async (content: ChunkContent) => {
+      await jobs.get("chunks").spend(content.size, options.signal);
+      return options.into(content);
     };
-    return large.fetch.restore(key, { ...options, into });
+    return assembler.restore(key, { ...options, into });
   }
 
   async #withMemory<Result>(bytes = inFlightBytesMax / 4, work: () => Promise<Result>): Promise<Result> {

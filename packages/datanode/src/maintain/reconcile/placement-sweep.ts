@@ -3,14 +3,14 @@
  * The last placement that was swept and the position of the walk are stored, so a restart neither repeats nor skips it.
  */
 import { createHash } from "node:crypto";
-import { includesPiece, shardGroups, assignmentsOf, membersOf } from "@quorumfs/core";
+import { assignmentsOf, type Disk, includesPiece, type Log, membersOf, shardGroups } from "@quorumfs/core";
 import type { ClusterView } from "../../cluster/cluster-view.js";
-import type { Worker } from "../../jobs/worker.js";
 import { targetsOf } from "../../content/pieces/chunk-targets.js";
-import type { ChunkEntry } from "../../store/chunks/chunk.js";
+import type { Jobs } from "../../jobs/jobs.js";
+import type { Worker } from "../../jobs/worker.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+import type { ChunkEntry } from "../../store/chunks/chunk.js";
 import { groupOf } from "../../store/chunks/kept-digests.js";
-import type { Parts } from "../parts.js";
 import { IntegrityRow } from "../scrub/integrity-row.js";
 import type { SurveyOptions } from "./survey.js";
 
@@ -19,7 +19,11 @@ const rowsPerStep = 1024;
 
 const hashBytes = 32;
 
-export type PlacementSweepOptions = SurveyOptions & Parts<"disk" | "jobs" | "log">;
+export interface PlacementSweepOptions extends SurveyOptions {
+  readonly disk: Disk;
+  readonly jobs: Jobs;
+  readonly log: Log;
+}
 
 /** The holders of each group of shards that this node belongs to. */
 type Groups = Readonly<Record<number, string>>;
@@ -81,10 +85,7 @@ export class PlacementSweep {
       else if (isRegrouped || !includesPiece(shards ?? copies, place)) concerned.push(key);
     };
     const flush = () =>
-      Promise.all([
-        chunks.owed.owe(foreign.splice(0), { isForeign: true }),
-        chunks.owed.owe(concerned.splice(0), { isSwept: true }),
-      ]);
+      Promise.all([chunks.owed.owe(foreign.splice(0), "foreign"), chunks.owed.owe(concerned.splice(0), "swept")]);
     let rows = 0;
     for await (const entry of chunks.entries(this.#after)) {
       if (!entry.isRetired) sort(entry);

@@ -1,139 +1,335 @@
 /**
- * Keeps this node's copies and shards what the chosen versions need (PROTOCOL.md, "Keeping chunks in place"). Notices
- * and comparisons only record debts; the work is done from those records, so it survives failures and restarts.
+ * The life of a chunk on this node. A "piece" is a copy of the chunk, or one of its shards.
+ *
+ * 1. A client stores a piece here. No file uses it yet, so only the lease of its upload holds it.
+ * 2. A vote chooses a version that names the chunk. The coordinator's notice (a KEEP) makes the piece "kept".
+ * 3. Something may then need doing: a piece has not arrived or is damaged, its partition has moved, or its copies are
+ *    to become shards. Whoever notices that only records a "debt" with its cause, on disk (`owed-chunks.ts`).
+ * 4. This file pays the debts. It asks the chunk's holders what they have (`survey.ts`), and queues the chunk by how
+ *    many more pieces it can lose. In its turn, it asks again. Then it fetches what belongs here, sends what others
+ *    lack, and only then drops what has proved to be safe elsewhere. Of all holders, one computes the missing shards
+ *    and reports the chunk: its "driver".
+ * 5. What is left undone stays owed, also across a restart, and is tried again.
+ * 6. The KEEP of a newer version no longer names the chunk. The piece is "retired": readers may finish, and then
+ *    `reaper.ts` deletes it.
+ *
+ * PROTOCOL.md, "Keeping chunks in place", says why this loses nothing.
  */
-import { Buffer } from "node:buffer";
-import { holdersOf, type Route, unaryRoute } from "@quorumfs/core";
-import { type CodingStatus, SyncServiceService } from "@quorumfs/proto";
-import type { ClusterView } from "../../cluster/cluster-view.js";
-import { ownerFromWire } from "../../store/chunks/chunk-wire.js";
-import { votingCaller } from "../../vote/replica/caller.js";
+import { includesPiece, type NodeId, QuorumError } from "@quorumfs/core";
+import { mayHaveShards } from "../../content/pieces/chunk-targets.js";
+import { findChunksMax } from "../../content/pieces/piece-peers.js";
 import type { Worker } from "../../jobs/worker.js";
-import type { Parts } from "../parts.js";
-import { IntegrityRow } from "../scrub/integrity-row.js";
-import { ChunkComparison, type ChunkComparisonOptions } from "./chunk-comparison.js";
-import { ChunkDebts, type ChunkDebtsOptions } from "./chunk-debts.js";
-import { FileDuties } from "./file-duties.js";
-import { scheduleOwnerChecks } from "./owner-checks.js";
-import { PlacementSweep, type PlacementSweepOptions } from "./placement-sweep.js";
+import {
+  type Cause,
+  type ChunkDebt,
+  type Debt,
+  type Filing,
+  hasCause,
+  type Lane,
+  lanes,
+} from "../../store/chunks/debts/owed-chunks.js";
+import type { Conflicts } from "../../store/records/conflicts.js";
+import { lostRetryMs } from "./file-duties.js";
+import { byFile, groupBy } from "./grouping.js";
+import { PieceDelivery, type PieceDeliveryOptions } from "./piece-delivery.js";
+import { type FetchResult, PieceFetch, type PieceFetchOptions } from "./piece-fetch.js";
+import { type Finding, survey } from "./survey.js";
 
-export type ReconcilerOptions = ChunkDebtsOptions &
-  PlacementSweepOptions &
-  Pick<ChunkComparisonOptions, "context" | "isLocal"> &
-  Parts<"store" | "run" | "summarizedSince" | "uploadLeaseMs">;
+/** Enough for a write to reach its last replica, and for its KEEP to reach all, so that they pick the same driver. */
+const arrivalMs = 500;
 
-export interface ReconcilerStatus {
-  /** Chunks that this node lacks and another one has, or may have. */
-  readonly owedChunks: number;
-  /** Whether unfinished work may yet show that more is missing. */
-  readonly isChecking: boolean;
-  /** Whether copies or shards may be here that another node needs before this one can leave. */
-  readonly isHandingOver: boolean;
-  readonly joinedBytes: number;
-  /** Explains to the user what blocks progress; empty if nothing does. */
-  readonly obstacle: string;
+/** A long queue of stuck chunks is retried at 50 a second, unless something suggests that the obstacle is gone. */
+const stuckMsMin = 4000;
+const stuckMsPerChunk = 20;
+
+/** How often waiting chunks are checked for being due. */
+const tickMs = 250;
+
+/** A batch of work takes about a second, so more urgent chunks never wait long. */
+const workChunksMax = 64;
+
+/** Most obstacles clear within a second or two. After this many reviews, a chunk is stuck. */
+const quickAttemptsMax = 3;
+
+export interface ReconcilerOptions extends PieceFetchOptions, PieceDeliveryOptions {
+  readonly conflicts: Conflicts;
+  /** Whether the records of a partition that has moved away may yet show a conflict. */
+  readonly hasRecordsToCheck: () => boolean;
 }
 
+/** Where each debt goes next; undefined if it has ended. */
+type Outcomes = Map<ChunkDebt, Filing | undefined>;
+
+interface Batch {
+  readonly tasks: readonly ChunkDebt[];
+  readonly isRanked: boolean;
+}
+
+const jobOfConcern = { owed: "chunks", foreign: "leaving", coding: "coding" } as const;
+
 export class Reconciler {
-  readonly routes: readonly Route[];
-  readonly comparison: ChunkComparison;
+  readonly fetch: PieceFetch;
+  readonly delivery: PieceDelivery;
+  /** The last reason why a chunk was left unfinished. */
+  readonly obstacles = { owed: "", foreign: "", coding: "" };
   readonly #options: ReconcilerOptions;
-  readonly #debts: ChunkDebts;
-  readonly #sweep: PlacementSweep;
-  readonly #duties: FileDuties;
-  readonly #checkAllOwners: () => void;
-  readonly #digestRebuilds: Worker;
-  #areDigestsReady = false;
+  readonly #worker: Worker;
+  /** Stuck and lost chunks that were last tried before this time are due. The first pass sets it. */
+  #retryBeforeMs = Infinity;
 
   constructor(options: ReconcilerOptions) {
-    const { store, context, jobs } = options;
-    const { owedFiles, ownerWalks: walks } = options.large;
     this.#options = options;
-    this.comparison = new ChunkComparison({ ...options, owedFiles, isReady: () => this.#areDigestsReady });
-    this.#debts = new ChunkDebts(options);
-    this.#sweep = new PlacementSweep(options);
-    this.#duties = new FileDuties({ ...options, owedFiles, walks });
-    this.#checkAllOwners = scheduleOwnerChecks({ ...options, walks });
-    this.#digestRebuilds = jobs
-      .get("digests")
-      .worker({ name: "chunk-digests", work: (signal) => this.#rebuild(signal) });
-    store.onInstalled((view, before) => {
-      this.#sweep.onView(view);
-      if (!isWorthRetrying(view, before)) return;
-      this.#debts.retryNow();
-      this.#duties.retryNow();
-    });
-    const confirmRoute = unaryRoute(SyncServiceService.confirmNotices, async ({ notices }, call) => {
-      votingCaller(call, context);
-      for (const notice of notices) owedFiles.confirm({ ...notice, owner: ownerFromWire(notice.owner) });
-      return {};
-    });
-    this.routes = [...this.comparison.routes, confirmRoute];
+    this.fetch = new PieceFetch(options);
+    this.delivery = new PieceDelivery(options);
+    this.#worker = options.jobs.get("chunks").worker({ work: (signal) => this.#pass(signal) });
+    options.chunks.owed.onOwed((cause) =>
+      cause === "damaged" ? this.#worker.wake() : this.#worker.wakeWithin(arrivalMs),
+    );
   }
 
-  get status(): ReconcilerStatus {
-    const { self, store, chunks } = this.#options;
+  retryNow(): void {
+    this.#retryBeforeMs = this.#options.clock.wallMs();
+    this.#worker.wake();
+  }
+
+  /** Pays debts until none is due. */
+  async #pass(signal: AbortSignal): Promise<boolean> {
+    const { owed } = this.#options.chunks;
+    for (let batch = await this.#next(); batch && !signal.aborted; batch = await this.#next(batch)) {
+      const { tasks, isRanked } = batch;
+      const outcomes = await (isRanked ? this.#advance(tasks, signal) : this.#rank(tasks, signal));
+      if (signal.aborted) break;
+      await owed.settle(outcomes);
+      // A success shows that an obstacle is gone. One retry of the others is enough, not one for each batch.
+      const wasStuck = ({ debt, atMs }: ChunkDebt) =>
+        (debt.attempts ?? 0) > quickAttemptsMax && hasCause(debt, "missing", "listed") && atMs >= this.#retryBeforeMs;
+      if (tasks.some((task) => wasStuck(task) && isRanked && !outcomes.get(task))) this.retryNow();
+      if (!isRanked) await this.#options.jobs.get("chunks").yieldToClients(signal);
+    }
+    const { obstacles } = this;
+    if (owed.count("owed") + owed.count("listed") === 0) obstacles.owed = "";
+    if (owed.count("foreign") === 0) obstacles.foreign = "";
+    if (owed.count("retrying") === 0) obstacles.coding = "";
+    if (owed.count("all") > 0) this.#worker.wakeWithin(tickMs);
+    return true;
+  }
+
+  /** The chunks of the first lane that has some that are due. */
+  async #next(last?: Batch): Promise<Batch | undefined> {
+    const { chunks, clock } = this.#options;
     const { owed } = chunks;
-    const { obstacles, fetch } = this.#debts;
-    const hasLeft = self.member !== undefined && !holdersOf(store.view.layout).has(self.id);
-    const lost = owed.count("lost");
+    const nowMs = clock.wallMs();
+    const retryBeforeMs = (this.#retryBeforeMs = Math.min(nowMs, this.#retryBeforeMs));
+    const dueBeforeMs: Partial<Record<Lane, number>> = {
+      new: nowMs - arrivalMs + 1,
+      stuck: Math.max(retryBeforeMs, nowMs - Math.max(stuckMsMin, owed.count("stuck") * stuckMsPerChunk)),
+      young: chunks.isLowOnSpace ? Infinity : nowMs,
+      lost: Math.max(retryBeforeMs, nowMs - lostRetryMs),
+    };
+    // Under constant writes, a new chunk is always due. So a lane that was just emptied waits for a batch of work.
+    const emptied = last && !last.isRanked && last.tasks.length < findChunksMax ? last.tasks[0] : undefined;
+    for (const lane of lanes) {
+      const untilMs = dueBeforeMs[lane];
+      const isRanked = untilMs === undefined;
+      if (emptied && !isRanked && lanes.indexOf(lane) <= lanes.indexOf(emptied.lane)) continue;
+      let tasks = await owed.first(lane, isRanked ? workChunksMax : findChunksMax, { untilMs });
+      // A time in the future shows that the clock was set back.
+      if (tasks.length === 0 && !isRanked && lane !== "young")
+        tasks = await owed.first(lane, findChunksMax, { fromMs: clock.wallMs() + arrivalMs });
+      if (tasks.length > 0) return { tasks, isRanked };
+    }
+    return undefined;
+  }
+
+  /** Moves no data: only finds out which chunks need work from this node, and how urgently. */
+  async #rank(tasks: readonly ChunkDebt[], signal: AbortSignal): Promise<Outcomes> {
+    const findings = await survey(this.#options, tasks, { withBlocks: false, signal });
+    const idle = findings.filter((finding) => !hasWork(finding));
+    await this.#request(idle, lateDriver, signal);
+    const filingOf = (finding: Finding): Filing | undefined => {
+      if (!hasWork(finding)) return this.#remainder(finding);
+      const { spare = -1 } = finding.step;
+      // An unreadable chunk comes last, because there is nothing to rebuild it from.
+      const lane = spare < 0 ? "protected" : ((["no-spare", "one-spare"] as const)[spare] ?? "more-spare");
+      const { atMs, lane: before } = finding.task;
+      // Still lost until the work shows otherwise, so that a retry does not take the node out of sync.
+      return { lane, atMs, debt: this.#debtOf(finding, before === "lost" && finding.isLost) };
+    };
+    return new Map(findings.map((finding) => [finding.task, filingOf(finding)]));
+  }
+
+  /** Fetches, repairs and sends missing pieces, and drops those that are confirmed elsewhere. */
+  async #advance(tasks: readonly ChunkDebt[], signal: AbortSignal): Promise<Outcomes> {
+    const before = await survey(this.#options, tasks, { withBlocks: true, signal });
+    const { results, handedOver } = await this.#transfer(before, signal);
+
+    // Only the holders' answers show whether a repair or a delivery has completed a chunk.
+    const changed = before.filter((finding) => isDamaged(finding) || needsDelivery(finding) || needsSends(finding));
+    const changedTasks = changed.map(({ task }) => task);
+    const after = await survey(this.#options, changedTasks, { withBlocks: false, signal });
+    const isFetched = ({ task, foreign }: Finding) => results.get(task) === "done" && !foreign;
+    const findings = [...before.filter((finding) => !changed.includes(finding) && !isFetched(finding)), ...after];
+
+    const outcomes: Outcomes = new Map(tasks.map((task) => [task, undefined]));
+    const settle = async (finding: Finding) => {
+      const { task, view, local } = finding;
+      const isFinished = await this.#drop(finding, handedOver.get(task) === view.revision);
+      const causes = new Set(task.debt.causes);
+      if (!results.has(task) && local.every(({ content }) => content)) causes.delete("damaged");
+      const rest = { ...finding, task: { ...task, debt: { ...task.debt, causes } } };
+      if (!isFinished || isDamaged(rest)) outcomes.set(task, this.#remainder(rest, results.get(task)));
+    };
+    await Promise.all(findings.map(settle));
+    await Promise.all([this.#request(after, holdersOfSurplus, signal), this.#request(findings, lateDriver, signal)]);
+    return outcomes;
+  }
+
+  /** @returns the fetches' results and all failures; and the revision under which each copy was handed over */
+  async #transfer(findings: readonly Finding[], signal: AbortSignal) {
+    const { fetch, delivery } = this;
+    const results = new Map<ChunkDebt, FetchResult>();
+    const attempt = (tried: readonly Finding[], work: Promise<void>) =>
+      work.catch((thrown: unknown) => {
+        for (const { task } of tried) results.set(task, { failure: QuorumError.from(thrown).message });
+      });
+    const filesOf = (isWanted: (finding: Finding) => boolean) =>
+      byFile(findings.filter(isWanted), ({ task }) => task.chunk.owner);
+    const handedOver = new Map<ChunkDebt, number>();
+    const handOver = async (finding: Finding, receivers: readonly NodeId[]) => {
+      const places = receivers.map((node) => ({ node }));
+      if (receivers.length > 0) await delivery.send(finding, places, "leaving", signal);
+      handedOver.set(finding.task, finding.view.revision);
+    };
+    await Promise.all([
+      ...findings.filter(isDamaged).map((finding) => attempt([finding], fetch.mend(finding, signal))),
+      ...filesOf(needsFetch).map(async ({ owner, items }) => {
+        const fetched = await fetch.fetch(owner, items, signal);
+        for (const [at, { task }] of items.entries()) if (fetched[at]) results.set(task, fetched[at]);
+      }),
+      ...filesOf(needsDelivery).map(({ owner, items }) => attempt(items, delivery.deliver(owner, items, signal))),
+      ...findings
+        .filter(needsSends)
+        .map((open) => attempt([open], delivery.send(open, open.openSends ?? [], "chunks", signal))),
+      ...findings.map((finding) => finding.receivers && attempt([finding], handOver(finding, finding.receivers))),
+    ]);
+    return { results, handedOver };
+  }
+
+  /** @returns whether nothing is left here that belongs elsewhere */
+  async #drop({ task, view, local, step, surplus, foreign }: Finding, isHandedOver: boolean): Promise<boolean> {
+    const { chunks, store, conflicts, hasRecordsToCheck } = this.#options;
+    const isComplete = step.mayDrop && surplus.length > 0;
+    const pieces = isComplete ? surplus : local.filter((piece) => isHandedOver && piece === foreign);
+    if (pieces.length === 0 || (foreign && hasRecordsToCheck())) return false;
+    // The new replicas know of no conflict, and delete what only that names.
+    const keys = pieces.filter((piece) => piece !== foreign || !conflicts.has(task.chunk.owner)).map(({ key }) => key);
+    const isCurrent = () => store.view.revision === view.revision;
+    await chunks.pieces.drop(keys, isCurrent);
+    return isCurrent() && (isComplete || local.length === 1);
+  }
+
+  /** When to look at the chunk again; undefined if this node has nothing left to do or to report. */
+  #remainder(finding: Finding, result?: FetchResult): Filing | undefined {
+    const { self, clock, jobs } = this.#options;
+    const { view, step, surplus, foreign, untilCodableMs } = finding;
+    // A holder that is down finds out what it lacks when it returns.
+    const isShort = step.spare === -1 || step.missing.some(({ node }) => view.nodes.get(node)?.state !== "down");
+    const drives = finding.isCoder && step.driver === self.id && (isShort || step.isWaiting);
+    const lacks = isDamaged(finding) || needsFetch(finding);
+    if (!lacks && !foreign && !drives && !needsSends(finding) && surplus.length === 0) return undefined;
+    const isLost = result === "lost" || (isDamaged(finding) && finding.isLost);
+    const debt = this.#debtOf(finding, isLost);
+    const atMs = clock.wallMs();
+    if (isLost) return { lane: "lost", atMs, debt };
+    if (finding.isCoder && !lacks && !foreign && step.isWaiting && untilCodableMs > 0 && step.missing.length === 0)
+      return {
+        lane: "young",
+        atMs: atMs + untilCodableMs,
+        debt: { ...debt, attempts: 0, sinceMs: atMs + untilCodableMs },
+      };
+    const reason = typeof result === "object" ? result.failure : finding.obstacle;
+    if (reason !== undefined) {
+      const concern = hasCause(debt, "missing", "listed", "damaged") ? "owed" : foreign ? "foreign" : "coding";
+      this.obstacles[concern] = reason;
+      jobs.get(jobOfConcern[concern]).fail(reason);
+    }
+    const attempts = (debt.attempts ?? 0) + 1;
+    return { lane: attempts > quickAttemptsMax ? "stuck" : "new", atMs, debt: { ...debt, attempts } };
+  }
+
+  #debtOf(finding: Finding, isLost: boolean): Debt {
+    const { task, step, content, surplus, reported, isCoder } = finding;
+    const { causes: before, attempts, sinceMs, stamp } = task.debt;
+    const size = isCoder ? (content?.size ?? 0) : 0;
+    const isDriver = isCoder && step.driver === this.#options.self.id;
+    const lacks = needsFetch(finding);
+    const copies = reported.filter(({ shard }) => !shard);
+    const hasCopy = copies.some(({ node }) => node === this.#options.self.id);
+    const causes = new Set<Cause>();
+    if (lacks && before.has("listed")) causes.add("listed");
+    if (lacks && (before.has("missing") || !before.has("listed"))) causes.add("missing");
+    if (isDamaged(finding)) causes.add("damaged");
+    if (finding.foreign) causes.add("foreign");
+    if (isLost) causes.add("lost");
+    if (needsSends(finding)) causes.add("swept");
+    if (before.has("requested")) causes.add("requested");
     return {
-      // The missing files are owed too, but a node that has lost them for good is not in sync either.
-      owedChunks: Math.max(owed.count("owed"), chunks.lostChunks),
-      isChecking: this.#duties.isPending,
-      isHandingOver: owed.count("foreign") > 0 || (hasLeft && (this.#isScanning || owed.count("leavingBytes") > 0)),
-      joinedBytes: fetch.joinedBytes,
-      obstacle:
-        obstacles.owed ||
-        (obstacles.foreign && `cannot hand over its chunks: ${obstacles.foreign}`) ||
-        (lost > 0 ? `no running DataNode has ${lost} of the chunks that belong here` : this.#duties.obstacle),
+      causes,
+      attempts,
+      sinceMs,
+      stamp,
+      degraded: isDriver && step.spare !== undefined ? { spare: step.spare, bytes: size } : undefined,
+      // While the chunk stays as copies, each of their holders reports its share.
+      waitingBytes: step.isWaiting && hasCopy ? Math.round(size / copies.length) : 0,
+      convertingBytes: !step.isWaiting && isDriver && step.spare === undefined && step.missing.length > 0 ? size : 0,
+      leavingBytes: step.isWaiting ? 0 : surplus.reduce((sum, piece) => sum + (piece.content?.size ?? 0), 0),
     };
   }
 
-  /** Undefined while no bucket uses erasure coding. */
-  get codingStatus(): CodingStatus | undefined {
-    const isUsed = [...this.#options.store.view.buckets.values()].some(({ store }) => store);
-    return isUsed ? { ...this.#debts.codingStatus, scanning: this.#isScanning } : undefined;
-  }
-
-  /** Whether no copy of a partition that has moved away still has to go. */
-  hasHandedOver(partition: number): boolean {
-    return !this.#sweep.isPending && !this.#options.chunks.owed.groups("foreign").has(partition);
-  }
-
-  /** Looks for what damage may have hidden from the digests. */
-  onScrubbed(): void {
-    this.#digestRebuilds.wake();
-    this.#checkAllOwners();
-  }
-
-  get #isScanning(): boolean {
-    return this.#sweep.isPending || this.#options.chunks.owed.count("swept") > 0;
-  }
-
-  /** Earlier releases do not update the digests. So they count only if a run has confirmed them since. */
-  async #rebuild(signal: AbortSignal): Promise<boolean> {
-    const { chunks, disk, run, summarizedSince, log } = this.#options;
-    const lastRun = new IntegrityRow({ disk, log, name: "chunk-digests" });
-    const isContinued = !this.#areDigestsReady && Number(lastRun.read()?.toString()) >= summarizedSince;
-    if (!isContinued) {
-      this.#sweep.restart();
-      await chunks.rebuildDigests(signal);
-      // Earlier releases record no debts either, and leave the KEEPs that all holders have missed to the next start.
-      if (!this.#areDigestsReady && run > 1) this.#checkAllOwners();
-    }
-    if (signal.aborted) return false;
-    this.#areDigestsReady = true;
-    await disk.commit([lastRun.write(Buffer.from(String(run)))]);
-    return true;
+  /** Asks other nodes to review these chunks. Never throws. */
+  async #request(findings: readonly Finding[], nodesOf: (finding: Finding) => readonly NodeId[], signal: AbortSignal) {
+    const { self, pieces } = this.#options;
+    const isCoded = ({ view, task }: Finding) => mayHaveShards(view, task.chunk);
+    const calls = groupBy(findings.filter(isCoded), (finding) => nodesOf(finding).filter((node) => node !== self.id));
+    const chunkOf = ({ task }: Finding) => task.chunk;
+    const options = { review: true, signal };
+    await Promise.allSettled([...calls].map(([node, asked]) => pieces.find(node, asked.map(chunkOf), options)));
   }
 }
 
-/** Whether a node has come up or the layout has changed, so that failed work may now succeed. */
-export function isWorthRetrying(view: ClusterView, before: ClusterView): boolean {
-  if (view.layoutNumber !== before.layoutNumber) return true;
-  return [...view.nodes.values()].some(({ id, state, incarnation }) => {
-    const earlier = before.nodes.get(id);
-    return state === "up" && (earlier?.state !== "up" || earlier.incarnation !== incarnation);
-  });
+function isDamaged({ task, local }: Finding): boolean {
+  return task.debt.causes.has("damaged") || local.some(({ content }) => !content);
+}
+
+/** Also true of an owed piece that is here, but has missed its KEEP. */
+function needsFetch(finding: Finding): boolean {
+  const { task, lack, local } = finding;
+  const isUnkept = local.length > 0 && local.every(({ isKept }) => !isKept);
+  return !isDamaged(finding) && (lack !== undefined || (task.debt.causes.has("missing") && isUnkept));
+}
+
+/** A chunk with too few pieces may just belong to a deleted file whose KEEP this node has missed. */
+function needsDelivery({ isCoder, step }: Finding): boolean {
+  return isCoder && (step.send.length > 0 || step.spare === -1);
+}
+
+function needsSends({ openSends = [] }: Finding): boolean {
+  return openSends.length > 0;
+}
+
+function hasWork(finding: Finding): boolean {
+  const mayDrop = finding.receivers !== undefined || (finding.step.mayDrop && finding.surplus.length > 0);
+  return mayDrop || isDamaged(finding) || needsFetch(finding) || needsDelivery(finding) || needsSends(finding);
+}
+
+/** The nodes with surplus pieces, which they can drop once the target is complete. */
+function holdersOfSurplus({ isCoder, step, reported }: Finding): readonly NodeId[] {
+  const surplus = isCoder && step.mayDrop ? reported.filter((piece) => !includesPiece(step.target, piece)) : [];
+  return surplus.map(({ node }) => node);
+}
+
+/** The node that should complete the chunk but has not: it may consider the chunk too young, or not know of it. */
+function lateDriver({ task, step, isLost }: Finding): readonly NodeId[] {
+  const isLate = ((task.debt.attempts ?? 0) > 0 || isLost) && step.missing.length > 0 && !step.isWaiting;
+  return isLate && step.driver !== undefined ? [step.driver] : [];
 }

@@ -5,6 +5,7 @@
 import {
   type CancelSignal,
   chunkBytesMax,
+  type Clock,
   type CodingStep,
   hasQuorum,
   includesPiece,
@@ -14,17 +15,25 @@ import {
   type PiecePlace,
   QuorumError,
 } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
-import { shardPlacesOf, shardsAtOnce, targetsOf } from "../../content/pieces/chunk-targets.js";
-import { type ReportedPiece, reportOf } from "../../content/pieces/piece-peers.js";
-import { matchesContent } from "../../content/pieces/piece-search.js";
+import type { LocalNode } from "../../cluster/local-node.js";
 import { chunkVoters } from "../../content/pieces/chunk-places.js";
+import { shardPlacesOf, shardsAtOnce, targetsOf } from "../../content/pieces/chunk-targets.js";
+import { type PiecePeers, type ReportedPiece, reportOf } from "../../content/pieces/piece-peers.js";
+import { matchesContent } from "../../content/pieces/piece-search.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ChunkContent, LocalPiece } from "../../store/chunks/chunk.js";
 import type { ChunkDebt } from "../../store/chunks/debts/owed-chunks.js";
-import type { Parts } from "../parts.js";
 import { groupBy } from "./grouping.js";
 
-export type SurveyOptions = Parts<"self" | "store" | "chunks" | "large" | "clock">;
+export interface SurveyOptions {
+  readonly self: LocalNode;
+  readonly store: ClusterStore;
+  readonly chunks: ChunkStore;
+  readonly pieces: PiecePeers;
+  readonly clock: Clock;
+}
 
 export interface Finding {
   readonly task: ChunkDebt;
@@ -67,7 +76,7 @@ export async function survey(
   tasks: readonly ChunkDebt[],
   findOptions: { readonly withBlocks: boolean; readonly signal: CancelSignal },
 ): Promise<readonly Finding[]> {
-  const { self, store, chunks, large } = options;
+  const { self, store, chunks } = options;
   const chunkOf = ({ chunk }: ChunkDebt) => chunk;
   const here = await chunks.pieces.find(tasks.map(chunkOf), () => store.view.revision);
   const { view } = store;
@@ -81,12 +90,9 @@ export async function survey(
       nodesOf(census).filter((node) => view.nodes.get(node)?.state !== "down" && !census.answers.has(node)),
     );
     const call = async ([node, asked]: [NodeId, Census[]]) => {
-      const answer = await large.pieces
-        .find(
-          node,
-          asked.map(({ task }) => task.chunk),
-          findOptions,
-        )
+      const keys = asked.map(({ task }) => task.chunk);
+      const answer = await options.pieces
+        .find(node, keys, findOptions)
         .catch((thrown: unknown) => ({ pieces: [], revision: QuorumError.from(thrown) }));
       for (const census of asked) census.answers.set(node, answer.revision);
       for (const piece of answer.pieces) asked[piece.chunk]?.pieces.push(piece);
@@ -102,7 +108,9 @@ export async function survey(
     const { task, step, lack, isCoder, openSends, reported } = findingOf(options, census);
     const isShort = step.spare === -1 || step.missing.some(({ node }) => typeof census.answers.get(node) === "number");
     const hasCopy = reported.some(({ shard, kept }) => !shard && (kept || !isCoder));
-    return (isCoder || lack || openSends || task.debt.isDamaged) && isShort && !hasCopy ? [...view.nodes.keys()] : [];
+    return (isCoder || lack || openSends || task.debt.causes.has("damaged")) && isShort && !hasCopy
+      ? [...view.nodes.keys()]
+      : [];
   });
   return censuses.map((census) => findingOf(options, census));
 }
@@ -114,18 +122,19 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
   const model = own ?? pieces[0];
   const content = model && { size: model.size, checksum: model.crc32c };
   const reported = pieces.filter((piece) => content && matchesContent(piece, content));
+  const keptAnywhere = reported.filter(({ kept }) => kept);
   const targets = targetsOf(view, chunk, content?.size ?? chunkBytesMax);
   const kept = local.filter(({ isKept }) => isKept);
   // A chunk that was kept while the clock was far ahead must not wait for that time.
   const ageMs = Math.abs(clock.wallMs() - (kept[0]?.keptAtMs ?? 0));
-  const isUrged = task.debt.isRequested === true || chunks.isLowOnSpace;
+  const isUrged = task.debt.causes.has("requested") || chunks.isLowOnSpace;
   const untilCodableMs = isUrged ? 0 : Math.max(0, (bucket?.store?.afterMs ?? 0) - ageMs);
   const hasAnswered = (node: NodeId) => typeof answers.get(node) === "number";
   const isInStep = (node: NodeId) => answers.get(node) === view.revision;
   const step = nextCodingStep({
     ...targets,
     self: self.id,
-    held: own ? reported.filter(({ kept }) => kept) : reported,
+    held: own ? keptAnywhere : reported,
     // The holders of the copies decide when to code them. Until the shards can restore the chunk, copies are owed.
     isDue: own !== undefined && untilCodableMs === 0,
     hasAnswered,
@@ -143,7 +152,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
   const haveAllAnswered = targets.copies.every(({ node }) => isInStep(node) || errorOf(node)?.code === "internal");
   const staysCopy = !foreign?.isKept || step.target.every(({ shard }) => !shard);
   // A takeover waits as long as all W copies of a chunk may be on nodes that are down.
-  const groups = task.debt.isListed && bucket ? chunkVoters(view, bucket, chunk).groups : [];
+  const groups = task.debt.causes.has("listed") && bucket ? chunkVoters(view, bucket, chunk).groups : [];
   const mayBeAway = groups.some(({ members, write }) => members.filter((node) => !hasAnswered(node)).length >= write);
   const silent = step.missing.find(({ node }) => !hasAnswered(node))?.node;
   // Only the manifest could tell which bytes are right, so neither copy is spread.
@@ -161,15 +170,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
     foreign,
     receivers:
       foreign && staysCopy && haveAllAnswered && targets.copies.length > 0
-        ? targets.copies
-            .filter(
-              (place) =>
-                !includesPiece(
-                  reported.filter(({ kept }) => kept),
-                  place,
-                ),
-            )
-            .map(({ node }) => node)
+        ? targets.copies.filter((place) => !includesPiece(keptAnywhere, place)).map(({ node }) => node)
         : undefined,
     openSends: isOpen && content ? openSendsOf({ task, view, reported }, content.size, self.id) : undefined,
     untilCodableMs,

@@ -10,6 +10,7 @@ import {
   type CancelSignal,
   type ChunkPiece,
   chunksOf,
+  type Clock,
   type Extent,
   extentsBytes,
   inlineBytesMax,
@@ -22,18 +23,30 @@ import {
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
+import type { VersionHistory, VersionQuery } from "../../content/files/history.js";
+import { lacksPages, type ManifestPages } from "../../content/files/manifest-pages.js";
+import type { NeededChunks } from "../../content/files/needed-chunks.js";
+import type { ChunkPlaces } from "../../content/pieces/chunk-places.js";
+import type { PiecePeers } from "../../content/pieces/piece-peers.js";
 import { searchPieces } from "../../content/pieces/piece-search.js";
-import { lacksPages } from "../../content/files/manifest-pages.js";
-import type { VersionQuery } from "../../content/files/history.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
-import type { Parts } from "../parts.js";
 import type { Quarantine } from "./quarantine.js";
 import { unlessLost, withRetries } from "./retries.js";
 
-export interface LossReportOptions extends Parts<"store" | "chunks" | "large" | "history" | "clock"> {
+export interface LossReportOptions {
+  readonly store: ClusterStore;
+  readonly chunks: ChunkStore;
+  readonly neededChunks: NeededChunks;
+  readonly pages: ManifestPages;
+  readonly pieces: PiecePeers;
+  readonly places: ChunkPlaces;
+  readonly history: VersionHistory;
+  readonly clock: Clock;
   readonly quarantine: Pick<Quarantine, "adoptNeeded">;
 }
 
@@ -107,11 +120,11 @@ export class LossReport {
     keys: FileChunkKeys,
     signal: CancelSignal,
   ): Promise<FileLoss | undefined> {
-    const { large, clock } = this.#options;
+    const { neededChunks, clock } = this.#options;
     const { path } = keys[0].owner;
     if (!bucket.versioning) return undefined;
     const needed = await withRetries(clock, signal, (deadlineMs) =>
-      large.needed.read({ bucket, path, deadlineMs }, signal).catch((thrown: unknown) => {
+      neededChunks.read({ bucket, path, deadlineMs }, signal).catch((thrown: unknown) => {
         // `checkFiles` lists such a file as unreadable.
         if (lacksPages(thrown)) return undefined;
         throw thrown;
@@ -158,7 +171,7 @@ export class LossReport {
   }
 
   async #lostBytesOfVersion(bucket: BucketView, { path, value }: ListedVersion, signal: CancelSignal): Promise<number> {
-    const { history, large, clock } = this.#options;
+    const { history, pages, clock } = this.#options;
     const stored = await withRetries(clock, signal, (deadlineMs) =>
       unlessLost(history.version({ bucket, path, deadlineMs }, blockOf(value).id, { withContent: true, signal })),
     );
@@ -169,7 +182,7 @@ export class LossReport {
     const manifest = decodeManifest(stored.value.content.bytes);
     // A long list of extents is itself stored in chunks (`pages`). Without it, the whole file is unreadable.
     if (manifest.pages && (await this.#lostBytesOfExtents(owner, [manifest.pages], signal)) > 0) return size;
-    return this.#lostBytesOfExtents(owner, await large.pages.extentsOf(owner, { manifest, size }, signal), signal);
+    return this.#lostBytesOfExtents(owner, await pages.extentsOf(owner, { manifest, size }, signal), signal);
   }
 
   async #lostBytesOfExtents(owner: FileOwner, extents: readonly Extent[], signal: CancelSignal): Promise<number> {
@@ -182,13 +195,13 @@ export class LossReport {
   }
 
   async #isReadable(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
-    const { store, large, clock } = this.#options;
+    const { store, pieces, clock } = this.#options;
     const { view } = store;
     // A bucket without a `store` has never used erasure coding.
     if (!view.buckets.get(owner.bucket)?.store) return this.#hasCopy(owner, chunk, signal);
     const key = { owner, upload: chunk.upload, index: chunk.index };
     try {
-      await searchPieces({ pieces: large.pieces, clock, view, chunk: key, expected: undefined, signal });
+      await searchPieces({ pieces, clock, view, chunk: key, expected: undefined, signal });
       return true;
     } catch (thrown) {
       if (isGone(thrown)) return false;
@@ -198,17 +211,17 @@ export class LossReport {
 
   /** Reads from the nodes that a client would ask: the first block, or all of a copy in which damage has been found. */
   async #hasCopy(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
-    const { store, large } = this.#options;
+    const { store, pieces, places } = this.#options;
     const { layout, nodes } = store.view;
-    const otherNodes = large.places.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");
+    const otherNodes = places.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");
     let lastError: QuorumError | undefined;
-    for (const node of [...large.places.nearestFirst(chunk), ...otherNodes]) {
+    for (const node of [...places.nearestFirst(chunk), ...otherNodes]) {
       if (wasGivenUp(layout, node)) continue;
       try {
         const range = { upload: chunk.upload, first: chunk.index, count: 1 };
-        const [intact] = await large.peers.stat(node, owner, [range], { renew: false, signal });
-        const length = intact ? 1 : chunk.bytes;
-        for await (const _ of large.peers.read(node, { owner, ...chunk }, { offset: 0, length }, signal));
+        const [intact] = await pieces.stat(node, owner, [range], { renew: false, signal });
+        const target = new Uint8Array(intact ? 1 : chunk.bytes);
+        await pieces.read(node, { owner, ...chunk }, { offset: 0, target }, signal);
         return true;
       } catch (thrown) {
         if (!isGone(thrown)) lastError = QuorumError.from(thrown);

@@ -4,10 +4,11 @@
  */
 import { Buffer } from "node:buffer";
 import {
-  bucketOfTwin,
   type BucketId,
+  bucketOfTwin,
   type CancelSignal,
   describePrincipal,
+  type Disk,
   isTwinBucketId,
   noop,
   parseEntryPath,
@@ -16,20 +17,32 @@ import {
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
 import type { BucketView } from "../../cluster/cluster-view.js";
+import type { Cluster } from "../../cluster/cluster.js";
 import { asPromise } from "../../content/files/current-file.js";
+import type { Jobs } from "../../jobs/jobs.js";
+import type { EventOutbox } from "../../observe/event-outbox.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { partsIn, pathsOf } from "../../store/records/lost-ranges.js";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { SettleResult } from "../../vote/coordinator/operations.js";
-import type { Parts } from "../parts.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { DataIntegrity } from "../scrub/data-integrity.js";
 import { recordWalk } from "../scrub/walks.js";
+import type { SpareRecords } from "../spare/spare-records.js";
 import { type ReinstateOptions, reinstateVersions } from "./reinstate.js";
 import { withRetries } from "./retries.js";
 
-export interface LostRecordsOptions
-  extends
-    ReinstateOptions,
-    Parts<"disk" | "replica" | "coordinator" | "chunks" | "events" | "cluster" | "jobs" | "isStoreRebuilt" | "spare"> {
+export interface LostRecordsOptions extends ReinstateOptions {
+  readonly disk: Disk;
+  readonly replica: LocalReplica;
+  readonly coordinator: Coordinator;
+  readonly chunks: ChunkStore;
+  readonly events: EventOutbox;
+  readonly cluster: Cluster;
+  readonly jobs: Jobs;
+  readonly isStoreRebuilt?: boolean | undefined;
+  readonly spare?: Pick<SpareRecords, "putBackAll"> | undefined;
   readonly integrity: Pick<DataIntegrity, "ledger" | "onRecordDamage" | "repairRecords">;
 }
 

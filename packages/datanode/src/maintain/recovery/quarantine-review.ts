@@ -4,23 +4,36 @@
  * copies and shards then takes it to its holder, and drops it only when that has confirmed it.
  */
 import { Buffer } from "node:buffer";
-import { isRecovering, type NodeId, QuorumError } from "@quorumfs/core";
-import { findChunksMax, type ReportedPiece } from "../../content/pieces/piece-peers.js";
-import { isReadable, matchesContent } from "../../content/pieces/piece-search.js";
+import { type Clock, isRecovering, type Log, type NodeId, QuorumError } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { lacksPages } from "../../content/files/manifest-pages.js";
-import type { ChunkContent } from "../../store/chunks/chunk.js";
+import type { NeededChunks } from "../../content/files/needed-chunks.js";
+import type { OwnerWalks } from "../../content/files/owner-walks.js";
+import { findChunksMax, type PiecePeers, type ReportedPiece } from "../../content/pieces/piece-peers.js";
+import { isReadable, matchesContent } from "../../content/pieces/piece-search.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import { type ChunkKey, type FileOwner, ownerKeyBytes } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { InspectedFile } from "../../store/chunks/quarantine/chunk-quarantine.js";
 import type { QuarantinedFile } from "../../store/chunks/quarantine/quarantine-row.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
-import type { Parts } from "../parts.js";
 
 /** A few MiB of memory. The pieces of one owner in a batch share a read. */
 const filesPerBatch = 8192;
 
 const readTimeoutMs = 10_000;
 
-export type QuarantineReviewOptions = Parts<"store" | "chunks" | "large" | "clock" | "log" | "jobs">;
+export interface QuarantineReviewOptions {
+  readonly store: ClusterStore;
+  readonly chunks: ChunkStore;
+  readonly neededChunks: NeededChunks;
+  readonly pieces: PiecePeers;
+  readonly ownerWalks: OwnerWalks;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly jobs: Jobs;
+}
 
 /** What a review may delete, besides duplicates and the leftovers of a crash. */
 export interface Disposal {
@@ -64,7 +77,7 @@ export class QuarantineReview {
    * @throws QuorumError the first failure to read an owner, after all others have been reviewed
    */
   async run(): Promise<{ readonly stranded: number }> {
-    const { chunks, large, jobs, log } = this.#options;
+    const { chunks, ownerWalks, jobs, log } = this.#options;
     this.filesLeft = chunks.quarantine.usage.files;
     const counts = this.#counts;
     for await (const batch of chunks.quarantine.inspect(filesPerBatch, this.#signal)) {
@@ -73,7 +86,7 @@ export class QuarantineReview {
       this.filesLeft = Math.max(0, this.filesLeft - batch.length);
       jobs.get("quarantine").count({ items: batch.length });
       // Adopted pieces are leased until a KEEP names them.
-      if (counts.adopted > adoptedBefore) await large.ownerWalks.checkLeased();
+      if (counts.adopted > adoptedBefore) await ownerWalks.checkLeased();
       counts.deleted += this.#doomedPlaces.length;
       await chunks.quarantine.destroy(this.#doomedPlaces.splice(0));
     }
@@ -135,15 +148,15 @@ export class QuarantineReview {
 
   /** @returns undefined if the bucket is unknown */
   async #chunksNamedBy({ bucket: id, path }: FileOwner): Promise<ChunkSet | undefined> {
-    const { store, large, clock } = this.#options;
+    const { store, neededChunks, clock } = this.#options;
     const bucket = store.view.buckets.get(id);
     if (!bucket) return store.view.isDeleted(id) ? new ChunkSet([]) : undefined;
-    const needed = await large.needed.read({ bucket, path, deadlineMs: clock.nowMs() + readTimeoutMs }, this.#signal);
-    return new ChunkSet(needed?.ranges ?? []);
+    const file = await neededChunks.read({ bucket, path, deadlineMs: clock.nowMs() + readTimeoutMs }, this.#signal);
+    return new ChunkSet(file?.ranges ?? []);
   }
 
   async #openUploadsOf(owner: FileOwner): Promise<ReadonlySet<string>> {
-    const { pieces } = this.#options.large;
+    const { pieces } = this.#options;
     const uploads = await Promise.all(this.#liveNodes.map((node) => pieces.openUploads(node, owner)));
     return new Set(uploads.flat().map(idOf));
   }
@@ -158,11 +171,10 @@ export class QuarantineReview {
   }
 
   async #findEverywhere(pieces: readonly Piece[]): Promise<readonly ReportedPiece[]> {
-    const { large } = this.#options;
     const chunks = pieces.map(({ key }) => ({ ...key, shard: undefined }));
     const answers = await Promise.allSettled(
       this.#liveNodes.map((id) =>
-        large.pieces.find(id, chunks, { withBlocks: true, signal: AbortSignal.any([this.#signal]) }),
+        this.#options.pieces.find(id, chunks, { withBlocks: true, signal: AbortSignal.any([this.#signal]) }),
       ),
     );
     return answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.pieces : []));

@@ -10,9 +10,10 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { type IdRange, MaintenanceServiceService, type QuarantineUsage } from "@quorumfs/proto";
+import type { SetAsideStores } from "@quorumfs/storage";
 import { groupsOf } from "../../cluster/witness/cover.js";
 import type { Worker } from "../../jobs/worker.js";
-import type { Parts } from "../parts.js";
+import type { EventOutbox } from "../../observe/event-outbox.js";
 import { type Disposal, QuarantineReview, type QuarantineReviewOptions } from "./quarantine-review.js";
 
 /** With the default period, the time advances every ten minutes, and files are reviewed every seventeen hours. */
@@ -29,8 +30,10 @@ const inSyncValidMs = 5000;
 /** A shelf has 4,096 files, so a million take four minutes and about 1 % of a core. */
 const shelvesPerSecond = 1;
 
-export interface QuarantineOptions
-  extends QuarantineReviewOptions, Parts<"store" | "refresh" | "setAsideStores" | "events"> {
+export interface QuarantineOptions extends QuarantineReviewOptions {
+  readonly refresh: () => Promise<void>;
+  readonly setAsideStores: SetAsideStores | undefined;
+  readonly events: EventOutbox;
   /** How long the cluster must have been in sync before a file that nothing needs is deleted. */
   readonly periodMs: number;
   readonly lostRecords: { readonly count: number };

@@ -3,15 +3,23 @@
  * survive in other partitions. Those would be invisible, and their chunks would be collected. This makes the newest of
  * them current (PROTOCOL.md, "Recovery").
  */
-import { blockOf, type CancelSignal, parseEntryPath, type VersionBlock } from "@quorumfs/core";
+import { blockOf, type CancelSignal, type Clock, parseEntryPath, type VersionBlock } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
 import { asPromise } from "../../content/files/current-file.js";
-import type { ListPage } from "../../content/listing/lister.js";
+import type { VersionHistory } from "../../content/files/history.js";
+import type { VersionedChanges } from "../../content/files/versioned-changes.js";
+import type { Lister, ListPage } from "../../content/listing/lister.js";
 import { type FileRequest, noRequestId } from "../../vote/coordinator/operations.js";
-import type { Parts } from "../parts.js";
 import { unlessLost, withRetries } from "./retries.js";
 
-export type ReinstateOptions = Parts<"store" | "lister" | "history" | "large" | "clock">;
+export interface ReinstateOptions {
+  readonly store: ClusterStore;
+  readonly lister: Lister;
+  readonly history: VersionHistory;
+  readonly versions: VersionedChanges;
+  readonly clock: Clock;
+}
 
 /** The entries of one file, newest first: the copies of its versions in the bucket's hidden twin. */
 interface FileEntries {
@@ -36,7 +44,7 @@ export async function reinstateVersions(
 }
 
 async function reinstate(
-  { history, large }: ReinstateOptions,
+  { history, versions }: ReinstateOptions,
   { blocks, ...file }: FileRequest & FileEntries,
   signal: CancelSignal,
 ): Promise<void> {
@@ -50,7 +58,7 @@ async function reinstate(
   const isHeadCopied = blocks.some(({ id }) => id === head.id);
   const change = { kind: "reinstate", entry: entry.value, nullId, isHeadCopied } as const;
   const requestFields = { requestId: noRequestId, mayHaveRun: false, mayBeRepeated: false, seenVersion: 0 };
-  await large.versions.change({ ...file, ...requestFields, condition: { kind: "none" }, change }, signal);
+  await versions.change({ ...file, ...requestFields, condition: { kind: "none" }, change }, signal);
 }
 
 async function* entriesOf(

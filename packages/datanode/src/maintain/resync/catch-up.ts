@@ -15,10 +15,10 @@ import { assignmentsOf, backOffMs, type NodeId, noop, QuorumError, shardGroups }
 import { SyncState, type SyncStatus } from "@quorumfs/proto";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { Worker } from "../../jobs/worker.js";
-import type { Parts } from "../parts.js";
+import type { Voting } from "../../vote/vote.js";
 import { ComparedChunks } from "../reconcile/chunk-comparison.js";
-import { SeenDifferences } from "./seen-differences.js";
 import { type ComparedReplica, ReplicaComparison, type ReplicaComparisonOptions } from "./replica-comparison.js";
+import { SeenDifferences } from "./seen-differences.js";
 
 /** Default interval between comparisons when nothing else triggers one. */
 export const compareEveryMsDefault = 60_000;
@@ -37,8 +37,11 @@ const connectIntervalMsMin = 10_000;
 
 const retryBounds = { firstMs: 1000, longestMs: 60_000 };
 
-export interface CatchUpOptions
-  extends ReplicaComparisonOptions, Parts<"store" | "refresh" | "onVotesMissed" | "diskFault"> {}
+export interface CatchUpOptions extends ReplicaComparisonOptions {
+  readonly refresh: () => Promise<void>;
+  readonly onVotesMissed: Voting["onVotesMissed"];
+  readonly diskFault: () => string | undefined;
+}
 
 interface ScheduledReplica extends ComparedReplica {
   dueMs: number;

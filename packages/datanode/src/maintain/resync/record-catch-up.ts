@@ -7,22 +7,27 @@
  */
 import {
   type CancelSignal,
+  type Clock,
   compareBallots,
   inlineBytesMax,
   isZeroBallot,
+  type Log,
   type NodeId,
   QuorumError,
+  reasonOf,
   type ReplicaReply,
   type ReplicaRequest,
-  reasonOf,
   Semaphore,
 } from "@quorumfs/core";
-import type { Job } from "../../jobs/job.js";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { asPromise } from "../../content/files/current-file.js";
+import type { Job } from "../../jobs/job.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { contentMatches } from "../../vote/coordinator/content-check.js";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import { noRequestId, type SettleResult } from "../../vote/coordinator/operations.js";
-import type { Vote } from "../../vote/coordinator/vote-links.js";
-import type { Parts } from "../parts.js";
+import type { Vote, VoteLinks } from "../../vote/coordinator/vote-links.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { MissingRecord } from "./missing-records.js";
 
 /**
@@ -54,9 +59,14 @@ export interface CatchUpResult {
   readonly leftOut: number;
 }
 
-export interface RecordCatchUpOptions extends Parts<
-  "replica" | "links" | "coordinator" | "store" | "chunks" | "clock" | "log"
-> {
+export interface RecordCatchUpOptions {
+  readonly replica: LocalReplica;
+  readonly links: VoteLinks;
+  readonly coordinator: Coordinator;
+  readonly store: ClusterStore;
+  readonly chunks: ChunkStore;
+  readonly clock: Clock;
+  readonly log: Log;
   readonly pace: Pick<Job, "spend">;
 }
 

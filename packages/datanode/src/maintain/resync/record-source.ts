@@ -7,6 +7,7 @@
  */
 import {
   type CancelSignal,
+  type Clock,
   fileHashOf,
   filePartition,
   isZeroBallot,
@@ -23,9 +24,12 @@ import type {
   PullRecordsRequest,
   PullRecordsResponse,
 } from "@quorumfs/proto";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { SurveyedRecord, SurveyRequest } from "../../store/records/messages.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { checkAfter, checkBucketId, malformed } from "../../vote/replica/wire-check.js";
-import type { Parts } from "../parts.js";
+import type { PartitionGate } from "./partition-gate.js";
 import type { RecentRecords } from "./recent-records.js";
 import { inMessages, keepAliveMs } from "./scan-stream.js";
 
@@ -38,7 +42,12 @@ const callersMax = 64;
 /** Recent records per message: at most 512 KiB of paths. */
 const recentPerMessage = 512;
 
-export interface RecordSourceOptions extends Parts<"replica" | "context" | "gate" | "clock" | "jobs"> {
+export interface RecordSourceOptions {
+  readonly replica: LocalReplica;
+  readonly context: ReplicaContext;
+  readonly gate: PartitionGate;
+  readonly clock: Clock;
+  readonly jobs: Jobs;
   readonly recent: Pick<RecentRecords, "namesIn" | "summaryOf">;
 }
 

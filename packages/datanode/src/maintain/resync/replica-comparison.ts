@@ -1,13 +1,28 @@
-import { assignmentsOf, type Channel, type NodeId, noop, type PartitionId, QuorumError } from "@quorumfs/core";
+import {
+  assignmentsOf,
+  type Channel,
+  type Clock,
+  type Log,
+  type NodeId,
+  noop,
+  type PartitionId,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
+import type { Peers } from "../../cluster/peers.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
-import type { Parts } from "../parts.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import type { ChunkComparison, ComparedChunks } from "../reconcile/chunk-comparison.js";
 import { compareDigests, type DigestDifference } from "./compare-digests.js";
+import type { Digests } from "./digests.js";
 import { findMissingRecords } from "./missing-records.js";
 import type { RecordCatchUp } from "./record-catch-up.js";
-import type { SeenDifferences } from "./seen-differences.js";
 import { bulkChannelTo } from "./scan-stream.js";
+import type { SeenDifferences } from "./seen-differences.js";
 
 /** Delay before a difference is checked again. A write reaches all its replicas within milliseconds. */
 const recheckDelayMs = 3000;
@@ -15,21 +30,20 @@ const recheckDelayMs = 3000;
 /** Retry delay while digests are being computed, which takes a second per half million records. */
 const notReadyDelayMs = 500;
 
-export interface ReplicaComparisonOptions extends Parts<
-  | "digests"
-  | "replica"
-  | "peers"
-  | "store"
-  | "isLocal"
-  | "context"
-  | "jobs"
-  | "clock"
-  | "random"
-  | "log"
-  | "compareEveryMs"
-> {
+export interface ReplicaComparisonOptions {
+  readonly digests: Digests;
+  readonly replica: LocalReplica;
+  readonly peers: Peers;
+  readonly store: ClusterStore;
+  readonly isLocal: (node: NodeId) => boolean;
+  readonly context: ReplicaContext;
+  readonly jobs: Jobs;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  readonly compareEveryMs: number;
   readonly records: Pick<RecordCatchUp, "fetch">;
-  readonly chunks: Pick<ChunkComparison, "compare">;
+  readonly chunkComparison: Pick<ChunkComparison, "compare">;
   /** Notified of fetched records. */
   readonly conditions: Pick<ConditionWatch, "fetching" | "fetched">;
 }
@@ -67,11 +81,12 @@ export class ReplicaComparison {
 
   /** @returns the delay until the next comparison, in ms */
   async compare(replica: ComparedReplica, signal: AbortSignal): Promise<number> {
-    const { peers, chunks } = this.#options;
+    const { peers, chunkComparison } = this.#options;
     const { node } = replica;
     const partitions = this.#partitionsSharedWith(node);
     const channel = bulkChannelTo(peers, node);
-    const compareChunks = () => chunks.compare({ node, channel, partitions, compared: replica.chunks }, signal);
+    const compareChunks = () =>
+      chunkComparison.compare({ node, channel, partitions, compared: replica.chunks }, signal);
     const records = await this.#compareRecords(replica, { channel, partitions }, signal).catch(async (thrown) => {
       // A disk that has no room for records must still find out which chunks it may delete.
       if (replica.state === "lacking") await compareChunks().catch(noop);

@@ -1,15 +1,18 @@
 import { type Route, serverStreamRoute, unaryRoute } from "@quorumfs/core";
 import { SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto";
 import { votingCaller } from "../../vote/replica/caller.js";
-import type { Parts } from "../parts.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import type { PartitionCleanup } from "../rebalance/leaving.js";
 import type { Takeover } from "../rebalance/takeover.js";
-import type { Reconciler } from "../reconcile/reconciler.js";
+import type { ChunkUpkeep } from "../reconcile/chunk-upkeep.js";
 import type { CatchUp } from "./catch-up.js";
 import { answerComparison, type ComparisonSource } from "./compare-digests.js";
+import type { PartitionGate } from "./partition-gate.js";
 import type { RecordSource } from "./record-source.js";
 
-interface ResyncRoutesOptions extends Parts<"context" | "gate"> {
+interface ResyncRoutesOptions {
+  readonly context: ReplicaContext;
+  readonly gate: PartitionGate;
   readonly digests: ComparisonSource;
   readonly records: RecordSource;
 }
@@ -19,9 +22,9 @@ export function syncStatusOf(parts: {
   readonly catchUp: CatchUp;
   readonly takeover: Takeover;
   readonly cleanup: PartitionCleanup;
-  readonly reconciler: Reconciler;
+  readonly chunkUpkeep: ChunkUpkeep;
 }): SyncStatus {
-  const { catchUp, takeover, cleanup, reconciler } = parts;
+  const { catchUp, takeover, cleanup, chunkUpkeep } = parts;
   const { state, obstacle, ...progress } = catchUp.status;
   const {
     owedChunks: behindChunks,
@@ -29,7 +32,7 @@ export function syncStatusOf(parts: {
     isHandingOver,
     joinedBytes,
     obstacle: chunkObstacle,
-  } = reconciler.status;
+  } = chunkUpkeep.status;
   const { items: joiningPartitions, remainingMs } = takeover.backlog;
   const checkedState = isChecking ? SyncState.SYNC_STATE_COMPARING : state;
   const chunkState = behindChunks > 0 ? SyncState.SYNC_STATE_CATCHING_UP : checkedState;

@@ -2,25 +2,42 @@
  * Protects a DataNode's stored data: scrubs it in the background, and notes all damage in the ledger. A damaged chunk
  * becomes a debt of the reconciler. A damaged record is repaired here, and retried until a good copy is available.
  */
-import { describePrincipal, noop, QuorumError, type Route, Semaphore, unaryRoute } from "@quorumfs/core";
+import {
+  type Clock,
+  describePrincipal,
+  type Disk,
+  type Log,
+  noop,
+  QuorumError,
+  type Route,
+  Semaphore,
+  unaryRoute,
+} from "@quorumfs/core";
 import { type DamageCounts, MaintenanceServiceService, ScrubState, type ScrubStatus } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
+import type { EventOutbox } from "../../observe/event-outbox.js";
 import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { recordKey } from "../../store/records/record-key.js";
 import type { RecordRepair } from "../../vote/coordinator/record-repair.js";
-import type { Parts } from "../parts.js";
-import { isWorthRetrying } from "../reconcile/reconciler.js";
+import { isWorthRetrying } from "../reconcile/chunk-upkeep.js";
 import { type DamageEnd, DamageLedger } from "./damage-ledger.js";
 import { Scrub, type ScrubReport } from "./scrub.js";
 import { chunkWalk, fileOfKey, promiseWalk, recordWalk } from "./walks.js";
 
-export interface DataIntegrityOptions extends Parts<
-  "disk" | "chunks" | "clock" | "log" | "scrubPeriodMs" | "jobs" | "events"
-> {
+export interface DataIntegrityOptions {
+  readonly disk: Disk;
+  readonly chunks: ChunkStore;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly scrubPeriodMs: number;
+  readonly jobs: Jobs;
+  readonly events: EventOutbox;
   readonly recordRepair: Pick<RecordRepair, "repair">;
   /** Reports returning nodes, which may have a good copy, and supplies bucket names. */
   readonly store: Pick<ClusterStore, "onInstalled" | "view">;
@@ -64,7 +81,7 @@ export class DataIntegrity {
     // No log line here: the store has already logged the damage. A failed commit stops the node anyway.
     chunks.onDamage((key) => {
       if (!ledger.record("chunk", chunkKeyBytes(key), "damaged")?.catch(noop)) return;
-      chunks.owed.owe([key], { isDamaged: true }).catch(noop);
+      chunks.owed.owe([key], "damaged").catch(noop);
       options.conditions.found("chunk", `chunk ${key.index} of ${this.#nameOf(key.owner)}`);
     });
     const rows = { ...options, onDamage: (file: DamagedFile) => this.onRecordDamage(file) };
@@ -139,7 +156,7 @@ export class DataIntegrity {
       if (signal.aborted) return false;
       await chunks.owed.owe(
         page.flatMap((key) => chunkKeyOf(key) ?? []),
-        { isDamaged: true },
+        "damaged",
       );
     }
     this.#hasResumed = true;

@@ -5,13 +5,14 @@
  *
  * Damage is only reported; the pass does not wait for repairs.
  */
-import { invalidArgument, noop, QuorumError, Semaphore } from "@quorumfs/core";
+import { type Clock, type Disk, invalidArgument, type Log, noop, QuorumError, Semaphore } from "@quorumfs/core";
 import type { Job } from "../../jobs/job.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
-import type { Parts } from "../parts.js";
+import type { EventOutbox } from "../../observe/event-outbox.js";
+import { IntegrityRow } from "./integrity-row.js";
 import { decodeProgress, encodeProgress, initialProgress, type ScrubProgress } from "./scrub-progress.js";
 import type { ScrubWalk } from "./walks.js";
-import { IntegrityRow } from "./integrity-row.js";
 
 /** Default interval between passes. */
 export const scrubPeriodMsDefault = 14 * 86_400_000;
@@ -34,7 +35,12 @@ const timerMsMax = 3_600_000;
 // A store that cannot be read rarely recovers soon.
 const retryLongestMs = 60_000;
 
-export interface ScrubOptions extends Parts<"disk" | "clock" | "log" | "jobs" | "events"> {
+export interface ScrubOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly jobs: Jobs;
+  readonly events: EventOutbox;
   /** The walks that make up a pass, in order. */
   readonly walks: readonly ScrubWalk[];
   /** Interval between the starts of two passes; 0 disables automatic passes. */

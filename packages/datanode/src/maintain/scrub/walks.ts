@@ -1,12 +1,12 @@
 /** What a scrub reads: records, promises and chunks. */
 import { Buffer } from "node:buffer";
+import type { Clock, Disk } from "@quorumfs/core";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { openPromise } from "../../store/records/promise-row.js";
 import { bucketOfKey, keySeed, pathOfKey, rangeAfterKey, wholeRange } from "../../store/records/record-key.js";
 import { openRecord } from "../../store/records/record.js";
-import type { Parts } from "../parts.js";
 
 // About a millisecond of work. A record with large content ends its step early.
 const stepRowsMax = 128;
@@ -43,7 +43,9 @@ export interface ScrubWalk {
   step(after: Uint8Array, signal: AbortSignal): Promise<WalkStep>;
 }
 
-export interface RowWalkOptions extends Parts<"disk" | "clock"> {
+export interface RowWalkOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
   readonly onDamage: (file: DamagedFile) => void;
 }
 
@@ -122,16 +124,16 @@ function rowWalk(
 }
 
 /** Verifies each chunk's row and its whole file. The store itself reports any damage. */
-export function chunkWalk(store: Pick<ChunkStore, "entries" | "verify" | "usage">): ScrubWalk {
+export function chunkWalk(chunkStore: Pick<ChunkStore, "entries" | "verify" | "usage">): ScrubWalk {
   return {
-    bytes: () => store.usage().bytes,
+    bytes: () => chunkStore.usage().bytes,
 
     /** Verifies at least one chunk, of up to 4 MiB, reading it a piece at a time. */
     async step(after, signal) {
       let chunks = 0;
       let bytes = 0;
-      for await (const { key, content, position } of store.entries(after.length === 0 ? undefined : after)) {
-        await store.verify(key);
+      for await (const { key, content, position } of chunkStore.entries(after.length === 0 ? undefined : after)) {
+        await chunkStore.verify(key);
         chunks += 1;
         bytes += content?.size ?? 0;
         if (bytes >= stepChunkBytesMax || chunks === stepChunksMax || signal.aborted) {

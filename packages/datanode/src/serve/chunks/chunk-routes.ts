@@ -44,12 +44,12 @@ import {
 import { ContentProof } from "@quorumfs/security";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import { checkQuota } from "../../cluster/quota.js";
+import type { ChunkAssembler } from "../../content/pieces/chunk-assembler.js";
+import { shardsAtOnce } from "../../content/pieces/chunk-targets.js";
+import { applyNotices, type PiecePeers } from "../../content/pieces/piece-peers.js";
+import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { ChunkTraffic } from "../../observe/chunk-traffic.js";
-import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
-import { isFromNode, votingCaller } from "../../vote/replica/caller.js";
-import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
-import { ReadCall, type ReadSource } from "./read-call.js";
 import { type ChunkStore, statChunksMax } from "../../store/chunks/chunk-store.js";
 import {
   chunkKeyFromWire,
@@ -58,21 +58,19 @@ import {
   rangesFromWire,
   uploadFromWire,
 } from "../../store/chunks/chunk-wire.js";
-import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
-import { SlowCalls } from "./slow-calls.js";
-import { WriteCall } from "./write-call.js";
-import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
-import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
-import { applyNotices } from "../../content/pieces/chunk-peers.js";
-import type { ChunkFetch } from "../../content/pieces/chunk-fetch.js";
-import type { ChunkAssembler } from "../../content/pieces/chunk-assembler.js";
-import { shardsAtOnce } from "../../content/pieces/chunk-targets.js";
-import type { PiecePeers } from "../../content/pieces/piece-peers.js";
-import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { ChunkContent, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
+import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
+import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
 import type { Withdraw } from "../../store/chunks/retention/receipt-issuer.js";
+import { isFromNode, votingCaller } from "../../vote/replica/caller.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
 import type { ReceiptCheck } from "../large-files/receipt-check.js";
 import { ChunkExchange } from "./chunk-exchange.js";
+import { ReadCall, type ReadSource } from "./read-call.js";
+import { SlowCalls } from "./slow-calls.js";
+import { WriteCall } from "./write-call.js";
 
 /**
  * Limit on concurrent reads. Each buffers up to 768 KiB (3 MiB for the first sixteen): 60 MiB in total.
@@ -98,14 +96,13 @@ const actionsByUse = {
 type Use = keyof typeof actionsByUse;
 
 export interface ChunkRoutesOptions {
-  readonly store: ChunkStore;
+  readonly chunks: ChunkStore;
   readonly context: ReplicaContext;
   readonly view: () => ClusterView;
   readonly clock: Clock;
   readonly traffic: ChunkTraffic;
   readonly audit: FileAudit;
-  readonly fetch: Pick<ChunkFetch, "copy">;
-  readonly assembler: Pick<ChunkAssembler, "read" | "findShards" | "findPieces">;
+  readonly assembler: Pick<ChunkAssembler, "read" | "copy" | "findShards" | "findPieces">;
   readonly pieces: Pick<PiecePeers, "findHere">;
   readonly receipts: Pick<ReceiptCheck, "withdraw">;
   readonly withdraw: Withdraw;
@@ -188,28 +185,28 @@ class ChunkService {
    * @returns "held" if the chunk is already stored, here or as shards
    */
   #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
-    const { store, context } = this.#options;
+    const { chunks, context } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
     const mustCompare = bucket?.store && bucket.versioning && !isNodeCall(call);
-    if (!mustCompare) return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+    if (!mustCompare) return chunks.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
     return key.shard ? this.#beginIfNew(key, content, call) : this.#beginUnlessCoded(key, content, call);
   }
 
   /** An S3 client can repeat a request id with other bytes, whose shards would take the place of the version's pieces. */
   async #beginIfNew(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
-    const { store, assembler } = this.#options;
+    const { chunks, assembler } = this.#options;
     const pieces = await assembler.findPieces({ ...key, shard: undefined }, call.signal);
     if (pieces.some(({ kept, shard }) => kept || !sameScheme(shard, key.shard)))
       throw unavailable("this chunk is stored already; write it as copies");
-    return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+    return chunks.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
   }
 
   async #beginUnlessCoded(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
-    const { store, assembler } = this.#options;
+    const { chunks, assembler } = this.#options;
     const shards = await assembler.findShards(key, call.signal);
     // A gateway that gives up on its shards sends copies in their place.
     const existingShard = shards.find(({ kept }) => kept) ?? (isGatewayCall(call) ? undefined : shards[0]);
-    if (!existingShard) return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+    if (!existingShard) return chunks.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
     // Shards that no version names may be incomplete, so they neither stand for the chunk nor give way to other bytes.
     if (!existingShard.kept) throw unavailable("this chunk is being stored as shards; try again");
     if (matchesContent(existingShard, content)) return "held";
@@ -230,7 +227,7 @@ class ChunkService {
   }
 
   #sourceOf(request: ReadChunkRequest, call: CallContext): ReadSource {
-    const { store, assembler, context } = this.#options;
+    const { chunks, assembler, context } = this.#options;
     const key = chunkKeyFromWire(request);
     const { contentProof } = request;
     this.#requireAnyRight(call, key.owner, contentProof ? ["read", "write"] : ["read"]);
@@ -240,7 +237,7 @@ class ChunkService {
     const read: ReadSource["read"] = (pieceBytes) =>
       mayAssemble
         ? assembler.read(key, request, { pieceBytes, signal: call.signal })
-        : store.read(key, request, pieceBytes);
+        : chunks.read(key, request, pieceBytes);
     const reads = request.stored ? this.#pieceReads : this.#reads;
     if (!contentProof || this.#hasAnyRight(call, key.owner, ["read"])) return { reads, mayAssemble, read };
     return {
@@ -255,7 +252,7 @@ class ChunkService {
     read: () => AsyncIterable<StoredPiece>,
   ): AsyncGenerator<StoredPiece, void, undefined> {
     const proof = new ContentProof();
-    for await (const piece of this.#options.store.read(key, { offset: 0, length: 0 })) {
+    for await (const piece of this.#options.chunks.read(key, { offset: 0, length: 0 })) {
       const isSmall = proof.add(piece.data);
       piece.release?.();
       if (!isSmall) break;
@@ -274,13 +271,12 @@ class ChunkService {
   }
 
   async copyChunk(request: CopyChunkRequest, call: CallContext): Promise<CopyChunkResponse> {
-    const { fetch } = this.#options;
     const { target } = request;
     const source = chunkKeyFromWire(request);
     this.#requireAnyRight(call, source.owner, ["read"]);
     if (!target) throw invalidArgument("a copy must have a target");
     const key = this.#keyToWrite(target, call);
-    await fetch.copy(source, {
+    await this.#options.assembler.copy(source, {
       into: (content) => this.#begin(key, content, call),
       expected: { size: target.size, checksum: target.crc32c },
       signal: call.signal,
@@ -291,7 +287,7 @@ class ChunkService {
   async statChunks(request: StatChunksRequest, call: CallContext): Promise<StatChunksResponse> {
     const { signal } = call;
     const { owner, ranges, renew, forVote } = request;
-    const { store } = this.#options;
+    const { chunks } = this.#options;
     const file = ownerFromWire(owner);
     this.#requireAnyRight(call, file, renew ? ["write"] : ["read", "write"]);
     const chunkRanges = rangesFromWire(ranges);
@@ -302,30 +298,30 @@ class ChunkService {
       // `renew` extends the upload's lease. `forVote` omits chunks that a new version may not use. `reliedOn` keeps an
       // abort of the upload from deleting the chunks that are reported.
       const statOptions = { renew, forVote, reliedOn: forVote || isFromNode(call) };
-      const storedChunks = await store.stat(file, chunkRanges, statOptions);
-      const chunks = storedChunks.map((chunk) => ({ size: chunk?.size ?? 0, crc32c: chunk?.checksum ?? 0 }));
-      if (!request.withShards) return { chunks };
-      return { chunks, shards: { shards: await store.statShards(file, chunkRanges, statOptions) } };
+      const storedChunks = await chunks.stat(file, chunkRanges, statOptions);
+      const states = storedChunks.map((chunk) => ({ size: chunk?.size ?? 0, crc32c: chunk?.checksum ?? 0 }));
+      if (!request.withShards) return { chunks: states };
+      return { chunks: states, shards: { shards: await chunks.statShards(file, chunkRanges, statOptions) } };
     } finally {
       release();
     }
   }
 
   async keepChunks(requests: readonly KeepChunksRequest[], call: CallContext): Promise<KeepChunksResponse> {
-    const { store, context, owedFiles } = this.#options;
+    const { chunks, context, owedFiles } = this.#options;
     votingCaller(call, context);
     const notices = requests.map(({ owner, version, ranges, adds, check }) => {
       if (!version) throw invalidArgument("a notice must have a version");
       return { owner: ownerFromWire(owner), version, ranges: rangesFromWire(ranges), adds, check };
     });
-    await applyNotices(notices, { chunks: store, owedFiles });
+    await applyNotices(notices, { chunks, owedFiles });
     return {};
   }
 
   receiptKey(call: CallContext): ReceiptKey {
-    const { store, context } = this.#options;
+    const { chunks, context } = this.#options;
     requireNode(call, context);
-    return store.receipts.keyFor(nodeId(votingCaller(call, context)));
+    return chunks.receipts.keyFor(nodeId(votingCaller(call, context)));
   }
 
   withdrawReceipt(request: WithdrawReceiptRequest, call: CallContext): WithdrawReceiptResponse {
@@ -336,13 +332,13 @@ class ChunkService {
   listUploads({ owner, after }: ListUploadsRequest, call: CallContext): ListUploadsResponse {
     const prefix = prefixFromWire(owner);
     this.#requireAnyRight(call, prefix, ["list"]);
-    return this.#options.store.listUploads(prefix, after);
+    return this.#options.chunks.listUploads(prefix, after);
   }
 
   async abortUpload({ owner, upload }: AbortUploadRequest, call: CallContext): Promise<AbortUploadResponse> {
     const file = ownerFromWire(owner);
     this.#requireAnyRight(call, file, ["abort"]);
-    return this.#options.store.abortUpload(file, uploadFromWire(upload), this.#options.withdraw);
+    return this.#options.chunks.abortUpload(file, uploadFromWire(upload), this.#options.withdraw);
   }
 
   #hasAnyRight({ principal }: CallContext, { bucket, path }: FileOwner, rights: readonly Use[]): boolean {

@@ -11,9 +11,8 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
-import type { ChunkPeers } from "../../content/pieces/chunk-peers.js";
-import { chunkVoters } from "../../content/pieces/chunk-places.js";
 import type { ManifestPages } from "../../content/files/manifest-pages.js";
+import { chunkVoters } from "../../content/pieces/chunk-places.js";
 import type { PiecePeers } from "../../content/pieces/piece-peers.js";
 import { PieceCensus, type Protection } from "./piece-census.js";
 
@@ -38,8 +37,7 @@ export interface Census {
 }
 
 export interface CensusOptions {
-  readonly pieces: Pick<PiecePeers, "find">;
-  readonly peers: Pick<ChunkPeers, "stat">;
+  readonly pieces: Pick<PiecePeers, "find" | "stat">;
   readonly pages: Pick<ManifestPages, "extentsOf">;
   readonly clock: Clock;
 }
@@ -122,7 +120,7 @@ function addTo(
 }
 
 async function countOnNodes(
-  { peers }: CensusOptions,
+  { pieces }: CensusOptions,
   batch: {
     readonly owner: { readonly bucket: BucketView["id"]; readonly path: string };
     readonly chunksByNode: ReadonlyMap<NodeId, NodeChunks>;
@@ -145,7 +143,7 @@ async function countOnNodes(
       // Do not wait again for a node that has failed once.
       if (counts.failure !== undefined) return void heldChunks.set(node, { ...counts, wanted });
       try {
-        const storedChunks = await peers.stat(node, owner, ranges, { renew: false, signal });
+        const storedChunks = await pieces.stat(node, owner, ranges, { renew: false, signal });
         const held = storedChunks.filter((chunk, index) => chunk?.checksum === checksums[index]).length;
         heldChunks.set(node, { ...counts, wanted, held: counts.held + held });
       } catch (thrown) {

@@ -36,9 +36,8 @@ import { callerOf } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { checkTarget } from "../../vote/replica/wire-check.js";
 import { checkFile } from "../files/requests.js";
-import type { LargeContent } from "../large-files/large-content.js";
-import { type Census, type HeldChunks, takeChunkCensus } from "./chunk-census.js";
-import { censusSentences, addressAndZoneOf, verdictToWire, versionOf, voteOf } from "./explain-response.js";
+import { type Census, type CensusOptions, type HeldChunks, takeChunkCensus } from "./chunk-census.js";
+import { addressAndZoneOf, censusSentences, verdictToWire, versionOf, voteOf } from "./explain-response.js";
 import type { Inspector } from "./inspector.js";
 import { type InspectedFile, ReplicaInspection, type ReplicaInspectionOptions } from "./replica-inspection.js";
 
@@ -46,11 +45,10 @@ import { type InspectedFile, ReplicaInspection, type ReplicaInspectionOptions } 
 const explainsMax = 16;
 const retryAfterMs = 200;
 
-export interface ExplainerOptions extends ReplicaInspectionOptions {
+export interface ExplainerOptions extends ReplicaInspectionOptions, CensusOptions {
   readonly self: LocalNode;
   readonly buckets: Buckets;
   readonly links: Pick<VoteLinks, "isLocal" | "ask">;
-  readonly large: Pick<LargeContent, "peers" | "pieces" | "pages">;
 }
 
 export class Explainer {
@@ -135,7 +133,7 @@ export class Explainer {
     { verdict, finding, holders }: Judgement,
     signal: CancelSignal,
   ): Promise<Census & { readonly spareNodes?: number | undefined; readonly reasons: readonly string[] }> {
-    const { large, clock, store } = this.#options;
+    const { store } = this.#options;
     const { value } = finding;
     if (verdict === "no_quorum" || value?.kind !== "live" || value.size <= inlineBytesMax) return noChunks;
     try {
@@ -152,8 +150,7 @@ export class Explainer {
         size: value.size,
         unreachableNodes,
       };
-      const { peers, pieces, pages } = large;
-      const census = await takeChunkCensus({ peers, pieces, pages, clock }, censusFile, signal);
+      const census = await takeChunkCensus(this.#options, censusFile, signal);
       const spareNodes = census.protection && Math.min(census.protection.spareNodes, spareVotes(place.voters, holders));
       return { ...census, spareNodes, reasons: censusSentences(census, spareNodes) };
     } catch (thrown) {

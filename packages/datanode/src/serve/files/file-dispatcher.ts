@@ -14,7 +14,7 @@ import {
 } from "@quorumfs/core";
 import type { DeleteRequest, GetRequest, ListRequest, PutRequest, StatRequest } from "@quorumfs/proto";
 import { lockFromWire } from "@quorumfs/rpc";
-import { checkLockable, subjectOf, type VersionCalls } from "../versions/version-calls.js";
+import { checkLockable, subjectOf, type VersionCalls } from "./version-calls.js";
 import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";

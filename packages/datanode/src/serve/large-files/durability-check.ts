@@ -18,15 +18,15 @@ import {
   type ShardPlace,
 } from "@quorumfs/core";
 import type { StoredShard } from "@quorumfs/proto";
-import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
-import { shardsAtOnce } from "../../content/pieces/chunk-targets.js";
-import type { ChunkPeers } from "../../content/pieces/chunk-peers.js";
 import { chunkVoters } from "../../content/pieces/chunk-places.js";
+import { shardsAtOnce } from "../../content/pieces/chunk-targets.js";
+import type { PiecePeers } from "../../content/pieces/piece-peers.js";
+import { uploadName } from "../../content/pieces/upload-name.js";
+import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { Receipt } from "../../store/chunks/retention/receipt.js";
 import type { ReceiptCheck } from "./receipt-check.js";
-import { uploadName } from "../../content/pieces/upload-name.js";
 
 // 32 GiB of a file. Placing and counting a batch takes a few milliseconds, after which other work can run.
 const batchChunks = 8192;
@@ -77,7 +77,7 @@ export class DurabilityCheck {
   }
 
   #checkBatch(file: CheckedFile, pieces: readonly ChunkPiece[], signal: CancelSignal): Promise<void> {
-    const { peers, store } = this.#options;
+    const { pieces: holders, store } = this.#options;
     return new Promise((resolve, reject) => {
       const round = new Round({ view: store.view, bucket: file.bucket, pieces });
       const abort = new CancelSource();
@@ -110,11 +110,11 @@ export class DurabilityCheck {
         );
       };
       for (const [node, chunks] of round.chunksByNode) {
-        const question = peers.stat(node, owner, rangesOf(chunks), { renew: true, forVote: true, signal: abort });
+        const question = holders.stat(node, owner, rangesOf(chunks), { renew: true, forVote: true, signal: abort });
         ask(node, question, (states) => round.recordAnswer(node, chunks, states));
       }
       for (const [node, chunks] of round.chunksByShardHolder) {
-        const question = peers.statShards(node, owner, rangesOf(chunks), abort);
+        const question = holders.statShards(node, owner, rangesOf(chunks), abort);
         ask(node, question, (shards) => round.recordShards(node, chunks, shards));
       }
     });
@@ -123,7 +123,7 @@ export class DurabilityCheck {
 
 export interface DurabilityCheckOptions {
   readonly receipts: Pick<ReceiptCheck, "redeem">;
-  readonly peers: Pick<ChunkPeers, "stat" | "statShards">;
+  readonly pieces: Pick<PiecePeers, "stat" | "statShards">;
   readonly store: Pick<ClusterStore, "view">;
   readonly clock: Clock;
 }

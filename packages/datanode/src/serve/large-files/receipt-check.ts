@@ -6,13 +6,13 @@ import { timingSafeEqual } from "node:crypto";
 import { type Clock, type NodeId, noop } from "@quorumfs/core";
 import type { ReceiptKey, WithdrawReceiptRequest } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { ChunkContent } from "../../store/chunks/chunk.js";
+import type { PiecePeers } from "../../content/pieces/piece-peers.js";
 import { type ChunkKey, chunkKeyBytes } from "../../store/chunks/chunk-key.js";
+import type { ChunkContent } from "../../store/chunks/chunk.js";
 import { type Receipt, receiptMemoryMs, signReceipt } from "../../store/chunks/retention/receipt.js";
-import type { ChunkPeers } from "../../content/pieces/chunk-peers.js";
 
 export interface ReceiptCheckOptions {
-  readonly peers: Pick<ChunkPeers, "receiptKey" | "connectionTo">;
+  readonly pieces: Pick<PiecePeers, "receiptKey" | "connectionTo">;
   readonly store: Pick<ClusterStore, "view">;
   readonly validityMs: number;
   readonly clock: Clock;
@@ -70,20 +70,20 @@ export class ReceiptCheck {
   }
 
   #stillHolds(node: NodeId, asked: Question): boolean {
-    const { peers, store, validityMs, clock } = this.#options;
+    const { pieces, store, validityMs, clock } = this.#options;
     if (clock.nowMs() - asked.nowMs >= validityMs) return false;
     // The monotonic clock stands still while a machine is suspended.
     if (Math.abs(clock.wallMs() - asked.wallMs) >= validityMs) return false;
-    return store.view.layout?.number === asked.layout && peers.connectionTo(node) === asked.connection;
+    return store.view.layout?.number === asked.layout && pieces.connectionTo(node) === asked.connection;
   }
 
   #fetchKey(node: NodeId): void {
-    const { peers, store, clock } = this.#options;
-    const connection = peers.connectionTo(node);
+    const { pieces, store, clock } = this.#options;
+    const connection = pieces.connectionTo(node);
     if (!connection || this.#beingAsked.has(node)) return;
     const asked = { nowMs: clock.nowMs(), wallMs: clock.wallMs(), layout: store.view.layout?.number, connection };
     this.#beingAsked.add(node);
-    void peers
+    void pieces
       .receiptKey(node)
       // Without the key, puts only have to ask the node.
       .then((key) => this.#remember(node, { ...key, asked, spent: new Map() }), noop)

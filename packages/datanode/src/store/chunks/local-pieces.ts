@@ -1,8 +1,8 @@
-import type { ChunkContent, LocalPiece } from "./chunk.js";
 import type { ChunkDamage } from "./chunk-damage.js";
 import type { ChunkIndex } from "./chunk-index.js";
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf, uploadPartOf } from "./chunk-key.js";
 import { openChunkRow } from "./chunk-rows.js";
+import { type ChunkContent, type LocalPiece, wholeContentOf } from "./chunk.js";
 import type { IndexChange } from "./index-change.js";
 import { prefixRange } from "./row-range.js";
 
@@ -48,6 +48,12 @@ export class LocalPieces {
     const keyBytes = chunkKeyBytes(key);
     const row = index.chunk(keyBytes);
     return row === "damaged" || damage.has(keyBytes) ? undefined : row;
+  }
+
+  /** The size and checksum of the whole chunk by a piece's row, even if its file is damaged. */
+  recorded(key: ChunkKey): ChunkContent | undefined {
+    const row = this.#options.index.chunk(chunkKeyBytes(key));
+    return typeof row === "object" ? wholeContentOf(row) : undefined;
   }
 
   /** Deletes pieces durably, unless `isAllowed` has become false by the time of the commit. */

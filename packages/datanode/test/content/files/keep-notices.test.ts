@@ -23,7 +23,7 @@ class Subject {
 
   constructor(down: readonly number[] = []) {
     this.notices = new KeepNotices({
-      peers: {
+      pieces: {
         keepAll: (node, notices) =>
           Promise.all(notices.map(({ owner: { path }, version: { counter } }) => this.#take({ node, path, counter }))),
         confirm: async (node) => void this.confirmed.push(node),

@@ -21,13 +21,12 @@ const short: Replica = (page) => page.subarray(1);
 /** Manifest pages whose replicas, nearest first, behave as given. */
 function pagesOf(...replicas: readonly Replica[]): ManifestPages {
   return new ManifestPages({
-    peers: {
-      read: async function* (node, { index }) {
+    pieces: {
+      read: async (node, { index }, { target }) => {
         const start = (index - firstPageIndex) * pages.chunkBytes;
         const sent = await Promise.resolve(replicas[node - 1]?.(inner.slice(start, start + pages.chunkBytes)));
         if (!(sent instanceof Uint8Array)) throw sent ?? new Error("no such replica");
-        yield sent.subarray(0, 3);
-        yield sent.subarray(3);
+        target.set(sent);
       },
     },
     places: {

@@ -52,7 +52,7 @@ class Subject {
         lapsedUploads: () => stream(this.lapsed.map((file) => ({ owner: file }))),
       },
       owedFiles: { owe: async ([{ path }], reason) => void this.owed.push(`${reason} ${path}`) },
-      current: {
+      neededChunks: {
         read: ({ path }) => this.#answer(`read ${path}`, this.found),
         settle: (file) => this.#answer(nameOf(file), this.settled),
       },

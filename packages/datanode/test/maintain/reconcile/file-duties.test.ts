@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "@jest/globals";
 import { QuorumError, silentLog, zeroBallot } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { FileDuties } from "../../../src/maintain/reconcile/file-duties.js";
-import { applyNotices } from "../../../src/content/pieces/chunk-peers.js";
+import { applyNotices } from "../../../src/content/pieces/piece-peers.js";
 import { OwedFiles } from "../../../src/store/chunks/debts/owed-files.js";
 import { owner, range, TestStore } from "../../store/chunks/fixture.js";
 
@@ -26,7 +26,7 @@ test("a check that a KEEP asks for keeps the node out of sync only after it has 
   jobs = new Jobs({ clock, log: silentLog });
   duties = new FileDuties({
     owedFiles,
-    walks: { check },
+    ownerWalks: { check },
     clock,
     log: silentLog,
     jobs,

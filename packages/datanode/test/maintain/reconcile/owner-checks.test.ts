@@ -15,7 +15,7 @@ function start(ownersMs = 0, isOwed = false) {
   jobs = new Jobs({ clock, log: silentLog });
   const checkAll = scheduleOwnerChecks({
     uploadLeaseMs: 24 * 60 * minuteMs,
-    walks: {
+    ownerWalks: {
       lapsed: async () => void walked.push("lapsed"),
       owners: () => new Promise((resolve) => walked.push("owners") && clock.after(ownersMs, resolve)),
     },

@@ -11,14 +11,14 @@ test.each([
   const version = { counter: 7, node: 1, incarnation: 1 };
   const ranges = [{ upload: chunk.upload, first: 0, count: 1 }];
   const keep = jest.fn(async () => undefined);
-  const large = { needed: { read: async () => ({ value: { version }, ranges }) }, peers: { keep } };
+  const content = { neededChunks: { read: async () => ({ value: { version }, ranges }) }, pieces: { keepAll: keep } };
   const view = { buckets: new Map([[owner.bucket, { id: owner.bucket }]]), isAnyVersionAtRisk: () => isAtRisk };
   // Node 2 has the piece already, but does not know that a version references it.
   const finding = { task: { chunk }, view, reported: [{ node: 2 }], step: { send: [{ node: 2 }] } };
-  await new PieceDelivery({ large, store: { view }, clock: new VirtualClock() }).deliver(
+  await new PieceDelivery({ ...content, store: { view }, clock: new VirtualClock() }).deliver(
     owner,
     [finding],
     new AbortController().signal,
   );
-  expect(keep.mock.calls).toEqual([[2, owner, version, ranges, { adds: isAtRisk }]]);
+  expect(keep.mock.calls).toEqual([[2, [{ owner, version, ranges, adds: isAtRisk }]]]);
 });

@@ -31,12 +31,11 @@ async function start({ serves = (_route: Route): boolean => true, identity = mem
   await node.put(keyOf(1, 0), bytes);
   const { store, clock } = node;
   const served = chunkRoutes({
-    store,
+    chunks: store,
     context,
     clock: systemClock(),
     traffic: new ChunkTraffic(),
     audit: new FileAudit({ audit: undefined, view: () => ClusterView.empty, clock }),
-    fetch: { copy: () => Promise.reject(new Error("this node has no peers")) },
     log: silentLog,
   });
   const listener = await network.listen({ host: "127.0.0.1", port: 0, routes: trusted(served.routes.filter(serves)) });

@@ -57,14 +57,12 @@ async function serve(
   const { store, clock } = node;
   const traffic = new ChunkTraffic();
   const audit = new FileAudit({ audit: undefined, view: () => ClusterView.empty, clock });
-  const fetch = { copy: () => Promise.reject(new Error("this node has no peers")) };
   const { routes } = chunkRoutes({
-    store,
+    chunks: store,
     context: { ...context, ...options.context },
     clock,
     traffic,
     audit,
-    fetch,
     log: silentLog,
   });
   const listener = await network.listen({ host: "127.0.0.1", port: 0, routes: calledBy(principal, routes) });

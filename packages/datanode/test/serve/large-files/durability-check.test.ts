@@ -34,7 +34,7 @@ function holding(extents: readonly Extent[], ranges: readonly ChunkRange[]): Sta
 function checkWith(extents: readonly Extent[], stat: Stat, signal: AbortSignal = never) {
   const asked: { node: NodeId; renew: boolean; chunks: number }[] = [];
   const check = new DurabilityCheck({
-    peers: {
+    pieces: {
       stat: (node, _owner, ranges, { renew }) => {
         asked.push({ node, renew, chunks: ranges.reduce((sum, { count }) => sum + count, 0) });
         return stat(node, ranges);

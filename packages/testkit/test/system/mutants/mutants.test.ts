@@ -81,7 +81,7 @@ const mutants: readonly SystemMutant[] = [
     patches: [
       {
         file: "datanode/src/maintain/reconcile/owner-checks.ts",
-        find: "await walks.lapsed(signal);",
+        find: "await ownerWalks.lapsed(signal);",
         replace: "",
       },
     ],

@@ -64,7 +64,7 @@ const mutants: readonly [rule: string, story: keyof typeof stories, file: string
     "a key is for one connection",
     "the receipt of a holder that has restarted is void",
     check,
-    "peers.connectionTo(node) === asked.connection",
+    "pieces.connectionTo(node) === asked.connection",
     "true",
   ],
   ["a withdrawn receipt is void", race, check, 'key.spent.set(serial, "withdrawn");', ""],
@@ -81,7 +81,7 @@ const mutants: readonly [rule: string, story: keyof typeof stories, file: string
   [
     "silence is no agreement",
     coordinatorDown,
-    "datanode/src/content/pieces/chunk-peers.ts",
+    "datanode/src/content/pieces/piece-peers.ts",
     "} catch {\n      return false;",
     "} catch {\n      return true;",
   ],

@@ -99,7 +99,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
   {
     rule: "6: the digests are rebuilt after an earlier release",
     story: "digests are rebuilt",
-    file: "datanode/src/maintain/reconcile/reconciler.ts",
+    file: "datanode/src/maintain/reconcile/chunk-upkeep.ts",
     find: "!isContinued",
     replace: "false",
     failure: /copies are missing/,
@@ -107,7 +107,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
   {
     rule: "6: all files are checked after an earlier release",
     story: "earlier release has lost",
-    file: "datanode/src/maintain/reconcile/reconciler.ts",
+    file: "datanode/src/maintain/reconcile/chunk-upkeep.ts",
     find: "run > 1",
     replace: "false",
     failure: /copies are left/,
@@ -139,7 +139,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
   {
     rule: "8: a copy goes only when every replica has it",
     story: "moved away stays",
-    file: "datanode/src/maintain/reconcile/chunk-review.ts",
+    file: "datanode/src/maintain/reconcile/reconciler.ts",
     find: "receivers.length > 0",
     replace: "false",
     failure: /copies are gone/,

@@ -60,7 +60,7 @@ async function pair() {
     clock: holderClock,
     random,
   });
-  const peers = { connectionTo: () => world.connection, receiptKey: async () => issuer.keyFor(1) };
+  const pieces = { connectionTo: () => world.connection, receiptKey: async () => issuer.keyFor(1) };
   const store = {
     view: {
       layout: {
@@ -74,7 +74,7 @@ async function pair() {
   const content = { size: 10, checksum: 1 };
   const issue = () => receiptsIn(issuer.issue({ keyBytes: chunkKeyBytes(piece), content }));
   const startCoordinator = async () => {
-    const check = new ReceiptCheck({ peers, store, clock, validityMs: 3000 });
+    const check = new ReceiptCheck({ pieces, store, clock, validityMs: 3000 });
     check.redeem(issue(), 2, piece, content);
     for (let step = 0; step < 5; step += 1) await Promise.resolve();
     return check;

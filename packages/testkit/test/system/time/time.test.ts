@@ -53,7 +53,7 @@ const mutants = [
   mutant("a leap is not taken for downtime", "does not hide", [rules, "(leapMs - stepMsMax) / 2", "Infinity"]),
   mutant("the agreed time is stored", "one boot", [timekeeper, "this.#stored.load()", "undefined"]),
   mutant("retentions end by the agreed time", "until it is accepted", [
-    "datanode/src/serve/versions/versioned-changes.ts",
+    "datanode/src/content/files/versioned-changes.ts",
     "expiryTimeMs(clock)",
     "nowMs",
   ]),

@@ -2,7 +2,7 @@
  * The queue of chunks that this node has to review (PROTOCOL.md, "Keeping chunks in place"). The table `chunk-debts` is
  * part of the storage format:
  *
- *     lane (u8), time (f64, high byte first), chunk → the `Debt`, as JSON
+ *     lane (u8), time (f64, high byte first), chunk → the `Debt`, as JSON, with a boolean for each cause
  *     "c", chunk                                    → its lane and time
  *
  * The rows need no checksum, since they only make this node look at the chunk.
@@ -22,21 +22,28 @@ import { isValidOwner } from "./debt-row.js";
 export const lanes = ["no-spare", "new", "stuck", "young", "lost", "one-spare", "more-spare", "protected"] as const;
 export type Lane = (typeof lanes)[number];
 
+/** Why a chunk may be in the queue, and the field that says so in its row. */
+const causeFields = [
+  // A piece of it may belong here.
+  ["missing", "isMissing"],
+  // An old replica of a partition that this node is joining has it.
+  ["listed", "isListed"],
+  ["damaged", "isDamaged"],
+  // Its copy is here, but its partition has moved away.
+  ["foreign", "isForeign"],
+  // No running node could deliver it, so this node does not wait for it.
+  ["lost", "isLost"],
+  // Its placement has changed, and nobody has looked at it yet, or its upload is open and lacks pieces.
+  ["swept", "isSwept"],
+  // Another holder wants it coded now.
+  ["requested", "isRequested"],
+] as const;
+export type Cause = (typeof causeFields)[number][0];
+
 /** Why a chunk is in the queue, and what it adds to this node's status. */
 export interface Debt {
-  /** A piece of it may belong here. */
-  readonly isMissing?: boolean | undefined;
-  /** An old replica of a partition that this node is joining has it. */
-  readonly isListed?: boolean | undefined;
-  readonly isDamaged?: boolean | undefined;
-  /** Its copy is here, but its partition has moved away. */
-  readonly isForeign?: boolean | undefined;
-  /** No running node could deliver it, so this node does not wait for it. */
-  readonly isLost?: boolean | undefined;
-  /** Its placement has changed, and nobody has looked at it yet, or its upload is open and lacks pieces. */
-  readonly isSwept?: boolean | undefined;
-  /** Another holder wants it coded now. */
-  readonly isRequested?: boolean | undefined;
+  /** Empty if the chunk only has to be coded. */
+  readonly causes: ReadonlySet<Cause>;
   /** The reviews in a row that have left it unfinished. */
   readonly attempts?: number | undefined;
   /** Since when there has been work to do, by the wall clock. */
@@ -48,6 +55,16 @@ export interface Debt {
   readonly degraded?: { readonly spare: number; readonly bytes: number } | undefined;
   /** Changes with each new cause, so that a review that began earlier cannot end the debt. */
   readonly stamp?: number | undefined;
+}
+
+/** Whether the debt has any of these causes. */
+export function hasCause({ causes }: Debt, ...wanted: readonly Cause[]): boolean {
+  return wanted.some((cause) => causes.has(cause));
+}
+
+interface DebtChange extends Pick<Debt, "convertingBytes"> {
+  readonly cause: Cause | undefined;
+  readonly ends?: readonly Cause[];
 }
 
 export interface Filing {
@@ -77,23 +94,25 @@ const indexPrefix = Buffer.from("c");
 
 /** Whether a piece is known to be missing here. Until its first review, it may be on its way, or not be needed. */
 function isLacking({ lane, debt }: Pick<Filing, "lane" | "debt">): boolean {
-  const { isMissing, isDamaged, isLost, attempts = 0 } = debt;
-  return isDamaged === true || isLost === true || (isMissing === true && (lane !== "new" || attempts > 0));
+  return (
+    hasCause(debt, "damaged", "lost") || (hasCause(debt, "missing") && (lane !== "new" || (debt.attempts ?? 0) > 0))
+  );
 }
 
 /** What a debt adds to the totals: for each counter, the amount and the group in which it counts. */
 function amountsOf({ lane, debt }: Filing, partition: number) {
-  const { waitingBytes = 0, convertingBytes = 0, leavingBytes = 0, sinceMs = 0, isLost = false, degraded } = debt;
+  const { waitingBytes = 0, convertingBytes = 0, leavingBytes = 0, sinceMs = 0, degraded } = debt;
+  const isLost = hasCause(debt, "lost");
   return [
     ["all", 1, 0],
     ["stuck", Number(lane === "stuck"), 0],
     ["retrying", Number((debt.attempts ?? 0) > 0), 0],
-    ["owed", Number(!isLost && (debt.isMissing === true || debt.isDamaged === true)), 0],
-    ["listed", Number(!isLost && debt.isListed === true), partition],
-    ["foreign", Number(!isLost && debt.isForeign === true), partition],
+    ["owed", Number(!isLost && hasCause(debt, "missing", "damaged")), 0],
+    ["listed", Number(!isLost && hasCause(debt, "listed")), partition],
+    ["foreign", Number(!isLost && hasCause(debt, "foreign")), partition],
     ["lost", Number(isLost), 0],
     ["lacking", Number(isLacking({ lane, debt })), 0],
-    ["swept", Number(debt.isSwept === true), 0],
+    ["swept", Number(hasCause(debt, "swept")), 0],
     ["waitingBytes", waitingBytes, 0],
     ["convertingBytes", convertingBytes, 0],
     ["leavingBytes", leavingBytes, 0],
@@ -117,7 +136,7 @@ export class OwedChunks {
   readonly #options: OwedChunksOptions;
   /** Covers durable rows only. */
   readonly #totals = new Map<Counter, Map<number, number>>();
-  #listener: (debt: Debt) => void = noop;
+  #listener: (cause: Cause | undefined) => void = noop;
 
   constructor(options: OwedChunksOptions) {
     this.#options = options;
@@ -140,21 +159,21 @@ export class OwedChunks {
   }
 
   /** Called when a new cause is durable. At most one listener. */
-  onOwed(listener: (debt: Debt) => void): void {
+  onOwed(listener: (cause: Cause | undefined) => void): void {
     this.#listener = listener;
   }
 
   /** Adds a cause to these chunks' debts, and ends their wait. Resolves when that is durable. */
-  async owe(chunks: readonly ChunkKey[], cause: Debt): Promise<void> {
+  async owe(chunks: readonly ChunkKey[], cause: Cause): Promise<void> {
     if (chunks.length === 0) return;
     await this.#options.index.change((change) => {
-      for (const chunk of chunks) this.#add(change, indexedPartOf(chunkKeyBytes(chunk)), cause);
+      for (const chunk of chunks) this.#add(change, indexedPartOf(chunkKeyBytes(chunk)), { cause });
     });
   }
 
   /** A KEEP names a chunk that belongs here and is missing. */
   onMissing(change: IndexChange, chunkKey: Buffer): void {
-    if (!this.#find(change, chunkKey)?.debt.isMissing) this.#add(change, chunkKey, { isMissing: true });
+    if (!this.#find(change, chunkKey)?.debt.causes.has("missing")) this.#add(change, chunkKey, { cause: "missing" });
   }
 
   /** A piece was stored, or a KEEP has named it. Once it is kept, it may have to be coded or handed over. */
@@ -164,15 +183,15 @@ export class OwedChunks {
     const isCoded = this.#options.hasStore(piece.owner.bucket);
     const isForeign = !piece.shard && !this.#options.belongsHere(piece.upload, piece.index);
     if (!isCoded && !isForeign) return this.forgive(change, chunkKey);
-    const cause = { ...(isForeign && { isForeign }), ...(isCoded && { convertingBytes: bytes }) };
-    this.#add(change, chunkKey, { ...cause, isMissing: false, isListed: false });
+    const cause = isForeign ? "foreign" : undefined;
+    this.#add(change, chunkKey, { cause, ends: ["missing", "listed"], ...(isCoded && { convertingBytes: bytes }) });
   }
 
   /** Ends a debt, unless a piece that is here still needs work. */
   forgive(change: IndexChange, chunkKey: Buffer): void {
     const before = this.#find(change, chunkKey);
-    const { isDamaged, isForeign, isSwept } = before?.debt ?? {};
-    if (before && !isDamaged && !isForeign && !isSwept) this.#move(change, before.chunk, before, undefined);
+    if (before && !hasCause(before.debt, "damaged", "foreign", "swept"))
+      this.#move(change, before.chunk, before, undefined);
   }
 
   /** The keys of a file's chunks that have a debt. */
@@ -233,15 +252,18 @@ export class OwedChunks {
     });
   }
 
-  #add(change: IndexChange, chunkKey: Buffer, cause: Debt): void {
+  #add(change: IndexChange, chunkKey: Buffer, { cause, ends = [], ...amounts }: DebtChange): void {
     const [chunk, before] = [chunkKeyOf(chunkKey), this.#find(change, chunkKey)];
     if (!chunk) return;
     const nowMs = this.#options.clock.wallMs();
     const sinceMs = Math.min(nowMs, before?.debt.sinceMs ?? nowMs);
-    const debt = { ...before?.debt, ...cause, isLost: false, sinceMs, stamp: (before?.debt.stamp ?? 0) + 1 };
+    const causes = new Set(before?.debt.causes);
+    for (const ended of [...ends, "lost"] as const) causes.delete(ended);
+    if (cause) causes.add(cause);
+    const debt = { ...before?.debt, ...amounts, causes, sinceMs, stamp: (before?.debt.stamp ?? 0) + 1 };
     const isWaiting = !before || before.lane === "stuck" || before.lane === "young" || before.lane === "lost";
     // Nothing that is on its way can mend damage, so it does not wait.
-    const position = isWaiting ? ({ lane: "new", atMs: cause.isDamaged ? 0 : nowMs } as const) : before;
+    const position = isWaiting ? ({ lane: "new", atMs: cause === "damaged" ? 0 : nowMs } as const) : before;
     this.#move(change, chunk, before, { ...position, debt });
     change.effects.push(() => this.#listener(cause));
   }
@@ -255,7 +277,7 @@ export class OwedChunks {
 
   #move(change: IndexChange, chunk: ChunkKey, before: ChunkDebt | undefined, next: Filing | undefined): void {
     if (before) change.setDebtRow(queueKeyOf(chunk, before));
-    if (next) change.setDebtRow(queueKeyOf(chunk, next), Buffer.from(JSON.stringify(next.debt)));
+    if (next) change.setDebtRow(queueKeyOf(chunk, next), encode(next.debt));
     change.setDebtRow(Buffer.concat([indexPrefix, chunkKeyBytes(chunk)]), next && positionOf(next.lane, next.atMs));
     change.effects.push(() => {
       this.#count(before, -1);
@@ -288,15 +310,23 @@ function queueKeyOf(chunk: ChunkKey, { lane, atMs }: Filing): Buffer {
   return Buffer.concat([positionOf(lane, atMs), chunkKeyBytes(chunk)]);
 }
 
-/** @returns undefined if the key is invalid */
+function encode({ causes, ...amounts }: Debt): Buffer {
+  const row: Record<string, unknown> = amounts;
+  for (const [cause, field] of causeFields) row[field] = causes.has(cause) || undefined;
+  return Buffer.from(JSON.stringify(row));
+}
+
+/** A debt whose value is damaged counts as missing. @returns undefined if the key is invalid */
 function decode({ key, value }: RowEntry): ChunkDebt | undefined {
   const [lane, chunk] = [lanes[key[0] ?? lanes.length], chunkKeyOf(key.subarray(positionBytes))];
   if (!lane || !chunk || !isValidOwner(chunk.owner)) return undefined;
-  const filing = { lane, atMs: key.readDoubleBE(1), debt: {} };
+  const filing = { lane, atMs: key.readDoubleBE(1), debt: { causes: new Set<Cause>(["missing"]) } };
   if (!queueKeyOf(chunk, filing).equals(key)) return undefined;
   try {
-    return { ...filing, chunk, debt: { ...(JSON.parse(value.toString()) as Debt) } };
+    const row = JSON.parse(value.toString()) as Omit<Debt, "causes"> & Record<string, unknown>;
+    const causes = new Set(causeFields.filter(([, field]) => row[field]).map(([cause]) => cause));
+    return { ...filing, chunk, debt: { ...row, causes } };
   } catch {
-    return { ...filing, chunk, debt: { isMissing: true } };
+    return { ...filing, chunk };
   }
 }

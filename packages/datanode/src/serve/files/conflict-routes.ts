@@ -1,28 +1,32 @@
-import {
-  type CancelSignal,
-  type ChunkPiece,
-  chunksOf,
-  noop,
-  QuorumError,
-  type Route,
-  serverStreamRoute,
-  unaryRoute,
-} from "@quorumfs/core";
+import { type CancelSignal, chunksOf, QuorumError, type Route, serverStreamRoute, unaryRoute } from "@quorumfs/core";
 import { GetRequest, GetResponse, type KeptVersion, RecoveryServiceService } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
-import { AuditedCaller } from "../../serve/audit/file-audit.js";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { LocalNode } from "../../cluster/local-node.js";
+import type { ManifestPages } from "../../content/files/manifest-pages.js";
+import type { ChunkAssembler } from "../../content/pieces/chunk-assembler.js";
+import { copyAt } from "../../content/pieces/piece-peers.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
-import type { StoredConflict } from "../../store/records/conflicts.js";
+import type { Conflicts, StoredConflict } from "../../store/records/conflicts.js";
 import { noRequestId } from "../../vote/coordinator/operations.js";
-import type { Parts } from "../parts.js";
+import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
 
 /** Well below the limit of a message. */
 const pieceBytes = 1024 * 1024;
 
-export type ConflictRoutesOptions = Parts<"self" | "conflicts" | "store" | "large" | "fileAudit">;
+export interface ConflictRoutesOptions {
+  readonly self: LocalNode;
+  readonly conflicts: Conflicts;
+  readonly store: ClusterStore;
+  readonly pages: ManifestPages;
+  readonly assembler: ChunkAssembler;
+  readonly fileAudit: FileAudit;
+}
 
 /** The routes of RecoveryService for the versions that this node has kept after a fork. */
-export function conflictRoutes({ self, conflicts, store, large, fileAudit }: ConflictRoutesOptions): readonly Route[] {
+export function conflictRoutes(options: ConflictRoutesOptions): readonly Route[] {
+  const { self, conflicts, store, pages, assembler, fileAudit } = options;
+
   function find({ bucket, path, id }: { bucket: string; path: string; id: string }): readonly StoredConflict[] {
     const bucketId = store.view.bucketNamed(bucket)?.id;
     if (bucketId === undefined) return [];
@@ -38,25 +42,14 @@ export function conflictRoutes({ self, conflicts, store, large, fileAudit }: Con
       yield content;
       return;
     }
-    const extents = await large.pages.extentsOf(owner, { manifest: decodeManifest(content), size }, signal);
-    for (const chunk of chunksOf(extents, { offset: 0, length: size })) {
-      const bytes = await readChunk(owner, chunk, signal);
+    const extents = await pages.extentsOf(owner, { manifest: decodeManifest(content), size }, signal);
+    for (const { upload, index, bytes: length, checksum } of chunksOf(extents, { offset: 0, length: size })) {
+      const expected = { size: length, checksum };
+      // This node may have the only copy, also if it is no replica any more.
+      const known = [copyAt(self.id, expected)];
+      const { bytes } = await assembler.whole({ owner, upload, index }, { expected, known, signal });
       for (let start = 0; start < bytes.length; start += pieceBytes) yield bytes.subarray(start, start + pieceBytes);
     }
-  }
-
-  async function readChunk(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<Buffer> {
-    const { upload, index, bytes: size, checksum } = chunk;
-    const pieces: Buffer[] = [];
-    const into = async () => ({
-      write: async (bytes: Uint8Array) => void pieces.push(Buffer.from(bytes)),
-      releaseBufferSpace: noop,
-      commit: async () => undefined,
-      discard: async () => void pieces.splice(0),
-    });
-    // This node may have the only copy, also if it is no replica any more.
-    await large.fetch.restore({ owner, upload, index }, { into, expected: { size, checksum }, from: self.id, signal });
-    return Buffer.concat(pieces);
   }
 
   return [

@@ -1,12 +1,12 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { pause, QuorumError, silentLog } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
-import { ChunkDebts } from "../../../src/maintain/reconcile/chunk-debts.js";
+import { Reconciler } from "../../../src/maintain/reconcile/reconciler.js";
 import { clusterOf } from "../../serve/large-files/fixture.js";
 import { keyOf, range, TestStore } from "../../store/chunks/fixture.js";
 
 let node: TestStore;
-let debts: ChunkDebts;
+let reconciler: Reconciler;
 let jobs: Jobs;
 afterEach(async () => {
   await jobs.close();
@@ -18,7 +18,7 @@ async function owe(count: number, restore: (index: number) => void) {
   node = await TestStore.open();
   await node.store.owed.owe(
     Array.from({ length: count }, (_, index) => keyOf(1, index)),
-    { isMissing: true },
+    "missing",
   );
   return start(count, restore);
 }
@@ -37,15 +37,13 @@ function start(count: number, restore: (index: number) => void, { findMs = 0 } =
     };
   };
   jobs = new Jobs({ clock: node.clock, log: silentLog });
-  debts = new ChunkDebts({
+  reconciler = new Reconciler({
     self: { id: 1 },
     store: clusterOf(3),
     chunks: node.store,
-    large: {
-      pieces: { find },
-      ownerWalks: { check: async () => (calls.reads += 1) && [range(1, 0, count)] },
-      fetch: { restore: async ({ index }) => restore(index) },
-    },
+    pieces: { find },
+    ownerWalks: { check: async () => (calls.reads += 1) && [range(1, 0, count)] },
+    assembler: { restore: async ({ index }) => restore(index) },
     clock: node.clock,
     log: silentLog,
     jobs,
@@ -81,11 +79,11 @@ test("a chunk that cannot be fetched stays owed across a restart, says why, and 
   expect(node.store.owed.count("owed")).toBe(1);
   start(3, restore);
   await pass(1000);
-  expect(debts.obstacles.owed).toBe("cannot fetch a chunk: no answer");
+  expect(reconciler.obstacles.owed).toBe("cannot fetch a chunk: no answer");
   isFailing = false;
   await pass(10_000);
   expect(node.missing).toEqual([]);
-  expect(debts.obstacles.owed).toBe("");
+  expect(reconciler.obstacles.owed).toBe("");
 });
 
 test("a review that began before a new cause does not end the debt", async () => {
@@ -93,9 +91,9 @@ test("a review that began before a new cause does not end the debt", async () =>
   await jobs.close();
   const { owed } = node.store;
   const [task] = await owed.first("new", 1);
-  await owed.owe([keyOf(1, 0)], { isDamaged: true });
+  await owed.owe([keyOf(1, 0)], "damaged");
   await owed.settle(new Map([[task, undefined]]));
-  expect(await owed.first("new", 9)).toMatchObject([{ debt: { isMissing: true, isDamaged: true } }]);
+  expect(await owed.first("new", 9)).toMatchObject([{ debt: { causes: new Set(["missing", "damaged"]) } }]);
 });
 
 test("a debt is paid although its row is damaged, or the clock was far ahead", async () => {
@@ -115,7 +113,7 @@ test("chunks are fetched while new debts keep arriving", async () => {
   node = await TestStore.open();
   start(200, () => (fetched += 1), { findMs: 50 });
   for (let index = 0; index < 200; index += 2) {
-    await node.store.owed.owe([keyOf(1, index)], { isMissing: true });
+    await node.store.owed.owe([keyOf(1, index)], "missing");
     await node.clock.advance(20);
   }
   expect(fetched).toBeGreaterThan(50);
@@ -127,8 +125,15 @@ async function unstick(count: number) {
   node = await TestStore.open();
   const { owed } = node.store;
   const chunks = Array.from({ length: count }, (_, index) => keyOf(1, index));
-  await owed.owe(chunks, { isMissing: true, attempts: 9 });
-  await owed.settle(new Map((await owed.first("new", count)).map((task) => [task, { ...task, lane: "stuck" }])));
+  await owed.owe(chunks, "missing");
+  await owed.settle(
+    new Map(
+      (await owed.first("new", count)).map((task) => [
+        task,
+        { ...task, lane: "stuck", debt: { ...task.debt, attempts: 9 } },
+      ]),
+    ),
+  );
   await node.clock.advance(1);
   const restore = (index: number) => {
     if (index !== 1) return;
@@ -154,7 +159,25 @@ test("a stuck chunk is not tried constantly after the clock was set back", async
 
 test("a piece of an open upload that arrives does not end the duty to send the others", async () => {
   await owe(0, () => undefined);
-  await node.store.owed.owe([keyOf(1, 0)], { isSwept: true });
+  await node.store.owed.owe([keyOf(1, 0)], "swept");
   await node.put(keyOf(1, 0), Buffer.from("piece"));
   expect(node.store.owed.count("swept")).toBe(1);
 });
+
+test.each(["isMissing", "isListed", "isDamaged", "isForeign", "isLost", "isSwept", "isRequested"])(
+  "a cause is stored as %s, as earlier releases write and read it",
+  async (field) => {
+    await owe(1, () => undefined);
+    await jobs.close();
+    const { owed } = node.store;
+    const row = () => node.disk.table("chunk-debts").rows[0];
+    const stored = () => JSON.parse(Buffer.from(row().value).toString());
+    row().value = Buffer.from(JSON.stringify({ isLost: false, [field]: true, attempts: 2 }));
+    const [task] = await owed.first("new", 1);
+    expect([...task.debt.causes]).toEqual([field.slice(2).toLowerCase()]);
+    await owed.settle(new Map([[task, task]]));
+    expect(stored()).toEqual({ [field]: true, attempts: 2 });
+    await owed.settle(new Map([[task, { ...task, debt: { ...task.debt, causes: new Set() } }]]));
+    expect(stored()).toEqual({ attempts: 2 });
+  },
+);

@@ -50,8 +50,8 @@ import {
   type UpdateResult,
 } from "../../vote/coordinator/operations.js";
 import { conditionError, errorOfOutcome, deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
-import { asPromise } from "../../content/files/current-file.js";
-import { entryOf, type VersionHistory } from "../../content/files/history.js";
+import { asPromise } from "./current-file.js";
+import { entryOf, type VersionHistory } from "./history.js";
 
 export interface VersionedChangesOptions {
   readonly coordinator: Pick<Coordinator, "update" | "settle" | "guess" | "noRoomErrorFor">;

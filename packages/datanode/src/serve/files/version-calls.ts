@@ -32,14 +32,18 @@ import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { CancelOperation, Done, FileRequest, MutateResult } from "../../vote/coordinator/operations.js";
 import { deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
-import type { OperationSubject } from "../files/admitted-calls.js";
-import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault } from "../files/call.js";
-import type { FileChanges } from "../files/file-changes.js";
-import { checkFile, listQuery, type MutationParams, parseMutation } from "../files/requests.js";
-import { fileInfo, withRequestId, voteOf } from "../files/responses.js";
+import type { OperationSubject } from "./admitted-calls.js";
+import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault } from "./call.js";
+import type { FileChanges } from "./file-changes.js";
+import { checkFile, listQuery, type MutationParams, parseMutation } from "./requests.js";
+import { fileInfo, withRequestId, voteOf } from "./responses.js";
 import { asPromise } from "../../content/files/current-file.js";
 import type { VersionHistory } from "../../content/files/history.js";
-import { type VersionChangeResult, type VersionedChanges, versionNotFound } from "./versioned-changes.js";
+import {
+  type VersionChangeResult,
+  type VersionedChanges,
+  versionNotFound,
+} from "../../content/files/versioned-changes.js";
 
 export interface VersionCallsOptions {
   readonly history: VersionHistory;
