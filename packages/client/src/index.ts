@@ -25,6 +25,8 @@ export {
   type Right,
   type TraceStep,
   type TraceStepKind,
+  type WebsiteRedirect,
+  type WebsiteSettings,
 } from "@quorumfs/core";
 export type {
   AccessKeys,

@@ -48,6 +48,7 @@ export { compilePolicy, compileStoredPolicy } from "./policy/policy.js";
 export * from "./policy/question.js";
 export * from "./bucket-rules/lifecycle.js";
 export * from "./bucket-rules/notifications.js";
+export * from "./bucket-rules/website.js";
 export * from "./coding/at-once.js";
 export * from "./coding/bucket-store.js";
 export * from "./coding/next-step.js";

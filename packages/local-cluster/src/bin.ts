@@ -68,6 +68,11 @@ await runBinary({
       describe: "Port of the S3 gateway, or the next free one; off: no gateway",
       defaultDescription: "--port plus 2000",
     },
+    "website-port": {
+      type: "string",
+      describe: "Port at which BUCKET.localhost is that bucket's website",
+      defaultDescription: "off",
+    },
     "log-level": { choices: logLevels, default: "info" as const, describe: "Lowest severity that the processes log" },
   },
   examples: [
@@ -87,6 +92,7 @@ await runBinary({
       lifecycleDay: values["lifecycle-day"],
       consolePort: values["console-port"],
       s3Port: values["s3-port"],
+      websitePort: values["website-port"],
     }),
   start,
 });

@@ -15,6 +15,10 @@ export interface S3GatewayConfig {
   readonly publicUrl?: string | undefined;
   /** Base domains for virtual-hosted requests, as in `BUCKET.s3.example.com`. */
   readonly domains: readonly string[];
+  /** A second port, which serves only websites. */
+  readonly websitePort?: number;
+  /** `BUCKET.DOMAIN` is that bucket's website, on both ports. */
+  readonly websiteDomains?: readonly string[];
   /** The region that the gateway reports. Requests may be signed for any. Default: `us-east-1`. */
   readonly region?: string | undefined;
   /** Origins whose scripts may use the gateway. A `*` stands for any text, and alone allows all without credentials. */
@@ -68,11 +72,14 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
   if (config.region !== undefined && !/^[\w-]{1,64}$/.test(config.region)) {
     throw invalidArgument(`region ${JSON.stringify(config.region)} is not valid; write it like eu-west-1`);
   }
-  const domains = config.domains.map((domain) => {
-    const name = domain.toLowerCase();
-    if (domainName.test(name)) return name;
-    throw invalidArgument(`domain ${JSON.stringify(domain)} is not a host name; write it like s3.example.com`);
-  });
+  // Always include localhost: `BUCKET.localhost` resolves here when an SDK defaults to virtual-hosted requests.
+  const domains = [...new Set([...config.domains.map(checkDomain), "localhost"])];
+  const websiteDomains = config.websiteDomains?.map(checkDomain);
+  const shared = websiteDomains?.find((domain) => domains.includes(domain));
+  if (shared) throw invalidArgument(`${shared} is a domain for S3; give websites their own, such as web.${shared}`);
+  if (config.websitePort === 0 || config.websitePort === port) {
+    throw invalidArgument("--website-port must be neither 0 nor the S3 port; to share that, use --website-domain");
+  }
   for (const origin of corsOrigins) {
     const isPattern = origin.includes("*") && /^([a-z*][\w+.*-]*:\/\/)?[\w.:*[\]-]+$/i.test(origin);
     if (isPattern || (URL.canParse(origin) && new URL(origin).origin === origin)) continue;
@@ -82,8 +89,13 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
     if (!parseIpRange(range))
       throw invalidArgument(`--trusted-proxy ${JSON.stringify(range)} is not valid; write it like 10.0.0.0/8`);
   }
-  // Always include localhost: `BUCKET.localhost` resolves here when an SDK defaults to virtual-hosted requests.
-  return { ...config, domains: [...new Set([...domains, "localhost"])] };
+  return { ...config, domains, ...(websiteDomains && { websiteDomains }) };
+}
+
+function checkDomain(domain: string): string {
+  const name = domain.toLowerCase();
+  if (domainName.test(name)) return name;
+  throw invalidArgument(`domain ${JSON.stringify(domain)} is not a host name; write it like s3.example.com`);
 }
 
 const superNodeDefault = "127.0.0.1:7000";
@@ -145,6 +157,18 @@ export const flags = {
     default: [],
     defaultDescription: "localhost",
     describe: "Host name under which buckets are subdomains, for example s3.example.com",
+  },
+  "website-port": {
+    type: "string",
+    default: "off",
+    describe: "Port for websites, at BUCKET.localhost, BUCKET.DOMAIN, or a host that is named like its bucket",
+  },
+  "website-domain": {
+    type: "string",
+    array: true,
+    default: [],
+    defaultDescription: "none",
+    describe: "Host name whose subdomains are the websites of buckets, also on the S3 port",
   },
   region: {
     type: "string",
@@ -238,6 +262,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
   }
   const anyPortDoes = values["metrics-port"] === "";
   const metricsPort = anyPortDoes ? metricsPortDefault : parsePortOrOff("--metrics-port", values["metrics-port"]);
+  const websitePort = parsePortOrOff("--website-port", values["website-port"]);
   return {
     gateway: s3GatewayConfig({
       host: values.host,
@@ -245,6 +270,8 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       ...(values["public-url"] !== "" && { publicUrl: parseGatewayUrl(values["public-url"]) }),
       ...(values.region !== "" && { region: values.region }),
       domains: values.domain.map(String),
+      ...(websitePort !== undefined && { websitePort }),
+      ...(values["website-domain"].length > 0 && { websiteDomains: values["website-domain"].map(String) }),
       uploadsAbandonedAfterMs: parseDuration(values["abandon-uploads"]),
       transfersMax: values["max-transfers"],
       publicAcls: values["public-acls"],

@@ -5,3 +5,4 @@ export { lifecycleRulesOfXml } from "./buckets/lifecycle-operations.js";
 export { notificationRulesOfXml } from "./buckets/notification-operations.js";
 export { bucketTagsOfXml, corsRulesOfXml, publicAccessBlockOfXml } from "./buckets/settings-operations.js";
 export { objectLockOfXml } from "./buckets/versioning-operations.js";
+export { websiteOfXml } from "./website/configuration.js";

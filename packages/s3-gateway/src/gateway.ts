@@ -1,4 +1,5 @@
 /** Assembles a gateway from a cluster connection, the access keys and an HTTP server. */
+import { hostname } from "node:os";
 import { addressOf, type Clock, type Log, parseIpRange, type Random, type TlsSource } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { PrivateFile } from "@quorumfs/platform";
@@ -12,7 +13,7 @@ import { BucketNames } from "./buckets/bucket-names.js";
 import { SettingsCache } from "./buckets/settings-cache.js";
 import type { S3GatewayConfig } from "./config.js";
 import { Health } from "./health.js";
-import { openS3Server } from "./http/adapters/s3-server.js";
+import { openS3Server, type S3Server } from "./http/adapters/s3-server.js";
 import { gatewayMetrics, type GatewayReadings } from "./metrics.js";
 import { UploadRecords } from "./multipart/upload-records.js";
 import { UploadUpkeep } from "./multipart/upload-upkeep.js";
@@ -20,6 +21,7 @@ import { withS3Errors } from "./named-keys.js";
 import { FailureLog } from "./operations/failure-log.js";
 import { RequestHandler } from "./operations/request-handler.js";
 import { gatewayIdentity, Reports } from "./reports.js";
+import { SiteHosts } from "./website/site-hosts.js";
 
 export interface S3GatewayOptions {
   readonly config: S3GatewayConfig;
@@ -53,7 +55,7 @@ export interface S3Gateway {
 /** @throws QuorumError `unavailable` if the port is taken */
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
   const { config, fs, credentials, tls, clock, random, log, metrics = new Metrics() } = options;
-  const { host, port } = config;
+  const { host, port, websitePort } = config;
   const buckets = new BucketNames(fs, clock);
   const uploads = new UploadRecords(fs);
   const honorsAcls = config.publicAcls === "honor";
@@ -94,12 +96,36 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     metricsPage,
   });
   await settings.load();
-  const server = await openS3Server({ host, port, tls, handle: (exchange) => handler.handle(exchange), log });
+  const sites = new SiteHosts(config, [hostname(), ...(options.tlsNames ?? [])]);
+  // The S3 port opens last, because it tells others that the gateway has started.
+  const siteServer =
+    websitePort === undefined
+      ? undefined
+      : await openS3Server({
+          host,
+          port: websitePort,
+          flag: "--website-port",
+          tls,
+          log,
+          handle: (exchange) => handler.handle(exchange, sites.onWebsitePort(exchange.request.headers.host)),
+        });
+  const server = await openS3Server({
+    host,
+    port,
+    tls,
+    log,
+    handle: (exchange) => handler.handle(exchange, sites.onS3Port(exchange.request.headers.host)),
+  }).catch(async (thrown: unknown) => {
+    await siteServer?.close();
+    throw thrown;
+  });
+  const total = (count: (one: S3Server) => number) => count(server) + (siteServer ? count(siteServer) : 0);
   settings.start();
   readings = () => ({
-    connections: server.connections,
-    connectionsRefused: server.connectionsRefused,
-    ...server.traffic,
+    connections: total((one) => one.connections),
+    connectionsRefused: total((one) => one.connectionsRefused),
+    bytesReceived: total((one) => one.traffic.bytesReceived),
+    bytesSent: total((one) => one.traffic.bytesSent),
     keysUnconfirmedMs: credentials.unconfirmedMs,
     health: health.last,
   });
@@ -113,7 +139,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   return {
     address,
     close: async () => {
-      await server.close();
+      await Promise.all([server.close(), siteServer?.close()]);
       health.close();
       kms?.close();
       await reports.close();

@@ -17,6 +17,7 @@ import { type Context, operationOptions } from "../context.js";
 import { splitPair } from "../options/grant-options.js";
 import { protectionFacts, protectionOf, protectionOptions, publicActions } from "../options/bucket-options.js";
 import { storeChangeOf, storeFacts, storeOptions } from "../options/store-options.js";
+import { websiteLines, websiteOf, websiteOptions } from "../options/website-options.js";
 import { printable } from "../output/wording.js";
 import { confirmStore } from "./bucket-store.js";
 
@@ -32,7 +33,7 @@ export const set = command({
   operands: "<name>",
   shape: "NAME",
   describe:
-    "Change a bucket's erasure coding, versioning, Object Lock, quota, public access, policy, CORS rules or tags",
+    "Change a bucket's erasure coding, versioning, Object Lock, quota, public access, policy, CORS, website or tags",
   details:
     "The policy applies to every request; ACLs and CORS only to those through S3 gateways. What you do not name stays as it is.",
   options: {
@@ -75,6 +76,7 @@ export const set = command({
       describe: "drop: gateways take the key /a/b for a/b, as MinIO does",
       requiresArg: true,
     },
+    ...websiteOptions,
     tag: { ...text, array: true, describe: "Set a tag, as KEY=VALUE; repeatable" },
     untag: { ...text, array: true, describe: "Remove the tag with this key; repeatable" },
   },
@@ -83,6 +85,7 @@ export const set = command({
     ["$0 bucket set media --store 4+2", "Large files take 1.5 times their size; also converts those that exist"],
     ["$0 bucket set docs --versioning on --quota 500GiB", "Keep older versions, up to this total size"],
     ["$0 bucket set site --public read", "Everybody can download its files from a gateway"],
+    ["$0 bucket set site --public read --website", "And browse them, on a gateway's --website-port"],
     ["$0 bucket set app --public read --prefix avatars/", "Only those below avatars/"],
     ["$0 bucket set media --public-acls honor", "Objects that were uploaded as public-read are public"],
     ["$0 bucket set site --public none", "Close it again"],
@@ -121,6 +124,7 @@ export const set = command({
       encryption: encryption === "none" ? null : encryption,
       tags: tag.length + untag.length > 0 ? changedTags(settings.tags, { tag, untag }) : undefined,
       leadingSlash: slash === "keep" ? null : slash,
+      website: websiteOf(values, settings.website),
       // These have the commands `lifecycle` and `notify`.
       lifecycle: undefined,
       notifications: undefined,
@@ -237,6 +241,7 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     lifecycle: [["lifecycle", info.settings.lifecycle ? [`see \`quorumfs lifecycle list ${name}\``] : []]],
     notifications: [["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []]],
     leadingSlash: info.settings.leadingSlash ? [["leading slash", ["dropped from the keys of S3 requests"]]] : [],
+    website: info.settings.website ? [["website", websiteLines(info.settings.website)]] : [],
   };
   const lines = Object.values(facts)
     .flat()

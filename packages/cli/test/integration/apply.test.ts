@@ -67,6 +67,7 @@ buckets:
     public: list
     tags: {team: "yes"}
     cors: [{origins: ["*"], methods: [GET]}]
+    website: {index: index.html, redirects: [{prefix: old/, toPrefix: new/}]}
     notifications: [{id: n, target: hook, events: ["s3:ObjectCreated:*"]}]`;
   expect(await apply(all)).toMatch(/^created notification target hook\ncreated bucket all/);
   const { settings } = await fs.buckets.settings("all");

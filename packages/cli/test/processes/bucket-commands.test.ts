@@ -1,4 +1,7 @@
 /** Runs the commands of docs/S3.md for public access and encryption, on a cluster like that of `npm start`. */
+import { once } from "node:events";
+import { get } from "node:http";
+import { text } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
@@ -15,8 +18,8 @@ let port, local, endpoint, s3;
 
 beforeAll(async () => {
   buildOnce();
-  port = await freePorts({ host, count: 3, random: systemRandom() });
-  const ports = ["--port", String(port), "--s3-port", String(port + 2)];
+  port = await freePorts({ host, count: 4, random: systemRandom() });
+  const ports = ["--port", String(port), "--s3-port", String(port + 2), "--website-port", String(port + 3)];
   local = new Program(binary("local"), ["--ephemeral", "--nodes", "1", "--encrypt", ...ports]);
   await local.said(/^ready /m);
   const [, accessKeyId, secretAccessKey] = /access key (\S+) .*secret key (\S+)/.exec(local.stdout);
@@ -103,4 +106,22 @@ test("bucket set gives a bucket an ACL and a default encryption, and removes the
   const { acl, encryption, ...others } = await settingsAfter("--acl", "public-read", "--encryption", "AES256");
   expect([acl, encryption]).toEqual(["public-read", "AES256"]);
   expect(await settingsAfter("--acl", "private", "--encryption", "none")).toEqual(others);
+});
+
+test("bucket set --website makes a site on --website-port, and the other flags change it", async () => {
+  const websiteAfter = async (...flags) =>
+    JSON.parse((await bucket("set", ...flags, "-o", "json")).stdout).settings.website;
+  await send(s3, "PutObject", { Bucket, Key: "index.html", Body: "welcome" });
+  expect((await bucket("set", "--website", "--public", "read")).stdout).toMatch(/website .*index\.html for folders/);
+  await untilAnonymous({ "/index.html": 200 });
+  const [response] = await once(
+    get({ host, port: port + 3, agent: false, headers: { host: "files.localhost" } }),
+    "response",
+  );
+  expect(await text(response)).toBe("welcome");
+  expect(await websiteAfter("--website-error", "404.html")).toEqual({ index: "index.html", error: "404.html" });
+  expect(await websiteAfter("--website-redirect", "https://a.example/")).toEqual({
+    redirectAll: { host: "a.example", protocol: "https" },
+  });
+  expect(await websiteAfter("--no-website")).toBeUndefined();
 });

@@ -5,6 +5,7 @@ import {
   s3ClassAttribute,
   s3ClassPattern,
   s3EncryptionAttribute,
+  s3RedirectAttribute,
   s3TagsAttribute,
   type VersionLock,
 } from "@quorumfs/core";
@@ -102,7 +103,8 @@ async function describe(source: SourceBucket, version: SourceVersion, headers: H
   const acl = source.isMinio || version.extras ? undefined : await aclOf(source, version);
   if (acl?.canned) attributes[s3AclAttribute] = acl.canned;
   if (acl?.hasOtherGrants) losses.push("without the grants of the ACL to other accounts");
-  if (headers["x-amz-website-redirect-location"]) losses.push("without the website redirect");
+  const redirect = headers["x-amz-website-redirect-location"];
+  if (redirect) attributes[s3RedirectAttribute] = redirect;
   if (headers["x-amz-missing-meta"]) losses.push("without the metadata that the source cannot send as headers");
   const partsCount = Number(/-(\d+)$/.exec(version.etag)?.[1] ?? 0);
   const partSizes = partsCount > 0 ? await partSizesOf(source, version, partsCount) : undefined;

@@ -17,6 +17,7 @@ import {
   notificationRulesOfXml,
   objectLockOfXml,
   publicAccessBlockOfXml,
+  websiteOfXml,
 } from "@quorumfs/s3-gateway/documents";
 import { XmlElement } from "@rgrove/parse-xml";
 import { childrenOf, textOf } from "../s3/adapters/s3-connection.js";
@@ -79,6 +80,11 @@ const translations: {
   },
   lifecycle: { resource: "lifecycle", translate: lifecycleOf },
   notifications: { resource: "notification", translate: notificationsOf },
+  website: {
+    resource: "website",
+    // A store without websites may answer with some other document.
+    translate: ({ bytes, document }) => (document?.name === "WebsiteConfiguration" ? websiteOfXml(bytes) : undefined),
+  },
 };
 
 /** Features that we lack: the name in the URL's query, whether a document turns it on, and what to say then. */
@@ -88,7 +94,6 @@ const lackedFeatures: readonly (readonly [string, (document: XmlElement | undefi
     (root) => childrenOf(root, "Rule")[0],
     "its replication is not carried over; see `quorumfs replicate`",
   ],
-  ["website", (root) => root?.name === "WebsiteConfiguration", "its website is not carried over"],
   [
     "logging",
     (root) => childrenOf(root, "LoggingEnabled")[0],

@@ -217,6 +217,7 @@ describe("from another S3 store", () => {
       ),
       acl: "public-read",
       cors: [{ origins: ["https://example.com"], methods: ["GET"] }],
+      website: { index: "index.html", redirects: [{ prefix: "old/", toPrefix: "" }] },
       lifecycle: [{ id: "a&b", prefix: "<tmp>/", expireDays: 1 }],
       notifications: [{ id: "new", target: "hook", events: ["s3:ObjectCreated:*"], suffix: ".jpg" }],
     });
@@ -225,12 +226,18 @@ describe("from another S3 store", () => {
 
     await until(
       "the gateway has the settings",
-      async () => (await fromStore().plan(["assets"])).buckets[0]?.settings.length === 6,
+      async () => (await fromStore().plan(["assets"])).buckets[0]?.settings.length === 7,
     );
     expect(linesOf(await fromStore().prepare(["assets"]))).toContain("quorumfs notify serve hook");
     await fs.put("assets/a", "copied");
     expect(await isAllowed("anonymous", "GetObject", "assets/a")).toBe(false);
-    expect(Object.keys(await settingsOf("assets")).sort()).toEqual(["acl", "cors", "policy", "publicAccessBlock"]);
+    expect(Object.keys(await settingsOf("assets")).sort()).toEqual([
+      "acl",
+      "cors",
+      "policy",
+      "publicAccessBlock",
+      "website",
+    ]);
     await fromStore().finish(["assets"]);
     expect(await settingsOf("assets")).toEqual(settings);
     expect(await fromStore().verify(["assets"])).toEqual([]);

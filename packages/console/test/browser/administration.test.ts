@@ -205,6 +205,35 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     });
   });
 
+  test("sets a website, tags, the leading slash and a public access block, and removes the block", async () => {
+    await press("Change Website");
+    await choose("public files");
+    await field("Error document").fill("404.html");
+    await look("bucket-website");
+    await submit("Save");
+    await press("Change Tags");
+    await press("Add a tag", dialog());
+    await field("Key 2").fill("team");
+    await field("Value 2").fill("web");
+    await submit("Save");
+    await press("Change Leading slash");
+    await field("Setting").selectOption({ index: 1 });
+    await submit("Save");
+    for (const expected of [expect.objectContaining({ blockPublicPolicy: true }), undefined]) {
+      await press("Change Public block");
+      await choose("This bucket has a block");
+      await submit("Save");
+      expect((await settings()).publicAccessBlock).toEqual(expected);
+    }
+    await see("404.html for errors");
+    await look("bucket-settings");
+    expect(await settings()).toMatchObject({
+      website: { index: "index.html", error: "404.html" },
+      tags: { team: "web" },
+      leadingSlash: "drop",
+    });
+  });
+
   test("does not overwrite a setting that somebody else has changed", async () => {
     await press("Remove CORS rule 1");
     await admin.buckets.setSettings(bucket, { tags: { team: "finance" } });

@@ -5,6 +5,7 @@
  */
 import { checkLifecycleRules, type LifecycleRule } from "../bucket-rules/lifecycle.js";
 import { checkNotificationRules, type NotificationRule } from "../bucket-rules/notifications.js";
+import { checkWebsite, type WebsiteSettings } from "../bucket-rules/website.js";
 import { QuorumError } from "../errors.js";
 import { type Action, actionNeeds } from "../policy/actions.js";
 import { compilePolicy } from "../policy/policy.js";
@@ -80,6 +81,8 @@ export interface BucketSettings {
   readonly notifications?: readonly NotificationRule[];
   /** Gateways take the key `/a/b` for `a/b`, as MinIO does. An import from MinIO sets it. */
   readonly leadingSlash?: "drop";
+  /** Gateways with `--website-port` or `--website-domain` serve the bucket's public files to browsers. */
+  readonly website?: WebsiteSettings;
 }
 
 /** Each document that is named is replaced as a whole; `null` removes it. */
@@ -199,6 +202,12 @@ const rows = {
     group: "requests",
     actions: { read: "s3:GetBucketLocation", change: "quorumfs:ConfigureBucket" },
     check: (handling) => ensure(handling === "drop", "leadingSlash must be drop"),
+  },
+  website: {
+    title: "website",
+    group: "requests",
+    actions: { read: "s3:GetBucketWebsite", change: "s3:PutBucketWebsite", remove: "s3:DeleteBucketWebsite" },
+    check: checkWebsite,
   },
 } satisfies Record<SettingKind, SettingRow>;
 

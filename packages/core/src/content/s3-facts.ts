@@ -7,6 +7,9 @@ export const s3FactsAttribute = "s3:content";
 /** The attribute with an object's S3 tags, in the format of the header `x-amz-tagging`. */
 export const s3TagsAttribute = "s3:tags";
 
+/** The attribute with the header `x-amz-website-redirect-location`, one character for each of its bytes. */
+export const s3RedirectAttribute = "s3:redirect";
+
 /** The attribute with an object's canned S3 ACL. */
 export const s3AclAttribute = "s3:acl";
 

@@ -21,6 +21,7 @@ export interface LocalConfig {
   readonly consolePort: number | undefined;
   /** The next free port is used if this one is taken. Undefined disables the S3 gateway. */
   readonly s3Port: number | undefined;
+  readonly websitePort?: number;
 }
 
 export interface LocalSettings {
@@ -40,6 +41,8 @@ export interface LocalSettings {
   readonly consolePort: string | undefined;
   /** Same format as {@link consolePort}. */
   readonly s3Port: string | undefined;
+  /** A number, or `off`, which is the default. */
+  readonly websitePort?: string | undefined;
 }
 
 /** The SuperNode's default port is 7000, its console's 7080. */
@@ -68,7 +71,9 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
   const zoneNames = zones.filter((zone) => zone !== "");
   const consolePort = portOf("--console-port", settings.consolePort, port + consolePortOffset);
   const s3Port = portOf("--s3-port", settings.s3Port, port + s3PortOffset);
-  const ports = { port, consolePort, s3Port };
+  const websitePort = portOf("--website-port", settings.websitePort ?? "off", 0);
+  if (websitePort !== undefined && s3Port === undefined) throw invalidArgument("--website-port needs the S3 gateway");
+  const ports = { port, consolePort, s3Port, ...(websitePort !== undefined && { websitePort }) };
   return {
     nodes,
     superNodes,

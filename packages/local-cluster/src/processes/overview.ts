@@ -27,6 +27,7 @@ export function overview(options: { cluster: ProcessCluster; config: LocalConfig
     ...consoleUrls.map((url) => `console  ${url}`),
     `data  ${dataDir} (${dataLifetime})`,
     ...s3Lines(cluster),
+    ...(config.websitePort ? [`websites  http://BUCKET.localhost:${config.websitePort}`] : []),
     "",
     "Next, in another terminal:",
     ...(config.port === defaultPort && cluster.endpoints.length === 1

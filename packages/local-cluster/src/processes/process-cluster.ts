@@ -40,6 +40,8 @@ export interface ProcessClusterOptions {
   readonly metrics?: boolean;
   /** The port of an S3 gateway, which starts once the cluster accepts writes. Default: no gateway. */
   readonly s3Port?: number | undefined;
+  /** The port at which the gateway serves websites. Default: none. */
+  readonly websitePort?: number;
   /** The gateway's metrics port, or the next free one. Default: `s3Port` plus 100. */
   readonly s3MetricsPort?: number | undefined;
   readonly onEvent?: (event: ProcessEvent) => void;
@@ -295,7 +297,7 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   #gatewayOn(port: number): ProcessMember {
-    const { host, dataDir, logLevel = "info" } = this.#options;
+    const { host, dataDir, websitePort = "off", logLevel = "info" } = this.#options;
     const directory = join(dataDir, gatewayDirectory);
     const logDir = join(dataDir, "logs");
     return new ProcessMember({
@@ -307,6 +309,7 @@ export class ProcessCluster implements AsyncDisposable {
       args: [
         ...["--endpoint", this.endpoints.join(","), "--host", host, "--port", String(port), "--data-dir", directory],
         ...["--metrics-port", this.#options.metrics === true ? String(this.#options.s3MetricsPort ?? 0) : "off"],
+        ...["--website-port", String(websitePort)],
         ...["--log-dir", logDir, "--log-level", logLevel, "--log-format", "none"],
       ],
       clock: this.#clock,

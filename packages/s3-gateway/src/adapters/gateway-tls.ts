@@ -38,7 +38,12 @@ export async function openGatewayTls(
     readonly endpoints: readonly string[];
     readonly dataDirectory: string;
     readonly socketDirectory?: string | undefined;
-    readonly gateway: { readonly host: string; readonly port: number; readonly domains: readonly string[] };
+    readonly gateway: {
+      readonly host: string;
+      readonly port: number;
+      readonly domains: readonly string[];
+      readonly websiteDomains?: readonly string[];
+    };
     readonly metrics: { readonly host: string } | undefined;
   },
   log: Log,
@@ -47,7 +52,7 @@ export async function openGatewayTls(
   const { certificateFile, keyFile } = tls;
   if ((certificateFile === "") !== (keyFile === "")) throw invalidArgument("--tls-cert and --tls-key belong together");
   const clock = systemClock();
-  const domains = gateway.domains.flatMap((domain) => [domain, `*.${domain}`]);
+  const domains = [...gateway.domains, ...(gateway.websiteDomains ?? [])].flatMap((domain) => [domain, `*.${domain}`]);
   let superNodes = () => endpoints;
   // Undefined if the gateway has neither a certificate nor a join token. `place` identifies this gateway: when it
   // joins, the cluster disables the key of an earlier gateway in the same place.

@@ -63,7 +63,7 @@ async function serveWithWorkers(config: BinaryConfig, log: ProcessLog, mayServe:
     s3Port: () => started.workers?.port,
   });
   await mayServe;
-  const workers = await startWorkers({ count: config.processes, log });
+  const workers = await startWorkers({ count: config.processes, websitePort: config.gateway.websitePort, log });
   started.workers = workers;
   return {
     ready: addressOf(config.gateway.host, workers.port),

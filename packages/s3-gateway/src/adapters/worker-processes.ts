@@ -25,9 +25,11 @@ export const isWorker = cluster.isWorker;
 /** @throws QuorumError if the first worker cannot start; the worker prints details to stderr */
 export async function startWorkers({
   count,
+  websitePort,
   log,
 }: {
   readonly count: number;
+  readonly websitePort: number | undefined;
   readonly log: Log;
 }): Promise<WorkerProcesses> {
   // A worker of `quorumfs-server` takes the end of its input for the end of its parent, so it gets a pipe.
@@ -43,7 +45,7 @@ export async function startWorkers({
     random: systemRandom(),
     onExit: ({ number }, { message }) => log.warn("s3.worker-ended", { worker: number, reason: message }),
   });
-  const spawners = Array.from({ length: count }, (_, index) => () => forkWorker(index + 1, serving));
+  const spawners = Array.from({ length: count }, (_, index) => () => forkWorker(index + 1, serving, websitePort));
   const [port] = await supervisor.startAll(spawners);
   return {
     port: Number(port),
@@ -69,7 +71,7 @@ interface WorkerProcess extends Supervised {
 }
 
 /** Starts a worker and keeps it in `serving` while it listens. The result's `ready` resolves with the port. */
-function forkWorker(number: number, serving: Map<number, Worker>): WorkerProcess {
+function forkWorker(number: number, serving: Map<number, Worker>, websitePort: number | undefined): WorkerProcess {
   const worker = cluster.fork();
   const exited = new Promise<QuorumError>((resolve) => {
     worker.once("exit", (exitCode, signal) => {
@@ -87,7 +89,8 @@ function forkWorker(number: number, serving: Map<number, Worker>): WorkerProcess
   });
   const ready = new Promise<string>((resolve, reject) => {
     void exited.then(reject);
-    worker.once("listening", ({ port }) => {
+    worker.on("listening", ({ port }) => {
+      if (port === websitePort) return;
       serving.set(number, worker);
       resolve(String(port));
     });

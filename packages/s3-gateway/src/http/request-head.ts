@@ -16,11 +16,15 @@ export interface RequestHead {
   readonly rawHeaders: readonly string[];
 }
 
-export function requestHeadOf({ method = "", url = "", headers, rawHeaders }: IncomingMessage): RequestHead {
+/** @param parsesQuery false if the query belongs to a web page, and so need not be valid */
+export function requestHeadOf(
+  { method = "", url = "", headers, rawHeaders }: IncomingMessage,
+  parsesQuery = true,
+): RequestHead {
   const mark = url.indexOf("?");
   const path = mark < 0 ? url : url.slice(0, mark);
   const rawQuery = mark < 0 ? "" : url.slice(mark + 1);
-  const query = rawQuery === "" ? noQuery : queryOf(rawQuery);
+  const query = rawQuery === "" || !parsesQuery ? noQuery : queryOf(rawQuery);
   // Node.js gives a list only for set-cookie, which no client sends, so all values are strings.
   return {
     method,

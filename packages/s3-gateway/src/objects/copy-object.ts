@@ -19,6 +19,7 @@ import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
+import { redirectHeader } from "../website/object-redirect.js";
 import { replaceAttributes, retryOnConflict } from "./change-attributes.js";
 import { checkReadConditions } from "./conditions.js";
 import { copySourceOf, readSource, sourceHeaders } from "./copy-source.js";
@@ -47,7 +48,7 @@ export async function copyObject(call: Call): Promise<Answer> {
   const lock = await lockOfRequest(call);
   // A copy onto the same object is still streamed if it sets a lock, or restores a version by naming it as the source.
   const isInPlace = source.name === call.name && source.versionId === undefined && !lock.lock;
-  if (isInPlace && !replacesMetadata && !replacesTags && !algorithm && !hasOption) {
+  if (isInPlace && !replacesMetadata && !replacesTags && !algorithm && !hasOption && !call.header(redirectHeader)) {
     throw new S3Error(
       "InvalidRequest",
       "This copy request is illegal because it is trying to copy an object to itself without changing the object's " +

@@ -3,6 +3,7 @@ import { type Checksum, type ContentFacts, factsOf } from "@quorumfs/platform";
 import { httpDateOf } from "../http/adapters/http-date.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
+import { redirectHeader, redirectOf } from "../website/object-redirect.js";
 import { headersOfAttributes } from "./metadata.js";
 import { lockHeaders } from "./object-lock.js";
 import { optionHeaders } from "./object-options.js";
@@ -21,6 +22,7 @@ export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = 
     ETag: `"${facts.etag}"`,
     "Last-Modified": file.modifiedAt.toUTCString(),
     "Accept-Ranges": "bytes",
+    [redirectHeader]: redirectOf(file),
     ...(tags > 0 && { "x-amz-tagging-count": tags }),
   };
 }

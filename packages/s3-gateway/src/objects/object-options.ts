@@ -9,6 +9,7 @@ import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
+import { redirectAttributeOf } from "../website/object-redirect.js";
 import { checkStorageClass, classAttributeOf, storageClassOf } from "./storage-class.js";
 
 type Attributes = FileInfo["attributes"];
@@ -39,6 +40,7 @@ export async function optionAttributes(
   if (encryption !== undefined) requireEncryption(call);
   const keepsAcl = isPublicAcl(acl) && (await mayStoreAcl(call, bucket, { key, headers }));
   return {
+    ...redirectAttributeOf(headers),
     ...(keepsAcl && { [s3AclAttribute]: acl }),
     ...classAttributeOf(storageClass),
     ...(encryption !== undefined && { [encryptionAttribute]: encryption }),

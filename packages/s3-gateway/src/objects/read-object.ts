@@ -116,6 +116,7 @@ async function read(
 
 function checkConditions(call: Call, file: FileInfo): void {
   call.access.checkAcl(file);
+  call.checkFile?.(file);
   checkReadConditions(file, call.headers, { overrides: overrideHeaders(call) });
 }
 

@@ -1,7 +1,7 @@
 /** One request, as operations see it: the caller, the target, and the means to answer. */
 import { hash } from "node:crypto";
 import type { Log, Random } from "@quorumfs/core";
-import type { BucketInfo, QuorumFs } from "@quorumfs/client";
+import type { BucketInfo, FileInfo, QuorumFs } from "@quorumfs/client";
 import type { KeyService } from "@quorumfs/security";
 import type { AccessContext, RequestAccess } from "../auth/authorize.js";
 import type { Identity } from "../auth/identity.js";
@@ -44,6 +44,8 @@ export interface CallOptions {
   readonly readForm: () => Promise<PostForm>;
   /** Checks the signature of a form, and returns its signer and what it allows. @throws S3Error */
   readonly checkPolicy: (fields: PostForm["fields"]) => AllowedPost;
+  /** Sees the file that a GET or HEAD may read, before conditions and ranges apply. It ends the read by throwing. */
+  readonly checkFile?: ((file: FileInfo) => void) | undefined;
 }
 
 /** Lets a retry of this request find the first attempt's result. */
@@ -66,6 +68,7 @@ export class Call {
   readonly openBody: CallOptions["openBody"];
   readonly readForm: CallOptions["readForm"];
   readonly checkPolicy: CallOptions["checkPolicy"];
+  readonly checkFile: CallOptions["checkFile"];
   readonly headers: RequestHead["headers"];
 
   constructor(options: CallOptions) {
@@ -81,6 +84,7 @@ export class Call {
     this.openBody = options.openBody;
     this.readForm = options.readForm;
     this.checkPolicy = options.checkPolicy;
+    this.checkFile = options.checkFile;
   }
 
   get identity(): Identity {

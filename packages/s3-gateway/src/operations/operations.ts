@@ -53,6 +53,7 @@ import { putObject } from "../objects/put-object.js";
 import { getObject, headObject } from "../objects/read-object.js";
 import { S3Error, type S3ErrorCode } from "../s3-error.js";
 import { stsOperationNames } from "../sts/sts.js";
+import { bucketWebsite } from "../website/configuration.js";
 import type { Call } from "./call.js";
 import { extractHeader, extractOperation, forceDeleteHeader } from "./request-headers.js";
 
@@ -113,7 +114,7 @@ function isPartial(name: string, permission: Permission): boolean {
 const bucketConfigurations = [
   ...["abac", "accelerate", "analytics", "default-storage-class", "intelligent-tiering"],
   ...["inventory", "logging", "metadataConfiguration", "metadataTable", "metrics", "notification"],
-  ...["object-lock", "ownershipControls", "replication", "requestPayment", "versioning", "website"],
+  ...["object-lock", "ownershipControls", "replication", "requestPayment", "versioning"],
 ];
 
 /** The first match wins. The rest of the request is then checked by `checkParameters` and `checkHeaders`. */
@@ -205,12 +206,11 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "s3:PutBucketNotification",
       putBucketNotification,
     ],
-    neverConfigured(
+    ...setting(
       "website",
-      "GetBucketWebsite",
-      "s3:GetBucketWebsite",
-      "NoSuchWebsiteConfiguration",
-      "The specified bucket has no website configuration",
+      "BucketWebsite",
+      ["s3:GetBucketWebsite", "s3:PutBucketWebsite", "s3:DeleteBucketWebsite"],
+      bucketWebsite,
     ),
     neverConfigured(
       "ownershipControls",
@@ -240,7 +240,6 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "s3:PutReplicationConfiguration",
       deleteMissingConfiguration,
     ],
-    ["DELETE", { parameter: "website" }, "DeleteBucketWebsite", "s3:DeleteBucketWebsite", deleteMissingConfiguration],
     ...bucketConfigurations.flatMap((parameter) => [
       unsupported("GET", parameter, "GetBucketConfiguration"),
       unsupported("PUT", parameter, "PutBucketConfiguration"),
@@ -343,6 +342,7 @@ export const operationNames: readonly string[] = [
   "Metrics",
   "Preflight",
   "Admin",
+  "Website",
   ...stsOperationNames,
   ...new Set(Object.values(tables).flatMap((rows) => rows.map(([, , name]) => name))),
 ];

@@ -10,6 +10,7 @@ import type { Exchange } from "../http/exchange.js";
 import { type RequestHead, requestHeadOf } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 import { isStsRequest, stsResponder } from "../sts/sts.js";
+import { SiteResponder } from "../website/site-responder.js";
 import { FailureLog } from "./failure-log.js";
 import { answerHealth, healthPrefix } from "./health.js";
 import type { Incoming, Responder } from "./responder.js";
@@ -33,8 +34,12 @@ export class RequestHandler {
     this.#s3Responder = s3Responders(options);
   }
 
-  /** Never rejects: an error is sent as the response, or cuts the connection if the response has started. */
-  async handle(exchange: Exchange): Promise<void> {
+  /**
+   * Never rejects: an error is sent as the response, or cuts the connection if the response has started.
+   *
+   * @param site the bucket, if the request is for a website
+   */
+  async handle(exchange: Exchange, site?: string): Promise<void> {
     const { request, response } = exchange;
     const { context, config, health, instruments } = this.#options;
     const { clock, random } = context;
@@ -46,19 +51,20 @@ export class RequestHandler {
     const requestId = Buffer.from(random.bytes(16)).toString("hex");
     const extraHeaders: AnswerHeaders = { "x-amz-request-id": requestId };
     // Set even without an Origin, or a browser would reuse this response, which lacks CORS headers, for a script.
-    if (config.corsOrigins.length > 0) extraHeaders["Vary"] = "Origin";
+    if (config.corsOrigins.length > 0 || site) extraHeaders["Vary"] = "Origin";
     let answer: Answer;
     let failure: S3Error | undefined;
     let responder: Responder | undefined;
     try {
-      const head = requestHeadOf(request);
+      const head = requestHeadOf(request, site === undefined);
       // Comes before the TLS check, because load balancers often probe over plain HTTP.
-      const probe = answerHealth(head, { health, domains: config.domains });
+      const probe = site === undefined && answerHealth(head, { health, domains: config.domains });
       if (probe) responder = { operation: "Health", answer: () => probe };
       else {
-        if (this.#options.needsTls) requireTls(request);
-        if (head.headers["origin"] !== undefined) Object.assign(extraHeaders, await this.#corsHeaders(head));
-        responder = this.#responderFor({ exchange, head, requestId }, extraHeaders);
+        // A website is public, and its visitors send no credentials.
+        if (this.#options.needsTls && site === undefined) requireTls(request);
+        if (head.headers["origin"] !== undefined) Object.assign(extraHeaders, await this.#corsHeaders(head, site));
+        responder = this.#responderFor({ exchange, head, requestId }, extraHeaders, site);
       }
       answer = await responder.answer();
     } catch (thrown) {
@@ -113,13 +119,15 @@ export class RequestHandler {
     });
   }
 
-  #responderFor(incoming: Incoming, extraHeaders: AnswerHeaders): Responder {
+  #responderFor(incoming: Incoming, extraHeaders: AnswerHeaders, site: string | undefined): Responder {
     const { context, config, metricsPage } = this.#options;
     const { head } = incoming;
     if (head.method === "OPTIONS") {
       const isAllowed = "Access-Control-Allow-Origin" in extraHeaders;
       return { operation: "Preflight", answer: () => answerPreflight(head, isAllowed) };
     }
+    if (site !== undefined)
+      return new SiteResponder(incoming, { bucket: site, context, s3Responder: this.#s3Responder });
     const address = addressOf(head, config.domains);
     if (address.bucket === undefined && isStsRequest(head)) return stsResponder(incoming, this.#options);
     const scope = metricsScopeOf(head, address);
@@ -132,9 +140,9 @@ export class RequestHandler {
   }
 
   /** A bucket's own rules replace the gateway's. */
-  async #corsHeaders(head: RequestHead): Promise<AnswerHeaders | undefined> {
+  async #corsHeaders(head: RequestHead, site: string | undefined): Promise<AnswerHeaders | undefined> {
     const { context, config } = this.#options;
-    const bucket = context.buckets.find(bucketOf(head, config.domains));
+    const bucket = context.buckets.find(site ?? bucketOf(head, config.domains));
     const rules = bucket && (await context.settings.of(bucket)).settings.cors;
     return rules ? bucketCorsHeaders(head, rules) : corsHeaders(head, config.corsOrigins);
   }

@@ -13,6 +13,7 @@ import { lockHeaderNames } from "../objects/object-lock.js";
 import { encryptionHeader } from "../objects/object-options.js";
 import { owner } from "../objects/owner.js";
 import { S3Error } from "../s3-error.js";
+import { redirectHeader } from "../website/object-redirect.js";
 
 type Headers = RequestHead["headers"];
 
@@ -90,6 +91,7 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["x-amz-copy-source-range", onlyIn("UploadPartCopy")],
   ["x-amz-if-match-last-modified-time", onlyIn("DeleteObject")],
   ["x-amz-if-match-size", onlyIn("DeleteObject")],
+  [redirectHeader, onlyIn(...objectCreations)],
   ["x-amz-write-offset-bytes", onlyIn("PutObject")],
   [
     "x-amz-acl",

@@ -10,7 +10,7 @@ import type { Exchange } from "../http/exchange.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Reports } from "../reports.js";
 import type { S3Error } from "../s3-error.js";
-import type { GatewayContext } from "./call.js";
+import type { CallOptions, GatewayContext } from "./call.js";
 
 /** Answers one request, and keeps to itself what it learns on the way. */
 export interface Responder {
@@ -25,7 +25,7 @@ export interface Responder {
   ended?(): void;
 }
 
-export interface Incoming {
+export interface Incoming extends Pick<CallOptions, "checkFile"> {
   readonly exchange: Exchange;
   readonly head: RequestHead;
   readonly requestId: string;

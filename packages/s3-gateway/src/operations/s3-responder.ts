@@ -126,6 +126,7 @@ class S3Responder implements Responder {
       headers,
       isEncrypted: isEncrypted(request),
       requestId,
+      checkFile: this.#incoming.checkFile,
       signal: () => exchange.signal(),
       allowSilence: () => void response.setTimeout(0),
       openBody: (options) => {

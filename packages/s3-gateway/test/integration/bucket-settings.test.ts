@@ -344,7 +344,11 @@ test("a cheaper storage class reads back, and encryption is refused if a DataNod
 
 test("a backup restores settings, but not public access if the bucket gets a different name", async () => {
   const bucket = await newBucket();
-  await fs.buckets.setSettings(bucket, { policy: policyOf(bucket, "s3:GetObject"), tags: { a: "b" } });
+  await fs.buckets.setSettings(bucket, {
+    policy: policyOf(bucket, "s3:GetObject"),
+    tags: { a: "b" },
+    website: { index: "index.html" },
+  });
   const { settings } = await fs.buckets.setSettings(bucket, { publicAccessBlock: publicAccessBlock(true) });
   const run = {
     ...{ place: directoryPlace(join(cluster.dataDir, "backup")), clock: systemClock(), random: systemRandom() },

@@ -83,6 +83,7 @@ const supported: Record<string, object> = {
   },
   PutBucketTagging: { Bucket: "configured", Tagging: { TagSet: [] } },
   PutBucketVersioning: { Bucket: "configured", VersioningConfiguration: { Status: "Enabled" } },
+  PutBucketWebsite: { Bucket: "configured", WebsiteConfiguration: { IndexDocument: { Suffix: "index.html" } } },
   PutObjectLockConfiguration: { Bucket: "configured", ObjectLockConfiguration: { ObjectLockEnabled: "Enabled" } },
   PutPublicAccessBlock: { Bucket: "configured", PublicAccessBlockConfiguration: {} },
   PutObject: { Body: "abc" },
@@ -134,6 +135,7 @@ const effects: Record<string, Effect> = {
     ...standardHeaders.map((name) => stores(name, "a/b")),
     ...standardHeaders.map((name): [string, Effect] => [`Response${name}`, answers("a/b", { [name]: "a/b" })]),
     stores("Expires", future, { ExpiresString: future.toUTCString() }),
+    stores("WebsiteRedirectLocation", "/elsewhere"),
     stores("Metadata", { owner: "ann" }),
     ...Object.values(ChecksumAlgorithm).flatMap((name): [string, Effect][] => [
       [`Checksum${name}`, fails("AAAAAQ==", "BadDigest")],

@@ -141,6 +141,14 @@ const oneMachine: Cases = {
     },
   ],
   domain: ["s3.test", () => expectStatus(200, { path: "/public", headers: { host: "uploads.s3.test" } })],
+  "website-port": [
+    () => String(port + 182),
+    async () => {
+      await cluster.buckets.setSettings("uploads", { website: { index: "public" } });
+      await untilSiteAnswers({ port: port + 182, headers: { host: "uploads.localhost" } });
+    },
+  ],
+  "website-domain": ["web.test", () => untilSiteAnswers({ headers: { host: "uploads.web.test" } })],
   "cors-origin": [
     "https://app.test",
     async () => {
@@ -405,6 +413,10 @@ async function request(options: Record<string, unknown>): Promise<IncomingMessag
 
 async function expectStatus(status: number, options: Record<string, unknown>): Promise<void> {
   expect((await request(options)).statusCode).toBe(status);
+}
+
+function untilSiteAnswers(options: Record<string, unknown>) {
+  return until("the site has its index", async () => (await request(options)).statusCode === 200);
 }
 
 async function certificateAt(servedPort: number): Promise<X509Certificate> {

@@ -12,6 +12,8 @@ export interface S3ServerOptions {
   readonly host: string;
   /** 0 takes any free port. */
   readonly port: number;
+  /** The flag that sets the port, for messages. Default: `--port`. */
+  readonly flag?: string;
   /** If set, the port also accepts TLS. */
   readonly tls?: TlsSource | undefined;
   readonly handle: (exchange: Exchange) => Promise<void>;
@@ -76,7 +78,7 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
   const tlsConnections = tls && sortConnections(server, tls, log);
   let connectionsRefused = 0;
   shareConnections(server, connectionsMax, () => (connectionsRefused += 1));
-  await listen(server, { host, port });
+  await listen(server, { host, port }, options.flag);
   server.on("error", (error) => log.warn("http.not-accepted", { error: QuorumError.from(error) }));
   const boundAddress = server.address();
   let closing: Promise<void> | undefined;
@@ -147,13 +149,17 @@ class OpenConnections {
   }
 }
 
-function listen(server: Server, where: { readonly host: string; readonly port: number }): Promise<void> {
+function listen(
+  server: Server,
+  where: { readonly host: string; readonly port: number },
+  flag = "--port",
+): Promise<void> {
   return new Promise((resolve, reject) => {
     const onError = (cause: NodeJS.ErrnoException): void => {
       const address = addressOf(where.host, where.port);
       const message =
         cause.code === "EADDRINUSE"
-          ? `port ${where.port} on ${where.host} is in use; choose another one with --port`
+          ? `port ${where.port} on ${where.host} is in use; choose another one with ${flag}`
           : `cannot listen on ${address}: ${cause.message}`;
       reject(new QuorumError({ code: cause.code === "EACCES" ? "invalid_argument" : "unavailable", message, cause }));
     };

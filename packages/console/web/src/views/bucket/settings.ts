@@ -17,6 +17,7 @@ import { changeDialog, type EditedBucket, type SettingRow, settingsDialog } from
 import { changeRedundancy, redundancySentence } from "./redundancy.js";
 import { requestSettingRows } from "./request-settings.js";
 import type { RuleSetting } from "./rule-panel.js";
+import { websiteRow } from "./website.js";
 
 const auditTexts = {
   off: "Nothing is recorded.",
@@ -34,6 +35,7 @@ const settingRows: Record<Exclude<keyof BucketDetails["settings"], "policy" | Ru
   },
   objectLock: { title: "Object Lock", text: lockText, change: changeLock, isPossible: canHaveVersions },
   quotaBytes: { title: "Quota", text: quotaText, change: changeQuota },
+  website: websiteRow,
   ...requestSettingRows,
 };
 

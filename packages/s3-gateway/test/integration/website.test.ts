@@ -1,0 +1,217 @@
+/** Websites, through a gateway in this process. */
+import { once } from "node:events";
+import { request } from "node:http";
+import { text } from "node:stream/consumers";
+import { S3Client } from "@aws-sdk/client-s3";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { AccessKeys, silentLog } from "@quorumfs/core";
+import { startCluster } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { send } from "../support/sdk-model.js";
+
+const host = "127.0.0.1";
+const IndexDocument = { Suffix: "index.html" };
+const configuration = {
+  IndexDocument,
+  ErrorDocument: { Key: "404.html" },
+  RoutingRules: [
+    { Condition: { KeyPrefixEquals: "old/" }, Redirect: { ReplaceKeyPrefixWith: "" } },
+    {
+      Condition: { KeyPrefixEquals: "shop" },
+      Redirect: { HostName: "shop.test", Protocol: "https", ReplaceKeyWith: "start", HttpRedirectCode: "307" },
+    },
+    {
+      Condition: { KeyPrefixEquals: "app/", HttpErrorCodeReturnedEquals: "404" },
+      Redirect: { ReplaceKeyPrefixWith: "#!/" },
+    },
+  ],
+};
+const clients = {};
+let cluster, fs, gateway, s3Port, websitePort;
+
+const s3 = (operation, input = {}, by = "admin") => send(clients[by], operation, { Bucket: "site", ...input });
+const configure = (WebsiteConfiguration, Bucket = "site") => s3("PutBucketWebsite", { Bucket, WebsiteConfiguration });
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 1 });
+  fs = await cluster.client();
+  s3Port = await freePorts({ host, count: 2, random: systemRandom() });
+  websitePort = s3Port + 1;
+  for (const [name, rule] of Object.entries({ admin: "all:*", writer: "read,write:*" })) {
+    const { accessKey: accessKeyId, secretKey: secretAccessKey } = await fs.keys.create(name, { allow: [rule] });
+    clients[name] = new S3Client({
+      endpoint: `http://${host}:${s3Port}`,
+      region: "us-east-1",
+      forcePathStyle: true,
+      credentials: { accessKeyId, secretAccessKey },
+    });
+  }
+  const credentials = new AccessKeys();
+  for await (const keys of fs.keys.watch()) {
+    credentials.install(keys);
+    break;
+  }
+  // With so few transfers, one that is never ended makes the later tests fail.
+  const config = s3GatewayConfig({
+    port: s3Port,
+    websitePort,
+    websiteDomains: ["web.test"],
+    domains: ["api.web.test"],
+    transfersMax: 2,
+  });
+  const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
+  gateway = await startS3Gateway({ config, fs, credentials, tlsNames: ["console.example"], ...ports });
+  await s3("CreateBucket");
+  const statement = (Effect, path) => ({
+    Effect,
+    Principal: "*",
+    Action: "s3:GetObject",
+    Resource: `arn:aws:s3:::site/${path}`,
+  });
+  await s3("PutBucketPolicy", {
+    Policy: JSON.stringify({ Statement: [statement("Allow", "*"), statement("Deny", "private/*")] }),
+  });
+  await configure(configuration);
+  for (const path of ["index.html", "404.html", "a ü/index.html", "app/main.js", "private/index.html"])
+    await fs.put(`site/${path}`, path);
+});
+
+afterAll(async () => {
+  for (const client of Object.values(clients)) client.destroy();
+  await gateway?.close();
+  await cluster.close();
+});
+
+async function visit(path, { site = "site.localhost", headers = {}, ...options } = {}) {
+  const sent = request({
+    host,
+    port: websitePort,
+    path,
+    agent: false,
+    headers: { host: site, ...headers },
+    ...options,
+  });
+  const [response] = await once(sent.end(), "response");
+  const body = await text(response);
+  return {
+    ...response.headers,
+    body,
+    outcome:
+      `${response.statusCode} ${response.headers.location ?? /Code(?:: |>)(\w+)/.exec(body)?.[1] ?? body}`.trim(),
+  };
+}
+
+const outcomeOf = async (path, options = {}) => (await visit(path, options)).outcome;
+
+test.each([
+  ["/", "200 index.html"],
+  ["/?acl&versionId=1&X-Amz-Signature=x&sale=50%", "200 index.html"],
+  ["/a%20%C3%BC/", "200 a ü/index.html"],
+  ["/a%20%C3%BC?x=1", "302 /a%20%C3%BC/?x=1"],
+  ["/missing", "404 404.html"],
+  ["/minio/health/live", "404 404.html"],
+  ["/private/", "403 404.html"],
+  ["/private", "404 404.html"],
+  ["/old/a%3Fb%0D?x=1", "301 /a%3Fb%0D?x=1"],
+  ["/old//other.test", "301 /%2Fother.test"],
+  ["/old/\\other.test", "301 /%5Cother.test"],
+  ["/shop/cart", "307 https://shop.test/start"],
+  ["/app/main.js", "200 app/main.js"],
+  ["/app/users/7", "301 /#!/users/7"],
+  ["/%ff", "400 InvalidURI"],
+])("GET %s is answered with %s", async (path, expected) => expect(await outcomeOf(path)).toBe(expected));
+
+test("ranges and conditions apply to a page, and not to the error document", async () => {
+  const { etag, "content-type": type } = await visit("/");
+  expect(type).toBe("text/html");
+  expect(await outcomeOf("/", { headers: { range: "bytes=0-4" } })).toBe("206 index");
+  expect(await outcomeOf("/", { headers: { range: "bytes=99-" } })).toBe("416 InvalidRange");
+  expect(await outcomeOf("/", { headers: { "if-none-match": etag } })).toBe("304");
+  expect(await outcomeOf("/missing", { headers: { range: "bytes=0-1", "if-none-match": "*" } })).toBe("404 404.html");
+  expect(await visit("/", { method: "HEAD" })).toMatchObject({ outcome: "200", "content-length": "10" });
+});
+
+test("a site ignores credentials, takes no writes, and has its bucket's CORS rules", async () => {
+  expect(await outcomeOf("/", { headers: { authorization: "Basic YTpi" } })).toBe("200 index.html");
+  expect(await outcomeOf("/index.html", { method: "DELETE" })).toBe("405 MethodNotAllowed");
+  await s3("PutBucketCors", {
+    CORSConfiguration: { CORSRules: [{ AllowedOrigins: ["https://a.test"], AllowedMethods: ["GET"] }] },
+  });
+  const preflight = (origin) =>
+    outcomeOf("/", { method: "OPTIONS", headers: { origin, "access-control-request-method": "GET" } });
+  expect([await preflight("https://a.test"), await preflight("https://b.test")]).toEqual(["200", "403 AccessDenied"]);
+});
+
+test("an object's redirect is followed only by the site, only if it is public, and is not copied", async () => {
+  const redirect = { Body: "", WebsiteRedirectLocation: "/new" };
+  for (const Key of ["moved", "private/moved"]) await s3("PutObject", { Key, ...redirect });
+  expect(await outcomeOf("/moved", { headers: { range: "bytes=5-", "if-none-match": "*" } })).toBe("301 /new");
+  expect(await outcomeOf("/private/moved")).toBe("403 404.html");
+  expect(await s3("HeadObject", { Key: "moved" })).toMatchObject({ WebsiteRedirectLocation: "/new" });
+  await s3("CopyObject", { Key: "copy", CopySource: "site/moved" });
+  expect(await outcomeOf("/copy")).toBe("200");
+  await s3("CopyObject", { Key: "copy", CopySource: "site/copy", WebsiteRedirectLocation: "https://a.test/" });
+  expect(await outcomeOf("/copy")).toBe("301 https://a.test/");
+  await expect(s3("PutObject", { Key: "bad", ...redirect, WebsiteRedirectLocation: "new" })).rejects.toMatchObject({
+    name: "InvalidRedirectLocation",
+  });
+});
+
+test("on the S3 port, only the websites' domain has sites", async () => {
+  expect(await outcomeOf("/", { port: s3Port, site: "Site.web.test:80" })).toBe("200 index.html");
+  for (const site of ["site.localhost", "api.web.test", "site.api.web.test"]) {
+    expect((await visit("/", { port: s3Port, site }))["content-type"]).toBe("application/xml");
+  }
+});
+
+test("a bucket is served under its own name, unless the console may have that name", async () => {
+  for (const Bucket of ["www.example", "console.example", "machine"]) {
+    await s3("CreateBucket", { Bucket });
+    await configure({ RedirectAllRequestsTo: { HostName: "a.test" } }, Bucket);
+    const expected = Bucket === "www.example" ? "301 http://a.test/b?c" : "404 NoSuchWebsiteConfiguration";
+    expect(await outcomeOf("/b?c", { site: `${Bucket}:8080` })).toBe(expected);
+  }
+  expect(await s3("GetBucketWebsite", { Bucket: "machine" })).toMatchObject({
+    RedirectAllRequestsTo: { HostName: "a.test" },
+  });
+});
+
+test.each([
+  {},
+  { IndexDocument: { Suffix: "a/b" } },
+  { IndexDocument, RedirectAllRequestsTo: { HostName: "a.test" } },
+  { RedirectAllRequestsTo: { HostName: "a.test/path" } },
+  ...[
+    {},
+    { Protocol: "ftp" },
+    { HostName: "a", HttpRedirectCode: "200" },
+    { ReplaceKeyWith: "a", ReplaceKeyPrefixWith: "b" },
+  ].map((Redirect) => ({ IndexDocument, RoutingRules: [{ Redirect }] })),
+])("the configuration %j is refused", (invalid) =>
+  expect(configure(invalid)).rejects.toMatchObject({ name: "InvalidArgument" }),
+);
+
+test("a gateway refuses to use one domain, or one port number, for both S3 and websites", () => {
+  expect(() => s3GatewayConfig({ websiteDomains: ["localhost"] })).toThrow("web.localhost");
+  expect(() => s3GatewayConfig({ port: 9000, websitePort: 9000 })).toThrow("--website-domain");
+});
+
+test("the configuration is returned as it was set, and a mere writer can neither read nor change it", async () => {
+  expect(await s3("GetBucketWebsite")).toEqual({ ...configuration, $metadata: expect.anything() });
+  for (const verb of ["Get", "Put", "Delete"]) {
+    await expect(s3(`${verb}BucketWebsite`, { WebsiteConfiguration: configuration }, "writer")).rejects.toMatchObject({
+      name: "AccessDenied",
+    });
+  }
+});
+
+test("a private error document is not shown, nor a private bucket, nor a deleted site", async () => {
+  await configure({ IndexDocument, ErrorDocument: { Key: "private/index.html" } });
+  expect(await outcomeOf("/missing")).toBe("404 NoSuchKey");
+  await s3("DeleteBucketPolicy");
+  expect(await outcomeOf("/")).toBe("403 AccessDenied");
+  await s3("DeleteBucketWebsite");
+  expect(await outcomeOf("/")).toBe("404 NoSuchWebsiteConfiguration");
+});
