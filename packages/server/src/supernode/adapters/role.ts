@@ -9,7 +9,7 @@ import { hasParent, keepBallast, processFacts, releaseBallastIfFull, type Binary
 import { grpcNetwork } from "@quorumfs/rpc";
 import { ClusterSecret } from "@quorumfs/security";
 import { startSuperNode } from "@quorumfs/supernode";
-import { binaryConfigOf, flags } from "@quorumfs/supernode/config";
+import { type BinaryConfig, binaryConfigOf, flags } from "@quorumfs/supernode/config";
 import {
   ControlStore,
   demandedTls,
@@ -26,7 +26,9 @@ import { consoleSettingsOf } from "../console-settings.js";
 
 const version = installedVersion();
 const settings = { ...flags, ...consoleFlags };
-const configOf = (values: FlagValues<typeof settings>) => ({
+const configOf = (
+  values: FlagValues<typeof settings>,
+): BinaryConfig & { readonly console: ReturnType<typeof consoleSettingsOf> } => ({
   ...binaryConfigOf(values),
   console: consoleSettingsOf(values),
 });
