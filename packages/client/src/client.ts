@@ -288,6 +288,7 @@ export class Client implements QuorumFs {
       amend: (version) =>
         this.#versions.setAttributes(name, attributes, {
           ...version,
+          rewrap: options.rewrap,
           timeoutMs,
           ...(options.signal && { signal: options.signal }),
         }),
@@ -297,7 +298,7 @@ export class Client implements QuorumFs {
   async copy(from: string, to: string, options: CopyOptions = {}): Promise<PutResult> {
     const { timeoutMs, signal, fromVersionId: versionId } = options;
     const source = await this.#calls
-      .get(from, { timeoutMs: checkTimeout(timeoutMs), versionId, ...(signal && { signal }) })
+      .get(from, { timeoutMs: checkTimeout(timeoutMs), versionId, ciphertext: true, ...(signal && { signal }) })
       .catch((thrown: unknown) => Promise.reject(errorOfRepeatedPut(to, QuorumError.from(thrown), options)));
     const checkedOptions = this.#checkPut(to, { attributes: source.file.attributes, ...options });
     const copying = this.#transfers.copy(source, to, checkedOptions);

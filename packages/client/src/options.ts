@@ -2,7 +2,7 @@ import type { BucketVersioning, EventSeverity, ObjectLockSettings, QuorumError }
 import type { AuditSetting } from "./model/audit.js";
 import type { BucketStoreChange } from "./model/bucket-store.js";
 import type { WallDate } from "./adapters/wall-date.js";
-import type { ByteSource, FileContent, FileLock, FileRetention } from "./model/file.js";
+import type { ByteSource, FileContent, FileInfo, FileLock, FileRetention } from "./model/file.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
 
 /** What every operation takes. */
@@ -69,6 +69,19 @@ export interface GetOptions extends ReadOptions, ProgressOptions {
   readonly offset?: number;
   /** Maximum bytes to read; fewer if the file ends first. Default: to the end. */
   readonly length?: number;
+  /**
+   * The 32 bytes with which an S3 client has encrypted the file (SSE-C). They never leave this process. `offset` and
+   * `length` then count plaintext, while `file` still describes the stored bytes. Without its key, an encrypted file
+   * fails with `permission_denied`. Other files are read as usual.
+   */
+  readonly customerKey?: Uint8Array | undefined;
+  /** In place of `customerKey`: called for an encrypted file, to unwrap the key in its attribute `s3:envelope`. */
+  readonly dataKey?: ((file: FileInfo) => Promise<Uint8Array>) | undefined;
+  /**
+   * Reads an encrypted file as it is stored, without a key, as a backup does. Keep its attributes with the bytes, and
+   * put both back with the same option. Default: false.
+   */
+  readonly ciphertext?: boolean | undefined;
 }
 
 /** What must hold for a mutation to take effect; at most one of these. */
@@ -126,6 +139,8 @@ export interface VersionOrigin {
 }
 
 export interface PutOptions extends MutationOptions, ProgressOptions {
+  /** The content and attributes were read with this option; see {@link GetOptions}. Default: false. */
+  readonly ciphertext?: boolean | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
   readonly origin?: VersionOrigin | undefined;
   /** Requires that the file does not exist. */
@@ -174,6 +189,8 @@ export interface UploadPartOptions extends UploadOptions {
   readonly content: FileContent | ByteSource;
   /** The content's length in bytes, for streams. If the actual length differs, the part fails. */
   readonly size?: number;
+  /** The content is encrypted, and may be 4 MiB larger. */
+  readonly ciphertext?: boolean | undefined;
 }
 
 export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
@@ -181,6 +198,8 @@ export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   readonly parts: readonly UploadedPart[];
   /** Requires that the file does not exist. */
   readonly ifAbsent?: boolean;
+  /** See {@link PutOptions}. */
+  readonly ciphertext?: boolean | undefined;
   /** See {@link PutOptions}. */
   readonly attributes?: WantedAttributes;
   /** See {@link PutOptions}. */
@@ -205,7 +224,7 @@ export interface RenewUploadOptions extends UploadOptions {
 }
 
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
-export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure"> {
+export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
 }
@@ -221,6 +240,12 @@ export interface SetAttributesOptions extends OperationOptions, ConditionOptions
    * lifecycle rules, and no notification is sent. This holds once all DataNodes run 0.3.0 or later. Default: false.
    */
   readonly inPlace?: boolean;
+  /**
+   * Replaces `s3:envelope` of an encrypted file, which is otherwise kept whatever the new attributes are. It must wrap
+   * the same data key, or the content is lost, and come with the file's `s3:sealed`. To change a version in place, this
+   * needs the `purge` right. Default: false.
+   */
+  readonly rewrap?: boolean | undefined;
 }
 
 /** Needs `versionId` or `asOf`. Conditions apply to the current version. */

@@ -29,6 +29,10 @@ export const featureLevels = {
   policies: 6,
   /** Versions that keep the time and the id that they had elsewhere. */
   origins: 6,
+
+  // 0.4.0
+  /** Withholds an object that has a data key from callers that would take its ciphertext for content. */
+  envelopes: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

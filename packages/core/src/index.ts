@@ -57,6 +57,7 @@ export * from "./coding/schemes-in-use.js";
 export * from "./content/chunk-partition.js";
 export { isContentHash, partsEtagPrefixBytes } from "./content/content-hash.js";
 export { checksumOfBlocks, combineCrc32c } from "./content/crc-combine.js";
+export * from "./content/envelope.js";
 export * from "./content/manifest.js";
 export * from "./content/retention.js";
 export * from "./content/s3-facts.js";

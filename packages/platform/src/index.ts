@@ -38,6 +38,24 @@ export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/
 export { volumeSpace, type VolumeSpace, watchRoomForLogs } from "./adapters/volume-space.js";
 export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
+export { objectKeyBytes } from "./encryption/aead.js";
+export {
+  keyedEtagOf,
+  openChecksums,
+  openSealedAttribute,
+  partsKeyOf,
+  sealChecksums,
+  sealedAttributeOf,
+  unwrapForCustomer,
+  wrapForCustomer,
+} from "./encryption/data-key.js";
+export {
+  alteredError,
+  ciphertextSizeOf,
+  type EncryptedPart,
+  PartEncryption,
+  RangeDecryption,
+} from "./encryption/segments.js";
 export { encodeShards } from "./erasure/encode.js";
 export { computeShards } from "./erasure/reed-solomon.js";
 export { type ChecksumAlgorithm, checksumAlgorithms, parseChecksumAlgorithm } from "./s3/checksum-algorithm.js";

@@ -46,6 +46,7 @@ import { clusterRoutes } from "./cluster-service.js";
 import { ClusterState } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
 import { ControlStore } from "./cluster/control-store.js";
+import { envelopeGate } from "./cluster/envelope-gate.js";
 import { policiesFormat } from "./cluster/identity.js";
 import { jobRateRoute } from "./cluster/job-rate.js";
 import { RequestLog } from "./cluster/request-log.js";
@@ -159,7 +160,15 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     clock,
     log,
   });
-  const heartbeats = new Heartbeats({ state, history, events, clock, log, times: config });
+  const heartbeats = new Heartbeats({
+    state,
+    history,
+    events,
+    clock,
+    log,
+    times: config,
+    onEnvelopes: () => onEnvelopes(),
+  });
   const commitRecords = new CommitRecords({ state, changes, clock, log });
   const layoutChanges = new LayoutChanges({ state, changes, initialNodes, notice, instruments, clock, log });
   const { deadAfterMs } = config;
@@ -237,6 +246,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   });
   // What is needed to refuse a new feature until every process of the cluster runs a release that supports it.
   const upgradeGate = { state, roster, gateways, network, hasTls };
+  const onEnvelopes = envelopeGate({ ...upgradeGate, changes, clock, log });
   const buckets = new Buckets({ ...upgradeGate, auditModes, changes, requests, initialNodes, notice, clock, log });
   const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
   const usage = new BucketUsage({ ...quotas, disk });

@@ -13,6 +13,7 @@ import { forEachFile } from "../transfer/for-each-file.js";
 import { linksOption } from "../transfer/local-file.js";
 import { pipedInput } from "../transfer/piped-input.js";
 import { splitRemote } from "../transfer/remote-files.js";
+import { uploadSalvaged } from "../transfer/salvaged-file.js";
 import type { FileMeter } from "../transfer/transfer-meter.js";
 import { isOneFile, type UploadItem, uploadsOf } from "../transfer/upload-plan.js";
 import { checkpointBytesMin, isResumable, upload } from "../transfer/upload.js";
@@ -40,6 +41,7 @@ export const put = command({
       default: false,
       describe: "Continue an interrupted upload of the same files; data sent in the last 24 hours is not sent again",
     },
+    salvaged: { type: "boolean", default: false, describe: "Put back files that salvage has written to _encrypted" },
     "allow-empty": {
       type: "boolean",
       default: false,
@@ -82,10 +84,15 @@ export const put = command({
     requireOneFile({ conditions, isMany: !isSingle });
     const options = { ...conditions, ifAbsent: values["if-absent"], attributes: attributesOf(values.attribute ?? []) };
     if (append) checkAppendFlags({ isSingle, resume, ...options });
+    if (values.salvaged && (append || resume || values.preserve || values.attribute || sources.includes("-")))
+      throw invalidArgument(
+        "--salvaged takes files, and cannot be used with --append, --resume, --preserve or --attribute",
+      );
     const send = async (path: string | undefined, name: string, meter: FileMeter): Promise<UploadResult> => {
       if (append) return appendTo(context, { path, name, meter });
       if (path === undefined)
         return fromStandardInput(context, { name, meter, options, canBeEmpty: values["allow-empty"] });
+      if (values.salvaged) return uploadSalvaged(context, { path, name, meter, options });
       const { result, resumedBytes, isOutdated } = await upload(context, {
         path,
         name,

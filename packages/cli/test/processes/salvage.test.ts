@@ -6,11 +6,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
+import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 import { startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
 import { hashesIn, hashOf, salvaged, stateOf } from "../../../local-cluster/test/support/salvaged.js";
 
 jest.setTimeout(120_000);
@@ -102,6 +104,30 @@ test("all files arrive with their times, odd names stay inside the output, and t
   expect(statSync(join(output, "files/big")).mtimeMs).toBeCloseTo(modifiedAtMs, -1);
   expect(statSync(join(output, "files/a/b")).mtimeMs).toBe(1_000_000_000_500);
   expect(stateOf(source)).toBe(before);
+});
+
+test("an encrypted object is kept apart with its envelope, and put --salvaged brings it back", async () => {
+  const [dataDir, output] = [join(root, "encrypted"), newOutput()];
+  const attributes = { "s3:envelope": '{"kind":"customer","wrapped":"a"}', "s3:sealed": "{}", note: "two\nlines" };
+  await using cluster = await startCluster({ nodes: 1, dataDir });
+  await (await cluster.client()).put("files/dir/secret", big, { attributes, ciphertext: true });
+  await cluster.close();
+  const { code, findings, written } = await salvaged([dataDir], output);
+  expect([code, Object.keys(written)]).toEqual([0, ["_encrypted/files/dir/secret"]]);
+  expect(findings).toMatchObject([{ kind: "note", reason: expect.stringContaining("--salvaged") }]);
+
+  await using fresh = await startCluster({ nodes: 1 });
+  const run = async (...args: string[]) => {
+    await using program = new Program(binary("client"), [...args, "--endpoint", fresh.endpoints.join()]);
+    return { ...(await program.ended), stdout: program.stdout, stderr: program.stderr };
+  };
+  expect(await run("put", "-r", "--salvaged", join(output, "_encrypted/files/dir"), "files/back")).toMatchObject({
+    code: 0,
+  });
+  expect(await run("mv", "files/back/secret", "files/moved")).toMatchObject({ code: 0 });
+  expect(await run("cat", "files/moved")).toMatchObject({ stdout: "", stderr: expect.stringContaining("SSE-C") });
+  const { file } = await (await fresh.client()).stat("files/moved");
+  expect(file).toMatchObject({ etag: hashOf(big), attributes });
 });
 
 // It needs the right to mount, in a namespace of its own.

@@ -60,6 +60,7 @@ export class ClusterView {
   /** Those of the users' buckets, each once; computed at their first use. */
   #quorums: readonly QuorumSettings[] | undefined;
   readonly acceptsOrigins: boolean;
+  readonly acceptsEnvelopes: boolean;
   /** Sorted by name. */
   readonly buckets: readonly BucketInfo[];
 
@@ -78,6 +79,7 @@ export class ClusterView {
     const members = cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
     this.#fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
     this.acceptsOrigins = this.#fileRules >= featureLevels.origins;
+    this.acceptsEnvelopes = this.#fileRules >= featureLevels.envelopes;
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);
   }
 

@@ -1,11 +1,21 @@
 /** The file calls that take a single operation: validates their names and options, and converts their results. */
-import { noop, checkManifest, type Manifest, parseFileName, parseVersionId, QuorumError } from "@quorumfs/core";
+import {
+  checkManifest,
+  envelopesUnknownError,
+  type Manifest,
+  noop,
+  parseFileName,
+  parseVersionId,
+  QuorumError,
+  s3EnvelopeAttribute,
+} from "@quorumfs/core";
 import {
   type ChangeVersionRequest,
   Consistency,
   type ListVersionsRequest,
   type ListVersionsResponse,
   type Mutation,
+  type ReadVersionRequest,
   type VersionLock,
 } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
@@ -25,7 +35,7 @@ import { checkTimeout } from "../operation/call-options.js";
 import type { Answer, OperationSpec, Request } from "../operation/operation-spec.js";
 import { Operation } from "../operation/operation.js";
 import type { OperationDeps } from "../operation/operation-deps.js";
-import type { ReadOptions } from "../options.js";
+import type { GetOptions, ReadOptions } from "../options.js";
 import type { FirstLooks } from "../retry/first-looks.js";
 import type { SeenVersions } from "../retry/seen-versions.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
@@ -57,7 +67,8 @@ export interface PutCall {
 }
 
 /** The options of a read, and its tracer. */
-export type ReadCall = ReadOptions & { readonly tracer?: OperationTracer | undefined };
+export type ReadCall = ReadOptions &
+  Pick<GetOptions, "ciphertext" | "customerKey" | "dataKey"> & { readonly tracer?: OperationTracer | undefined };
 
 /** A version of a file, with its inline bytes or its manifest. */
 export type FoundFile = VoteInfo & { readonly file: FileInfo } & (
@@ -90,6 +101,9 @@ export class FileCalls {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
     if (mutation.origin) this.#checkOriginsAreKnown();
+    const ciphertext = attributes.has(s3EnvelopeAttribute) || undefined;
+    // A DataNode of an earlier release would store it, and hand it out as content.
+    if (ciphertext && !this.#options.view().acceptsEnvelopes) throw envelopesUnknownError();
     // The request's `size` is only set with a manifest.
     const { content, etag, manifest, size } =
       body.kind === "inline"
@@ -100,7 +114,20 @@ export class FileCalls {
       name,
       request: {
         $case: "put",
-        value: { bucket, path, attributes, mutation, content, etag, manifest, size, lock, keepModifiedAt, receipts },
+        value: {
+          bucket,
+          path,
+          attributes,
+          mutation,
+          content,
+          etag,
+          manifest,
+          size,
+          lock,
+          keepModifiedAt,
+          receipts,
+          ciphertext,
+        },
       },
       replicas,
       requestId: toHex(mutation.requestId),
@@ -125,11 +152,15 @@ export class FileCalls {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
     const consistency = fromConsistency(options.consistency);
-    const readVersionRequest = versionRequest({ bucket, path, withContent: true }, options);
+    const acceptCiphertext = options.ciphertext || options.customerKey || options.dataKey ? true : undefined;
+    const readVersionRequest = versionRequest({ bucket, path, withContent: true, acceptCiphertext }, options);
     return this.#run<FoundFile>({
       verb: "get",
       name,
-      request: readVersionRequest ?? { $case: "get", value: { bucket, path, consistency, acceptManifest: true } },
+      request: readVersionRequest ?? {
+        $case: "get",
+        value: { bucket, path, consistency, acceptManifest: true, acceptCiphertext },
+      },
       replicas,
       timeoutMs: checkTimeout(options.timeoutMs),
       signal: options.signal,
@@ -287,10 +318,7 @@ export class FileCalls {
 }
 
 /** @returns undefined if the caller wants the current version */
-function versionRequest(
-  file: { readonly bucket: string; readonly path: string; readonly withContent: boolean },
-  { versionId }: ReadOptions,
-): Request | undefined {
+function versionRequest(file: Omit<ReadVersionRequest, "versionId">, { versionId }: ReadOptions): Request | undefined {
   if (versionId === undefined) return undefined;
   parseVersionId(versionId);
   return { $case: "readVersion", value: { ...file, versionId } };

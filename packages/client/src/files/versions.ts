@@ -99,7 +99,11 @@ export class Versions {
     attributes: Readonly<Record<string, string>>,
     options: SetAttributesOptions,
   ): Promise<PutResult> {
-    return await this.#amend(name, { attributes: { attributes: attributesOf(attributes) } }, options);
+    return await this.#amend(
+      name,
+      { attributes: { attributes: attributesOf(attributes) }, rewrap: options.rewrap },
+      options,
+    );
   }
 
   async lock(name: string, options: LockOptions): Promise<PutResult> {

@@ -77,7 +77,9 @@ export class Transfers {
   }
 
   copy(source: FoundFile, name: string, options: CheckedPutOptions): Promise<PutResult> {
-    return this.#runPut(name, options, (lifetime) => copyFile(this.#context, source, name, { options, lifetime }));
+    return this.#runPut(name, options, (lifetime) =>
+      copyFile(this.#context, source, name, { options: { ...options, copyOf: source.file }, lifetime }),
+    );
   }
 
   #runPut(
@@ -118,7 +120,7 @@ export class Transfers {
   async chunks(name: string, call: GetCall): Promise<FileChunks> {
     const { calls, lifetimes, view } = this.#context;
     const timeoutMs = checkTimeout(call.timeoutMs);
-    const found = await calls.get(name, call);
+    const found = await calls.get(name, { ...call, ciphertext: true });
     if (found.kind === "inline") return toFileChunks(found.file, [], view());
     const { extents } = await lifetimes.run(`chunks ${name}`, call.signal, (lifetime) =>
       locateChunks(this.#context, found, { timeoutMs, lifetime }),

@@ -258,7 +258,9 @@ class Copier {
     const { run, cluster } = this.#deps;
     const release = await this.#memory.acquire(Math.min(listed.size, packBytesMax));
     try {
-      const source = await unlessMissing(cluster.read(listed.name, { ...run.call, versionId: listed.versionId }));
+      const source = await unlessMissing(
+        cluster.read(listed.name, { ...run.call, versionId: listed.versionId, ciphertext: true }),
+      );
       if (!source) return undefined;
       const { file, content } = source;
       const newContent = await (content

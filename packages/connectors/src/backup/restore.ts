@@ -436,7 +436,7 @@ class BucketRestorer {
         else await cluster.delete(name, { ...callOptions, evenIfAbsent: true });
         file.version = undefined;
       } else {
-        const details = { ...(lock && { lock }), size: entry.size, attributes: attributesOf(entry) };
+        const details = { ...(lock && { lock }), size: entry.size, attributes: attributesOf(entry), ciphertext: true };
         file.version = (await cluster.put(name, content, { ...callOptions, ...details })).file.version;
       }
       this.#countRestored(entry, "restored");

@@ -46,7 +46,8 @@ export class ClusterBucket {
     return (await unlessMissing(this.client.stat(this.nameOf(path), this.call)))?.file;
   }
 
+  /** An encrypted file is read as it is stored. */
   read(path: string): Promise<ReadResult> {
-    return this.client.read(this.nameOf(path), this.call);
+    return this.client.read(this.nameOf(path), { ...this.call, ciphertext: true });
   }
 }

@@ -26,6 +26,7 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
         // `resume` would imply `mayHaveRun`, but the id is kept only until the commit begins (see below).
         ...(task.upload && { requestId: task.upload.id, resume, mayHaveRun: false }),
         size: file.size,
+        ciphertext: true,
         attributes({ etag }) {
           // The commit that follows uses up the request id, so the upload cannot be resumed after this point.
           task.upload = undefined;

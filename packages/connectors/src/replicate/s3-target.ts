@@ -1,4 +1,4 @@
-import { invalidArgument, QuorumError, type Random, Semaphore } from "@quorumfs/core";
+import { hasEnvelope, invalidArgument, QuorumError, type Random, Semaphore } from "@quorumfs/core";
 import { dateOf } from "../backup/adapters/host.js";
 import type { Reporter } from "../reporter.js";
 import type { S3Client } from "../s3/s3-client.js";
@@ -61,6 +61,11 @@ export function s3Target(
     },
     async put(task, source, replacing) {
       const { file } = source;
+      if (hasEnvelope(file)) {
+        throw invalidArgument(
+          "the file is encrypted with a key of its own, and an S3 store would serve its ciphertext as content; replicate to a cluster, or use quorumfs backup",
+        );
+      }
       const key = prefix + task.path;
       // If the target is a gateway to the source bucket, each copy would be copied again under a longer name, forever.
       if (

@@ -1,7 +1,7 @@
 /** Files and folders as one ZIP file, streamed. Nothing is compressed, since that would cost the SuperNode CPU time. */
 import { Readable } from "node:stream";
 import type { FileInfo, QuorumFs } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { hasEnvelope, keyNeededError, QuorumError, s3EnvelopeAttribute } from "@quorumfs/core";
 import type { ArchiveRequest } from "../api/index.js";
 
 /** ZIP counts entries in 16 bits, and the library only switches to ZIP64 for size. */
@@ -19,7 +19,10 @@ const readAhead = { files: 16, bytesMax: 128 * 1024 };
  */
 export async function checkArchive(client: QuorumFs, request: ArchiveRequest, signal: AbortSignal): Promise<void> {
   let lastFile: FileInfo | undefined;
-  for await (const file of selectedFiles(client, request, signal)) lastFile = file;
+  for await (const file of selectedFiles(client, request, signal)) {
+    if (hasEnvelope(file)) throw keyNeededError(file.name, file.attributes[s3EnvelopeAttribute]);
+    lastFile = file;
+  }
   if (!lastFile) throw new QuorumError({ code: "not_found", message: "the selected files no longer exist" });
   // Listing does not need the right to read, so try that right on one file.
   await client.stat(lastFile.name, { signal });

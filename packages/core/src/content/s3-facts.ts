@@ -33,7 +33,7 @@ export function s3FactsOf(file: { readonly etag: string; readonly attributes: Re
   readonly etag: string;
   readonly [field: string]: unknown;
 } {
-  const stored = fieldsOf(file.attributes[s3FactsAttribute]);
+  const stored = jsonFieldsOf(file.attributes[s3FactsAttribute]);
   // `of` holds the last digits of the hash of the content that the attribute was written for.
   const { of, etag } = stored;
   if (of === file.etag.slice(-s3FactsBoundDigits) && isS3Token(etag)) return stored as { readonly etag: string };
@@ -46,7 +46,8 @@ export function isS3Token(value: unknown): value is string {
   return typeof value === "string" && /^[\w+/=-]+$/.test(value);
 }
 
-function fieldsOf(text: string | undefined): Readonly<Record<string, unknown>> {
+/** @returns no fields unless the text is a JSON object */
+export function jsonFieldsOf(text: string | undefined): Readonly<Record<string, unknown>> {
   try {
     const parsed: unknown = text && JSON.parse(text);
     return typeof parsed === "object" && parsed !== null ? (parsed as Record<string, unknown>) : {};

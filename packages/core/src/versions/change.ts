@@ -3,6 +3,7 @@
  * register that holds its current version, and whether that version has to be copied to its entry first.
  */
 import { assert, AssertionError } from "../assert.js";
+import { keepingEnvelope } from "../content/envelope.js";
 import type { Ballot } from "../register/ballot.js";
 import type { Update } from "../register/update.js";
 import { inlineBytesMax, tombstoneAt, type Value } from "../register/value.js";
@@ -49,6 +50,8 @@ export interface Amendment {
   readonly kind: "amend";
   readonly version: VersionName;
   readonly attributes?: ReadonlyMap<string, string> | undefined;
+  /** See {@link keepingEnvelope}. */
+  readonly rewrap?: boolean | undefined;
   readonly retention?: Retention | "none" | undefined;
   readonly legalHold?: boolean | undefined;
   readonly bypass: boolean;
@@ -237,7 +240,9 @@ function amend(history: History, target: Value, change: Amendment): ChangePlan {
   const { id, lock: oldLock = {} } = blockOf(target);
   const retention = change.retention === "none" ? undefined : (change.retention ?? oldLock.retention);
   const isUnderRetention = isRetained(oldLock.retention, { certainMs, bypass: change.bypass });
-  const changesMetadata = change.attributes && !changesOnlyTagsAndAcl(target, change.attributes);
+  const wanted =
+    change.attributes && keepingEnvelope(change.attributes, { stored: target.attributes, rewrap: change.rewrap });
+  const changesMetadata = wanted && !changesOnlyTagsAndAcl(target, wanted);
   if (changesMetadata && (isUnderRetention || oldLock.legalHold)) {
     return refusalPlan(history, { kind: "locked", lock: oldLock });
   }
@@ -247,7 +252,7 @@ function amend(history: History, target: Value, change: Amendment): ChangePlan {
   assert(head !== undefined, "a file with a version has a head");
   const legalHold = (change.legalHold ?? oldLock.legalHold) || undefined;
   const lock = retention || legalHold ? { retention, legalHold } : undefined;
-  const attributes = change.attributes ?? withoutBlock(target.attributes);
+  const attributes = wanted ?? withoutBlock(target.attributes);
   const block = blockOf(head);
   const before: VersionBlock = lock && id === block.nullId ? { ...block, wasNullLocked: true } : block;
   const update = updateOf(head, (ballot) => {

@@ -12,7 +12,7 @@ export const heartbeatMs = 500;
 export interface HeartbeatsOptions {
   readonly superNode: Pick<SuperNode, "heartbeat">;
   readonly self: LocalNode;
-  readonly store: Pick<ClusterStore, "view">;
+  readonly store: Pick<ClusterStore, "view" | "hasEnvelopes">;
   readonly disk: Pick<Disk, "commits">;
   readonly clock: Clock;
   readonly load: () => Load;
@@ -91,6 +91,7 @@ export class Heartbeats {
             needsNoReply: isAnswered && events.undelivered === 0,
             restMs: pace && restTickMs,
             fault,
+            hasEnvelopes: store.hasEnvelopes,
             unreached: ranges.length > 0 ? { ranges } : undefined,
           });
         }

@@ -13,9 +13,11 @@ import {
   isInternalBucket,
   isTwinBucketId,
   QuorumError,
+  s3EnvelopeAttribute,
   type Value,
   versionIdText,
   visibleEntry,
+  withoutBlock,
 } from "@quorumfs/core";
 import { decodeManifest } from "@quorumfs/rpc";
 import { type FileOwner, ownerOfRecord, uploadKeyBytes } from "../store/chunks/chunk-key.js";
@@ -37,7 +39,7 @@ export interface Destination {
   /** `bucket/path`. */
   readonly name: string;
   readonly versionId?: string | undefined;
-  readonly folder?: "_damaged" | "_unverified" | undefined;
+  readonly folder?: "_damaged" | "_encrypted" | "_unverified" | undefined;
   readonly modifiedAtMs?: number | undefined;
 }
 
@@ -120,7 +122,7 @@ export class Salvager {
     if (name === undefined || !found || found.record.isTombstone) return;
     const { record, doubt } = found;
     const { value } = record.decode();
-    const file = { key, owner, record, doubt, name, modifiedAtMs: modifiedAtMsOf(value) };
+    const file = { key, owner, record, doubt, name, modifiedAtMs: modifiedAtMsOf(value), attributes: value.attributes };
     if (!isTwinBucketId(bucketOfKey(key))) return this.#salvageFile(file);
     const head = records.newest(recordKey(owner.bucket, owner.path).bytes);
     const block = blockOf(value);
@@ -137,6 +139,7 @@ export class Salvager {
       readonly owner: FileOwner;
       readonly record: StoredRecord;
       readonly doubt: string | undefined;
+      readonly attributes: Value["attributes"];
     },
   ): Promise<void> {
     const { records, newDraft, onFinding, onFile } = this.#options;
@@ -149,6 +152,10 @@ export class Salvager {
 
     const draft = await newDraft();
     try {
+      // Ciphertext is worthless without its attributes, so they go first, as a line of JSON.
+      const isEncrypted = file.attributes.has(s3EnvelopeAttribute);
+      if (isEncrypted)
+        await draft.append(Buffer.from(`${JSON.stringify(Object.fromEntries(withoutBlock(file.attributes)))}\n`));
       const hash = createHash("sha256");
       const holes: Holes = { ranges: [], bytes: 0 };
       if (content.kind === "inline") await draft.append(content.bytes).then(() => hash.update(content.bytes));
@@ -165,9 +172,19 @@ export class Salvager {
       if (holes.bytes > 0 || (isContentHash(etag) && hash.digest("hex") !== etag)) {
         const reason = holes.bytes > 0 ? holesText(holes) : "its content does not match its SHA-256";
         const place = await draft.keep({ ...file, folder: "_damaged" });
-        return await onFinding({ kind: "damaged", name, versionId, file: place, reason });
+        return await onFinding({
+          kind: "damaged",
+          name,
+          versionId,
+          file: place,
+          reason: isEncrypted ? `${reason}; it is encrypted` : reason,
+        });
       }
-      const place = await draft.keep(file);
+      const place = await draft.keep(isEncrypted ? { ...file, folder: "_encrypted" } : file);
+      if (isEncrypted) {
+        const reason = "it is intact but encrypted; to read it with its key, upload it with: quorumfs put --salvaged";
+        await onFinding({ kind: "note", name, versionId, file: place, reason });
+      }
       onFile(record.size);
       if (doubt !== undefined) await onFinding({ kind: "possibly old", name, versionId, file: place, reason: doubt });
     } finally {

@@ -140,3 +140,19 @@ function tooLarge(bytesMax: number, message = "Your proposed upload exceeds the 
     elements: { MaxSizeAllowed: String(bytesMax) },
   });
 }
+
+/** Content that is in the cluster already, as the body of a new object or part. */
+export function bodyOfPieces(
+  pieces: AsyncIterable<Uint8Array> | readonly Uint8Array[],
+  options: Pick<CheckedBodyOptions, "size" | "isSha256Given" | "checksum">,
+): RequestBody {
+  return new CheckedBody({
+    ...options,
+    claimed: { md5: undefined, checksum: undefined },
+    source: {
+      writeTo: async (sink) => {
+        for await (const piece of pieces) await sink(Buffer.from(piece.buffer, piece.byteOffset, piece.length));
+      },
+    },
+  });
+}

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { ByteSource } from "@quorumfs/client";
 import type { Clock } from "@quorumfs/core";
-import type { ChecksumAlgorithm } from "@quorumfs/platform";
+import type { ChecksumAlgorithm, ContentFacts } from "@quorumfs/platform";
 import type { Authentication } from "../auth/authenticate.js";
 import type { PayloadSignature } from "../auth/payload-signature.js";
 import type { RequestHead } from "../http/request-head.js";
@@ -97,4 +97,8 @@ function sizeOf(
   if (kind !== "chunked" && headers["transfer-encoding"] !== undefined) return undefined;
   if (kind !== "chunked" && !isRequired) return 0;
   throw new S3Error("MissingContentLength", "You must provide the Content-Length HTTP header.");
+}
+
+export function factsOfBody({ md5, checksum }: BodyDigests): ContentFacts {
+  return { etag: md5, checksum: checksum && { ...checksum, type: "FULL_OBJECT" } };
 }

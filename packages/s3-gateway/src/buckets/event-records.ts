@@ -1,6 +1,6 @@
 /** The events that webhooks and listeners get, in S3's form and in MinIO's. */
 import type { FileChange } from "@quorumfs/client";
-import { s3FactsOf } from "@quorumfs/core";
+import { plaintextSizeOf, s3FactsOf } from "@quorumfs/core";
 
 /** `configurationId` is the id of the bucket's rule that matched the change, if there is one. */
 export type Notification = FileChange & { readonly configurationId?: string };
@@ -63,7 +63,11 @@ function s3EventRecord(change: Notification) {
       object: {
         // S3 encodes keys like form values, but leaves the slashes.
         key: encodeURIComponent(change.path).replaceAll("%20", "+").replaceAll("%2F", "/"),
-        ...(change.type === "put" && { size: change.size, eTag: s3FactsOf(change).etag, versionId: change.versionId }),
+        ...(change.type === "put" && {
+          size: plaintextSizeOf(change),
+          eTag: s3FactsOf(change).etag,
+          versionId: change.versionId,
+        }),
         sequencer: change.version.toString(16).toUpperCase().padStart(16, "0"),
       },
     },

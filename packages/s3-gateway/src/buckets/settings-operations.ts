@@ -17,10 +17,10 @@ import {
   QuorumError,
   uncappedBucketPolicy,
 } from "@quorumfs/core";
+import { requireEncryption } from "../encryption/requested.js";
 import { type Answer, noContent } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
-import { requireEncryption } from "../objects/object-options.js";
 import { tagsOfXml, tagsToXml } from "../objects/tags.js";
 import type { Call } from "../operations/call.js";
 import { S3Error, type S3ErrorCode } from "../s3-error.js";

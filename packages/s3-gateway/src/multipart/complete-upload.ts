@@ -14,6 +14,7 @@ import {
 } from "@quorumfs/platform";
 import { checksumHeaderOf } from "../body/claimed-digests.js";
 import { combineChecksums } from "../body/combine-checksums.js";
+import { encryptedAttributesOf, type ObjectKey } from "../encryption/object-key.js";
 import type { Answer } from "../http/answer.js";
 import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
@@ -25,6 +26,7 @@ import { currentFile } from "../objects/stored-file.js";
 import { findEarlierWrite, runConditional } from "../objects/write-condition.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
+import { keyOfUpload, withOpenChecksum } from "./upload-key.js";
 import { noSuchUpload, type OpenUpload, type StoredPart, uploadIdOf } from "./upload-records.js";
 
 /** Room for ten thousand parts with an ETag and a checksum each. */
@@ -52,8 +54,10 @@ export async function completeMultipartUpload(call: Call): Promise<Answer> {
   let completion: Completion;
   try {
     const upload = await uploads.find(target, uploadId);
-    const parts = await chosenParts(call, listedParts, uploadId);
-    completion = { upload, parts, facts: await factsOfParts(call, upload, parts) };
+    // As in S3, only checksums need the customer's key here. Many clients do not send it.
+    const key = await keyOfUpload(call, upload, { isOptional: !upload.checksum });
+    const parts = await chosenParts(call, listedParts, { uploadId, key });
+    completion = { upload, key, parts, facts: await factsOfParts(call, upload, parts) };
   } catch (refusal) {
     return { status: 200, ...(await resultOfRefusal(refusal)) };
   }
@@ -76,6 +80,7 @@ export async function completeMultipartUpload(call: Call): Promise<Answer> {
 
 interface Completion {
   readonly upload: OpenUpload;
+  readonly key: ObjectKey | undefined;
   readonly parts: readonly StoredPart[];
   /** What S3 clients will see of the object's content: its ETag, checksum and part sizes. */
   readonly facts: ContentFacts;
@@ -107,10 +112,10 @@ async function findEarlierCompletion(
 async function chosenParts(
   call: Call,
   listedParts: readonly XmlElement[],
-  uploadId: string,
+  { uploadId, key }: { readonly uploadId: string; readonly key: ObjectKey | undefined },
 ): Promise<readonly StoredPart[]> {
   const stored = new Map<number, StoredPart>();
-  for await (const part of call.context.uploads.parts(uploadId)) stored.set(part.number, part);
+  for await (const part of call.context.uploads.parts(uploadId)) stored.set(part.number, withOpenChecksum(part, key));
   let previousNumber = 0;
   const chosen = withoutDuplicates(listedParts).map(([number, element]) => {
     if (number < previousNumber) {
@@ -231,9 +236,13 @@ async function checksumOfParts(
   return { algorithm, type, value: combineChecksums(algorithm, type, sums) };
 }
 
-async function commitObject(call: Call, { upload, parts, facts }: Completion): Promise<FileInfo> {
+async function commitObject(call: Call, { upload, key, parts, facts }: Completion): Promise<FileInfo> {
   const { name, headers, fs } = call;
-  const { uploadId, lock } = upload;
+  const { uploadId, lock, partsKey } = upload;
+  const describe = (hash: string) =>
+    partsKey === undefined
+      ? attributeOfFacts(hash, facts)
+      : encryptedAttributesOf(hash, facts, { partsKey, parts, sums: key?.seal(facts) });
   const { file } = await runConditional(call, {
     name,
     ifMatch: headers["if-match"],
@@ -248,7 +257,8 @@ async function commitObject(call: Call, { upload, parts, facts }: Completion): P
         uploadId,
         mayHaveRun: true,
         parts: parts.map(({ content }) => content),
-        attributes: ({ etag }) => ({ ...upload.attributes, ...attributeOfFacts(etag, facts) }),
+        ciphertext: partsKey !== undefined,
+        attributes: ({ etag }) => ({ ...upload.attributes, ...describe(etag) }),
       }),
   });
   return file;

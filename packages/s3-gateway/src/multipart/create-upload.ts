@@ -1,4 +1,7 @@
-import { type Checksum, type ChecksumAlgorithm, checksumAlgorithms } from "@quorumfs/platform";
+import { attributeOfEnvelope } from "@quorumfs/core";
+import { type Checksum, type ChecksumAlgorithm, checksumAlgorithms, partsKeyOf } from "@quorumfs/platform";
+import { ObjectKey } from "../encryption/object-key.js";
+import { requestedKey } from "../encryption/requested.js";
 import type { Answer } from "../http/answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import { lockOfRequest } from "../objects/object-lock.js";
@@ -12,7 +15,10 @@ export async function createMultipartUpload(call: Call): Promise<Answer> {
   const { id: bucketId } = await call.bucketInfo();
   const { headers, bucket, key, context } = call;
   const checksum = checksumOf(headers["x-amz-checksum-algorithm"], headers["x-amz-checksum-type"]);
-  const attributes = await attributesOfRequest(call);
+  const requested = await attributesOfRequest(call);
+  const wrapping = requestedKey(call);
+  const objectKey = wrapping && (await ObjectKey.wrap(call, wrapping));
+  const attributes = { ...requested, ...(objectKey && attributeOfEnvelope(objectKey.envelope)) };
   // A new id for each attempt, as in S3: parts of two uploads must never mix, and an empty upload costs nothing.
   // The storage class in `attributes` is encoded in the id, which is how the DataNodes learn it.
   const uploadId = uploadIdFor({ attributes }, call.requestId);
@@ -24,6 +30,7 @@ export async function createMultipartUpload(call: Call): Promise<Answer> {
       attributes,
       ...(await lockOfRequest(call)),
       checksum,
+      partsKey: objectKey && partsKeyOf(objectKey.dataKey),
       initiatedAtMs: context.clock.wallMs(),
     },
   );

@@ -6,6 +6,7 @@ import { urlEncoded, wholeNumber } from "../objects/list-objects.js";
 import { storageClassOf } from "../objects/storage-class.js";
 import { initiatorXml, ownerXml } from "../objects/owner.js";
 import type { Call } from "../operations/call.js";
+import { keyOfUpload, withOpenChecksum } from "./upload-key.js";
 import { uploadIdOf } from "./upload-records.js";
 
 const entriesMax = 1000;
@@ -73,17 +74,20 @@ export async function listParts(call: Call): Promise<Answer> {
   const { id: bucketId } = await call.bucketInfo();
   const { uploads } = call.context;
   const uploadId = uploadIdOf(call);
-  const { checksum, attributes } = await uploads.find({ bucketId, key: call.key }, uploadId);
+  const upload = await uploads.find({ bucketId, key: call.key }, uploadId);
+  const { checksum, attributes } = upload;
+  const key = await keyOfUpload(call, upload, { isOptional: true });
   const partsMax = Math.min(entriesMax, wholeNumber(call, "max-parts", entriesMax));
   const after = wholeNumber(call, "part-number-marker", 0);
   const entriesXml: string[] = [];
   let last = after;
   let isTruncated = false;
-  for await (const part of uploads.parts(uploadId, { after })) {
+  for await (const stored of uploads.parts(uploadId, { after })) {
     if (entriesXml.length === partsMax) {
       isTruncated = partsMax > 0;
       break;
     }
+    const part = withOpenChecksum(stored, key);
     last = part.number;
     entriesXml.push(
       element(

@@ -1,18 +1,21 @@
 /** UploadPart and UploadPartCopy. */
-import { noop } from "@quorumfs/core";
+import { noop, plaintextSizeOf } from "@quorumfs/core";
+import { bodyOfPieces } from "../body/checked-body.js";
+import { type BodyOptions, factsOfBody, type RequestBody } from "../body/request-body.js";
+import { encryptionHeaders } from "../encryption/headers.js";
+import type { ObjectKey } from "../encryption/object-key.js";
 import type { Answer } from "../http/answer.js";
 import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
-import { contentHashes } from "../body/content-hashes.js";
 import { checkReadConditions } from "../objects/conditions.js";
 import { copySourceOf, readSource, sourceHeaders } from "../objects/copy-source.js";
 import { checksumXml } from "../objects/copy-object.js";
 import { partNumberOf } from "../objects/object-parts.js";
 import { checksumHeaders } from "../objects/object-headers.js";
-import { encryptionHeaders } from "../objects/object-options.js";
 import { rangeOfHeader } from "../objects/range.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
+import { keyOfUpload } from "./upload-key.js";
 import { type OpenUpload, uploadIdOf } from "./upload-records.js";
 
 const partBytesMax = 5 * 1024 ** 3;
@@ -20,27 +23,71 @@ const partBytesMax = 5 * 1024 ** 3;
 interface RequestedPart {
   readonly number: number;
   readonly upload: OpenUpload;
+  readonly key: ObjectKey | undefined;
 }
 
 export async function uploadPart(call: Call): Promise<Answer> {
-  const { number, upload } = await requestedPart(call);
+  const part = await requestedPart(call);
+  const { etag, checksum } = await storePart(call, part, call.openBody({ isRequired: true, ...hashOptionsOf(part) }));
+  return {
+    status: 200,
+    headers: { ETag: `"${etag}"`, ...checksumHeaders(checksum), ...encryptionHeaders(call, part.upload) },
+  };
+}
+
+export async function uploadPartCopy(call: Call): Promise<Answer> {
+  const part = await requestedPart(call);
+  const source = await copySourceOf(call);
+  const range = copyRange(call.header("x-amz-copy-source-range"));
+  return slowAnswer(call, async () => {
+    const { download } = await readSource(call, source, range);
+    const { file, body, length } = download;
+    try {
+      checkReadConditions(file, call.headers, { prefix: "x-amz-copy-source-" });
+      if (range && length < range.length) {
+        throw new S3Error(
+          "InvalidRange",
+          `Range specified is not valid for source object of size: ${plaintextSizeOf(file)}`,
+        );
+      }
+      const { etag, checksum, modifiedAt } = await storePart(
+        call,
+        part,
+        bodyOfPieces(body, { size: length, ...hashOptionsOf(part) }),
+      );
+      const result = xmlDocument(
+        "CopyPartResult",
+        text("LastModified", modifiedAt.toISOString()),
+        text("ETag", `"${etag}"`),
+        checksumXml(checksum),
+      );
+      return { headers: { ...sourceHeaders(file), ...encryptionHeaders(call, part.upload) }, body: result };
+    } finally {
+      await body.cancel().catch(noop);
+    }
+  });
+}
+
+/** The SDK computes the SHA-256 of what it stores. Unless that is ciphertext, `body.check` gets it from there. */
+function hashOptionsOf({ upload, key }: RequestedPart): Pick<BodyOptions, "isSha256Given" | "checksum"> {
+  return { isSha256Given: !key, checksum: upload.checksum?.algorithm };
+}
+
+async function storePart(
+  { name, signal, fs, context }: Call,
+  { number, upload, key }: RequestedPart,
+  body: RequestBody,
+) {
   const { uploadId, checksum: uploadChecksum } = upload;
-  // `isSha256Given`: the SDK computes the SHA-256 while it stores the part, and `body.check` gets it from there.
-  const body = call.openBody({ isSha256Given: true, isRequired: true, checksum: uploadChecksum?.algorithm });
   const { size } = body;
   if (size !== undefined && size > partBytesMax) {
     throw new S3Error("EntityTooLarge", "Your proposed upload exceeds the maximum allowed size");
   }
-  const { name, signal, fs, context } = call;
-  const content = await fs.uploads.part(name, {
-    uploadId,
-    number,
-    content: body,
-    ...(size !== undefined && { size }),
-    signal,
-  });
+  const source = key?.encrypt(body, number) ?? { content: body, ...(size !== undefined && { size }) };
+  const content = await fs.uploads.part(name, { uploadId, number, signal, ...source });
   // The cluster's ETag of a part is its SHA-256.
-  const { md5, checksum } = body.check(content.etag);
+  const digests = body.check(key ? undefined : content.etag);
+  const { checksum } = factsOfBody(digests);
   if (uploadChecksum && checksum && checksum.algorithm !== uploadChecksum.algorithm) {
     throw new S3Error(
       "InvalidRequest",
@@ -48,54 +95,23 @@ export async function uploadPart(call: Call): Promise<Answer> {
         `Type: ${checksum.algorithm.toLowerCase()}`,
     );
   }
-  await context.uploads.putPart(uploadId, { number, size: content.size, md5, checksum, content });
-  return {
-    status: 200,
-    headers: {
-      ETag: `"${md5}"`,
-      ...checksumHeaders(checksum && { ...checksum, type: "FULL_OBJECT" }),
-      ...encryptionHeaders(call, upload),
-    },
-  };
-}
-
-export async function uploadPartCopy(call: Call): Promise<Answer> {
-  const { number, upload } = await requestedPart(call);
-  const source = await copySourceOf(call);
-  const range = copyRange(call.header("x-amz-copy-source-range"));
-  const { name, signal, fs, context, headers } = call;
-  return slowAnswer(call, async () => {
-    const { file, body, length } = await readSource(call, source, range);
-    try {
-      checkReadConditions(file, headers, { prefix: "x-amz-copy-source-" });
-      if (range && length < range.length) {
-        throw new S3Error("InvalidRange", `Range specified is not valid for source object of size: ${file.size}`);
-      }
-      const { uploadId } = upload;
-      const hashes = contentHashes({ checksum: upload.checksum?.algorithm });
-      const hashedBody = hashes.through(body);
-      const content = await fs.uploads.part(name, { uploadId, number, content: hashedBody, size: length, signal });
-      const { md5, checksum } = hashes.digest(content.etag);
-      const modifiedAt = await context.uploads.putPart(uploadId, { number, size: length, md5, checksum, content });
-      const result = xmlDocument(
-        "CopyPartResult",
-        text("LastModified", modifiedAt.toISOString()),
-        text("ETag", `"${md5}"`),
-        checksumXml(checksum && { ...checksum, type: "FULL_OBJECT" }),
-      );
-      return { headers: { ...sourceHeaders(file), ...encryptionHeaders(call, upload) }, body: result };
-    } catch (thrown) {
-      await body.cancel().catch(noop);
-      throw thrown;
-    }
+  const etag = key?.partEtagOf(digests.md5) ?? digests.md5;
+  const sums = key ? { checksum: undefined, sealed: key.seal({ checksum }) } : { checksum: digests.checksum };
+  const modifiedAt = await context.uploads.putPart(uploadId, {
+    number,
+    size: digests.size,
+    md5: etag,
+    ...sums,
+    content,
   });
+  return { etag, checksum, modifiedAt };
 }
 
 async function requestedPart(call: Call): Promise<RequestedPart> {
   const { id: bucketId } = await call.bucketInfo();
   const number = partNumberOf(call.parameter("partNumber"));
   const upload = await call.context.uploads.find({ bucketId, key: call.key }, uploadIdOf(call));
-  return { number, upload };
+  return { number, upload, key: await keyOfUpload(call, upload) };
 }
 
 function copyRange(header: string | undefined): { readonly offset: number; readonly length: number } | undefined {

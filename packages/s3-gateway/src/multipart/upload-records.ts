@@ -2,8 +2,8 @@
  * Records open multipart uploads and their parts as small files in an internal bucket. So any gateway can continue an
  * upload that another one started, and nothing is lost when a gateway dies.
  */
-import { noop, QuorumError, s3UploadRecords, type S3UploadTarget } from "@quorumfs/core";
-import type { FileInfo, ListEntry, QuorumFs, UploadedPart } from "@quorumfs/client";
+import { noop, QuorumError, s3EnvelopeAttribute, s3UploadRecords, type S3UploadTarget } from "@quorumfs/core";
+import type { FileInfo, GetResult, ListEntry, QuorumFs, UploadedPart } from "@quorumfs/client";
 import type { Checksum, ChecksumAlgorithm } from "@quorumfs/platform";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import { classAttributeOf, storageClassOf } from "../objects/storage-class.js";
@@ -22,20 +22,24 @@ export interface ListedUpload extends S3UploadTarget {
 export interface OpenUpload {
   readonly key: string;
   readonly uploadId: string;
-  /** The object's metadata and tags. */
+  /** The object's metadata and tags, and its envelope if it is encrypted. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly checksum: { readonly algorithm: ChecksumAlgorithm; readonly type: Checksum["type"] } | undefined;
   readonly lock?: NonNullable<FileInfo["lock"]>;
+  /** Set if the upload is encrypted; see `partsKeyOf`. */
+  readonly partsKey?: string | undefined;
   readonly initiatedAtMs: number;
 }
 
 export interface StoredPart {
   readonly number: number;
   readonly size: number;
-  /** MD5 in hex. */
+  /** The ETag: the MD5 in hex, or what an encrypted upload shows in its place. */
   readonly md5: string;
   /** In base64. The algorithm is the upload's, if it has one. */
   readonly checksum: { readonly algorithm: ChecksumAlgorithm; readonly value: string } | undefined;
+  /** In an encrypted upload, this is stored in place of `checksum`. */
+  readonly sealed?: string | undefined;
   readonly modifiedAt: FileInfo["modifiedAt"];
   readonly content: UploadedPart;
 }
@@ -53,19 +57,25 @@ export class UploadRecords {
     const { key, ...record } = upload;
     // Listings return attributes but no content, so the key and storage class go into attributes.
     const attributes = { ...s3UploadRecords.attributesOf(key), ...classAttributeOf(storageClassOf(upload)) };
-    await this.#fs.put(nameOf(target, upload.uploadId), JSON.stringify(record), { attributes });
+    // So does the envelope. A rotation finds it there, and gateways that would add plaintext cannot read the record.
+    const { [s3EnvelopeAttribute]: envelope, ...others } = record.attributes;
+    await this.#fs.put(nameOf(target, upload.uploadId), JSON.stringify({ ...record, attributes: others }), {
+      attributes: withEnvelope(attributes, envelope),
+      ciphertext: true,
+    });
   }
 
   /** @throws S3Error `NoSuchUpload` */
   async find(target: S3UploadTarget, uploadId: string): Promise<OpenUpload> {
-    const json = await this.#read(nameOf(target, uploadId));
-    if (json === undefined) throw noSuchUpload(uploadId);
-    const record = JSON.parse(json) as Omit<OpenUpload, "key">;
+    const found = await this.#read(nameOf(target, uploadId));
+    if (!found) throw noSuchUpload(uploadId);
+    const record = JSON.parse(Buffer.from(found.content).toString("utf8")) as Omit<OpenUpload, "key">;
+    const attributes = withEnvelope(record.attributes, found.file.attributes[s3EnvelopeAttribute]);
     const { lock } = record;
     // JSON has turned the date into text.
     const until = lock?.retention && isoDateOf(String(lock.retention.until));
     const restoredLock = until && lock.retention && { lock: { ...lock, retention: { ...lock.retention, until } } };
-    return { ...record, ...restoredLock, key: target.key };
+    return { ...record, ...restoredLock, attributes, key: target.key };
   }
 
   async isOpen(target: S3UploadTarget, uploadId: string): Promise<boolean> {
@@ -86,9 +96,9 @@ export class UploadRecords {
     }
   }
 
-  async #read(name: string): Promise<string | undefined> {
+  async #read(name: string): Promise<GetResult | undefined> {
     try {
-      return Buffer.from((await this.#fs.get(name)).content).toString("utf8");
+      return await this.#fs.get(name, { ciphertext: true });
     } catch (thrown) {
       if (QuorumError.from(thrown).code === "not_found") return undefined;
       throw thrown;
@@ -185,6 +195,10 @@ export class UploadRecords {
       if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
     }
   }
+}
+
+function withEnvelope(attributes: FileInfo["attributes"], envelope: string | undefined): FileInfo["attributes"] {
+  return envelope === undefined ? attributes : { ...attributes, [s3EnvelopeAttribute]: envelope };
 }
 
 function isFile(entry: ListEntry): entry is Extract<ListEntry, { kind: "file" }> {

@@ -3,19 +3,19 @@
  * several writers at one offset, at most one succeeds.
  */
 import { crc32 } from "node:zlib";
-import { inlineBytesMax } from "@quorumfs/core";
+import { hasEnvelope, inlineBytesMax, s3EncryptionAttribute } from "@quorumfs/core";
 import type { ByteSource, FileInfo, PutResult } from "@quorumfs/client";
 import { attributeOfFacts, factsOf } from "@quorumfs/platform";
-import type { RequestBody } from "../body/request-body.js";
+import { factsOfBody, type RequestBody } from "../body/request-body.js";
+import { requestedKey } from "../encryption/requested.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checksumHeaders } from "./object-headers.js";
 import { lockOfRequest } from "./object-lock.js";
-import { encryptionAttribute } from "./object-options.js";
 import { newVersionHeaders } from "./object-version.js";
 import { uploadIdFor } from "./storage-class.js";
-import { attributesOfRequest, factsOfBody, requestedChecksum } from "./store-object.js";
+import { attributesOfRequest, requestedChecksum } from "./store-object.js";
 import { currentFile } from "./stored-file.js";
 import { isConditionFailure, onlyIfAlreadyApplied, runConditional, type WriteOptions } from "./write-condition.js";
 
@@ -27,6 +27,7 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   const offset = Number(offsetText);
   const { name, fs, headers, signal } = call;
   const attributes = await attributesOfRequest(call);
+  if (requestedKey(call)) throw encryptedAppendError();
   if ((await lockOfRequest(call)).lock) {
     throw new S3Error("NotImplemented", "An append cannot set a retention or a legal hold; set them afterwards.");
   }
@@ -59,6 +60,7 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
     }
     // `runConditional` passes no version if the client is retrying and the conditions do not hold.
     if (!base || writeOptions.ifVersion === undefined) return findEarlierAttempt();
+    if (hasEnvelope(base)) throw encryptedAppendError();
     checkUnchanged(attributes, base);
     try {
       return await fs.append(name, content, { ifVersion: base.version, requestId: writeOptions.requestId, signal });
@@ -77,6 +79,10 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   return { status: 200, headers: { ...appendHeaders(file), ...sumHeaders } };
 }
 
+function encryptedAppendError(): S3Error {
+  return new S3Error("NotImplemented", "An object that is encrypted with a key of its own cannot be appended to.");
+}
+
 /** If the content does not match what the client declared, this throws before its end, so that nothing is committed. */
 function verifiedContent(body: RequestBody): ByteSource {
   return { writeTo: (sink) => body.writeTo(sink).then(() => void body.check()) };
@@ -87,7 +93,7 @@ function verifiedContent(body: RequestBody): ByteSource {
  * bucket may have been given default encryption after the object was created.
  */
 function checkUnchanged(requestedAttributes: Readonly<Record<string, string>>, { attributes }: FileInfo): void {
-  const ignored = ["content-type", encryptionAttribute];
+  const ignored = ["content-type", s3EncryptionAttribute];
   if (
     Object.entries(requestedAttributes).every(([name, value]) => ignored.includes(name) || attributes[name] === value)
   )

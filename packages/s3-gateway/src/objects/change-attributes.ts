@@ -25,7 +25,7 @@ export async function replaceAttributes(
   facts: ContentFacts,
 ): Promise<FileInfo> {
   const attributes = { ...newAttributes, ...attributeOfFacts(file.etag, facts) };
-  return (await fs.setAttributes(name, attributes, { ifVersion: file.version, signal })).file;
+  return (await fs.setAttributes(name, attributes, { ifVersion: file.version, rewrap: true, signal })).file;
 }
 
 /** Changes a version in place, as tags and ACLs do. @returns the version before the change */

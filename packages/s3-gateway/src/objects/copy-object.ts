@@ -1,8 +1,9 @@
 /**
  * CopyObject. Clients use it to rename, chmod and touch, mostly by copying an object onto itself with new metadata. No
  * content is copied in that case, unless the storage class changes: a chunk keeps the class that it was written with.
+ * An encrypted object gets a new envelope for its data key, and is rewritten only if the kind of its ETag changes.
  */
-import { noop } from "@quorumfs/core";
+import { attributeOfEnvelope, envelopeOf, hasEnvelope, noop, plaintextSizeOf, s3SealedAttribute } from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/client";
 import {
   attributeOfFacts,
@@ -12,7 +13,12 @@ import {
   factsOf,
 } from "@quorumfs/platform";
 import { onVersionId } from "../auth/authorize.js";
+import { bodyOfPieces } from "../body/checked-body.js";
 import { type ContentHashes, contentHashes } from "../body/content-hashes.js";
+import { factsOfBody } from "../body/request-body.js";
+import { customerKeyOf, encryptionHeader } from "../encryption/headers.js";
+import { keyOfObject, ObjectKey } from "../encryption/object-key.js";
+import { requestedKey, type WrappingKey } from "../encryption/requested.js";
 import type { Answer } from "../http/answer.js";
 import { isoSecondsOf } from "../http/adapters/http-date.js";
 import { slowAnswer } from "../http/slow-answer.js";
@@ -22,12 +28,13 @@ import { S3Error } from "../s3-error.js";
 import { redirectHeader } from "../website/object-redirect.js";
 import { replaceAttributes, retryOnConflict } from "./change-attributes.js";
 import { checkReadConditions } from "./conditions.js";
-import { copySourceOf, readSource, sourceHeaders } from "./copy-source.js";
+import { copySourceOf, readSource, sourceHeaders, sourceKeyOf } from "./copy-source.js";
 import { attributesOfHeaders } from "./metadata.js";
 import { type Lock, lockOfRequest } from "./object-lock.js";
-import { encryptionHeader, optionAttributes, optionHeaders } from "./object-options.js";
+import { optionAttributes, optionHeaders } from "./object-options.js";
 import { newVersionHeaders, type ObjectVersion } from "./object-version.js";
 import { storageClassOf, uploadIdFor } from "./storage-class.js";
+import { findEncryptedAttempt, putEncrypted, type Written } from "./store-encrypted.js";
 import { requestedChecksum } from "./store-object.js";
 import { tagsAttribute, tagsOf, tagsOfHeader, tagsToHeader } from "./tags.js";
 import { checkWriteConditions, runConditional, type WriteOptions } from "./write-condition.js";
@@ -44,7 +51,10 @@ export async function copyObject(call: Call): Promise<Answer> {
   const algorithm = requestedChecksum(call.headers);
   // As in S3, a copy does not inherit the source's ACL, storage class or encryption.
   const options = await optionAttributes(call, call);
-  const hasOption = (call.header("x-amz-storage-class") ?? call.header(encryptionHeader)) !== undefined;
+  const wrapping = requestedKey(call);
+  const hasOption =
+    (call.header("x-amz-storage-class") ?? call.header(encryptionHeader) ?? wrapping ?? sourceKeyOf(call)) !==
+    undefined;
   const lock = await lockOfRequest(call);
   // A copy onto the same object is still streamed if it sets a lock, or restores a version by naming it as the source.
   const isInPlace = source.name === call.name && source.versionId === undefined && !lock.lock;
@@ -83,23 +93,22 @@ export async function copyObject(call: Call): Promise<Answer> {
     const copy = await (isInPlace
       ? copyInPlace(
           call,
-          { source, algorithm, storageClass: storageClassOf({ attributes: options }) },
+          { source, algorithm, wrapping, storageClass: storageClassOf({ attributes: options }) },
           checkSourceAndGetAttributes,
         )
-      : copyByStreaming(call, { source, algorithm, ...lock }, checkSourceAndGetAttributes));
+      : copyByStreaming(call, { source, algorithm, wrapping, ...lock }, checkSourceAndGetAttributes));
     return {
       headers: {
-        ...newVersionHeaders(copy),
+        ...newVersionHeaders(copy.file),
         ...sourceHeaders(sourceFile),
-        ...optionHeaders(call, { attributes: options }),
+        ...optionHeaders(call, copy.file),
       },
       body: xmlDocument("CopyObjectResult", copyResult(copy)),
     };
   });
 }
 
-function copyResult(file: Pick<FileInfo, "etag" | "attributes" | "modifiedAt">): string {
-  const { etag, checksum } = factsOf(file);
+function copyResult({ file, facts: { etag, checksum } }: Written): string {
   return text("LastModified", isoSecondsOf(file.modifiedAt)) + text("ETag", `"${etag}"`) + checksumXml(checksum);
 }
 
@@ -137,26 +146,43 @@ async function factsInPlace(
 interface StreamedCopy {
   readonly source: ObjectVersion;
   readonly algorithm: ChecksumAlgorithm | undefined;
+  readonly wrapping: WrappingKey | undefined;
   readonly lock?: Lock;
 }
 
 /** Computes the copy's attributes from the source. May throw to reject the copy. */
 type AttributesFrom = (file: FileInfo) => Record<string, string>;
 
-/** Rewrites the content only if the storage class changes. Either write is conditional on the version that was read. */
+/** Rewrites the content only if it must. Either write is conditional on the version that was read. */
 function copyInPlace(
   call: Call,
   { storageClass, ...copy }: StreamedCopy & { readonly storageClass: string },
   attributesFrom: AttributesFrom,
-): Promise<FileInfo> {
+): Promise<Written> {
   return retryOnConflict(async () => {
     const { file } = await call.fs.stat(call.name, { signal: call.signal });
-    if (storageClassOf(file) !== storageClass) return putCopy(call, copy, attributesFrom, { ifVersion: file.version });
-    return replaceAttributes(call, file, attributesFrom(file), await factsInPlace(call, file, copy.algorithm));
+    const { wrapping, algorithm } = copy;
+    if (storageClassOf(file) !== storageClass || !keepsStoredBytes(file, copy))
+      return putCopy(call, copy, attributesFrom, { ifVersion: file.version });
+    const attributes = attributesFrom(file);
+    const key = await keyOfObject(call, file, sourceKeyOf(call));
+    const rewrapped = key &&
+      wrapping && {
+        ...attributeOfEnvelope((await ObjectKey.wrap(call, wrapping, key.dataKey)).envelope),
+        [s3SealedAttribute]: file.attributes[s3SealedAttribute] ?? "",
+      };
+    const facts = await factsInPlace(call, file, algorithm);
+    const shown = key?.factsOf(file) ?? facts;
+    return { file: await replaceAttributes(call, file, { ...attributes, ...rewrapped }, facts), facts: shown };
   });
 }
 
-function copyByStreaming(call: Call, copy: StreamedCopy, attributesFrom: AttributesFrom): Promise<FileInfo> {
+function keepsStoredBytes(file: FileInfo, { wrapping, algorithm }: StreamedCopy): boolean {
+  if (!hasEnvelope(file)) return !wrapping;
+  return wrapping !== undefined && !algorithm && (wrapping.kind === "s3") === (envelopeOf(file)?.kind === "s3");
+}
+
+function copyByStreaming(call: Call, copy: StreamedCopy, attributesFrom: AttributesFrom): Promise<Written> {
   const { name, headers } = call;
   return runConditional(call, {
     name,
@@ -170,25 +196,45 @@ function copyByStreaming(call: Call, copy: StreamedCopy, attributesFrom: Attribu
 
 async function putCopy(
   call: Call,
-  { source, algorithm, lock }: StreamedCopy,
+  { source, algorithm, wrapping, lock }: StreamedCopy,
   attributesFrom: AttributesFrom,
   writeOptions: Partial<WriteOptions>,
-): Promise<FileInfo> {
+): Promise<Written> {
   const { name, fs, signal } = call;
-  const { file, body, length } = await readSource(call, source);
+  const { download, facts: sourceFacts } = await readSource(call, source);
+  const { file, body, length } = download;
   try {
     const attributes = attributesFrom(file);
-    if (file.size > copyBytesMax) {
+    if (plaintextSizeOf(file) > copyBytesMax) {
       const message =
         "The specified copy source is larger than the maximum allowable size for a copy source: 5368709120";
       throw new S3Error("InvalidRequest", message);
     }
-    // The content is identical, so its S3 facts carry over even if the cluster's hash of the copy differs.
-    const hashes = hashesForMissingChecksum(file, algorithm);
-    const facts = () => withChecksum({ ...factsOf(file), upload: undefined }, hashes);
     // If the source changed since an earlier attempt, this is a different copy, and their chunks must not mix.
-    const { requestId } = call.mutation(source.name, source.versionId, file.version);
-    const result = await fs.put(name, hashes?.through(body) ?? body, {
+    const mutation = call.mutation(source.name, source.versionId, file.version);
+    const { requestId } = mutation;
+    const hashedBody = () =>
+      bodyOfPieces(body, { size: length, checksum: algorithm ?? sourceFacts.checksum?.algorithm });
+    if (wrapping) {
+      const earlier = await findEncryptedAttempt(call, name, mutation);
+      if (earlier)
+        return { file: earlier, facts: (await ObjectKey.unwrap(call, earlier, customerKeyOf(call))).factsOf(earlier) };
+      const key = await ObjectKey.wrap(call, wrapping);
+      return await putEncrypted(call, name, {
+        ...writeOptions,
+        ...(lock && { lock }),
+        key,
+        body: hashedBody(),
+        attributes,
+        requestId,
+      });
+    }
+    // The S3 facts of a source that is not encrypted carry over, even if the cluster's hash of the copy differs.
+    const decrypted = hasEnvelope(file) ? hashedBody() : undefined;
+    const hashes = decrypted ? undefined : hashesForMissingChecksum(file, algorithm);
+    const facts = () =>
+      decrypted ? factsOfBody(decrypted.check()) : withChecksum({ ...sourceFacts, upload: undefined }, hashes);
+    const result = await fs.put(name, decrypted ?? hashes?.through(body) ?? body, {
       ...writeOptions,
       ...(lock && { lock }),
       requestId: uploadIdFor({ attributes }, requestId),
@@ -198,10 +244,9 @@ async function putCopy(
       attributes: ({ etag }) => ({ ...attributes, ...attributeOfFacts(etag, facts()) }),
     });
     // Describe the copy itself: if an earlier attempt made it, the object may have been replaced since.
-    return { ...result.file, attributes: attributeOfFacts(result.file.etag, facts()) };
-  } catch (thrown) {
+    return { file: { ...result.file, attributes }, facts: facts() };
+  } finally {
     await body.cancel().catch(noop);
-    throw thrown;
   }
 }
 

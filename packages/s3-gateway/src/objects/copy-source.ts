@@ -1,11 +1,13 @@
 /** `x-amz-copy-source: /bucket/key?versionId=41`: the object that a copy reads. */
-import type { FileInfo, ReadResult } from "@quorumfs/client";
+import type { FileInfo } from "@quorumfs/client";
 import { onVersionId } from "../auth/authorize.js";
+import { customerKeyOf, sourceCustomerHeaders } from "../encryption/headers.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import { decodePercent } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { resolveVersion, type ObjectVersion, onVersion } from "./object-version.js";
+import { resolveVersion, type ObjectVersion } from "./object-version.js";
+import { type ObjectContent, readContent } from "./read-content.js";
 import { currentFile } from "./stored-file.js";
 
 interface Source {
@@ -43,16 +45,20 @@ export async function copySourceOf(call: Call): Promise<ObjectVersion & Source> 
 
 /** @throws S3Error `NoSuchKey`, `NoSuchVersion`; `InvalidRequest` if it names a delete marker */
 export async function readSource(
-  { fs, signal }: Call,
+  call: Call,
   source: ObjectVersion,
   range?: { readonly offset: number; readonly length: number },
-): Promise<ReadResult> {
+): Promise<ObjectContent> {
   try {
-    return await onVersion(source, (name, versionOption) => fs.read(name, { ...versionOption, ...range, signal }));
+    return await readContent(call, source, { customerKey: sourceKeyOf(call), signal: call.signal, ...range });
   } catch (thrown) {
     if (S3Error.from(thrown).code !== "MethodNotAllowed") throw thrown;
     throw new S3Error("InvalidRequest", "The source of a copy cannot be a delete marker.");
   }
+}
+
+export function sourceKeyOf(call: Call): Uint8Array | undefined {
+  return customerKeyOf(call, call.headers, sourceCustomerHeaders);
 }
 
 export function sourceHeaders({ versionId }: Pick<FileInfo, "versionId">): AnswerHeaders {

@@ -5,10 +5,14 @@
  */
 import { posix } from "node:path";
 import { inlineBytesMax, KeyedQueue, checkPath } from "@quorumfs/core";
+import { objectKeyBytes } from "@quorumfs/platform";
 import { factsOfHeaders } from "../auth/authorize.js";
 import { latin1OfUtf8 } from "../auth/hoisted-headers.js";
-import { CheckedBody } from "../body/checked-body.js";
+import { bodyOfPieces } from "../body/checked-body.js";
+import { factsOfBody } from "../body/request-body.js";
 import { type TarEntry, tarEntries } from "../body/tar-entries.js";
+import { ObjectKey } from "../encryption/object-key.js";
+import { requestedKey } from "../encryption/requested.js";
 import { checkKey } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
@@ -18,7 +22,8 @@ import { checkHeaders, extractOperation, withoutEmptyHeaders } from "../operatio
 import { S3Error } from "../s3-error.js";
 import { checksumHeaders } from "./object-headers.js";
 import { lockOfRequest } from "./object-lock.js";
-import { attributesOfRequest, factsOfBody, storeObject } from "./store-object.js";
+import { putEncrypted } from "./store-encrypted.js";
+import { attributesOfRequest, storeObject } from "./store-object.js";
 
 /** S3's limit for one PUT. It holds before and after decompression. */
 const archiveBytesMax = 5 * 1024 ** 3;
@@ -27,7 +32,7 @@ const optionPrefix = "x-amz-meta-minio-snowball-";
 const recordPrefix = "minio.metadata.";
 /** Headers of the request that are meant for its files. Others, such as `Content-Type`, describe the archive. */
 const inheritedHeaders =
-  /^x-amz-(acl|tagging|storage-class|server-side-encryption|object-lock-.*|meta-(?!(minio-)?snowball-).*)$/;
+  /^x-amz-(acl|tagging|storage-class|server-side-encryption.*|object-lock-.*|meta-(?!(minio-)?snowball-).*)$/;
 
 interface ArchivedObject {
   readonly key: string;
@@ -40,15 +45,20 @@ export async function extractArchive(call: Call): Promise<Answer> {
   const path = prefixOf(call) || call.key;
   await call.access.admitLate({ action: "s3:PutObject", bucket, path, facts: factsOfHeaders(call.headers) });
   await call.bucketInfo();
-  const body = call.openBody({ isSha256Given: true, isRequired: true, bytesMax: archiveBytesMax });
+  // An archive of files that are to be encrypted is kept under a key that only this request has.
+  const customerKey = requestedKey(call) && call.context.random.bytes(objectKeyBytes);
+  const key = customerKey && (await ObjectKey.wrap(call, { kind: "customer", customerKey }));
+  const body = call.openBody({ isSha256Given: !key, isRequired: true, bytesMax: archiveBytesMax });
   if (body.size === undefined) throw new S3Error("MissingContentLength", "An archive needs a Content-Length.");
   const { size } = body;
   return call.context.uploads.withScratchFile(call.requestId, async (name) => {
-    const { file } = await fs.put(name, body, { size, signal, keepOnFailure: false });
+    const { file } = key
+      ? await putEncrypted(call, name, { key, body, attributes: {} })
+      : await fs.put(name, body, { size, signal, keepOnFailure: false });
     const { etag, checksum } = factsOfBody(body.check(file.etag));
     call.allowSilence();
     const objects = async function* () {
-      yield* allowedObjects(call, tarEntries((await fs.read(name, { signal })).body, archiveBytesMax));
+      yield* allowedObjects(call, tarEntries((await fs.read(name, { signal, customerKey })).body, archiveBytesMax));
     };
     for await (const _checked of objects());
     await inParallel(writesOf(call, objects()), smallFilesAtOnce, (write) => write());
@@ -114,6 +124,9 @@ async function checkObject(call: Call, object: ArchivedObject): Promise<void> {
   if (entry.records.has("minio.versionId")) throw new S3Error("NotImplemented", "A version id cannot be chosen.");
   await call.access.require({ action: "s3:PutObject", bucket: call.bucket, path: key, facts: factsOfHeaders(headers) });
   checkHeaders(extractOperation, headers);
+  if (requestedKey(call, headers) && !requestedKey(call)) {
+    throw new S3Error("NotImplemented", "A file can ask for encryption only if the request for its archive does.");
+  }
   await attributesOfRequest(call, object);
   await lockOfRequest(call, object);
 }
@@ -127,7 +140,7 @@ async function* writesOf(call: Call, objects: AsyncIterable<ArchivedObject>): As
     const size = entry.kind === "directory" ? 0 : entry.size;
     const mutation = call.step((steps += 1));
     const store = (pieces: AsyncIterable<Uint8Array> | readonly Uint8Array[]) => {
-      const openBody = () => bodyOf(pieces, size);
+      const openBody = () => bodyOfPieces(pieces, { size });
       return queueByKey.run(key, () => storeObject(call, { key, headers, openBody, mutation }));
     };
     if (size > inlineBytesMax) {
@@ -138,17 +151,4 @@ async function* writesOf(call: Call, objects: AsyncIterable<ArchivedObject>): As
     for await (const piece of entry.content) pieces.push(piece);
     yield () => store(pieces);
   }
-}
-
-function bodyOf(pieces: AsyncIterable<Uint8Array> | readonly Uint8Array[], size: number): CheckedBody {
-  return new CheckedBody({
-    size,
-    isSha256Given: true,
-    claimed: { md5: undefined, checksum: undefined },
-    source: {
-      writeTo: async (sink) => {
-        for await (const piece of pieces) await sink(Buffer.from(piece.buffer, piece.byteOffset, piece.length));
-      },
-    },
-  });
 }

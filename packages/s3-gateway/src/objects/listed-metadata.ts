@@ -2,11 +2,11 @@
 import type { FileInfo } from "@quorumfs/client";
 import { encodeWord, metaPrefix, reservedPrefix, standardHeaderSet } from "@quorumfs/platform";
 import { onVersionId } from "../auth/authorize.js";
+import { encryptionHeaders } from "../encryption/headers.js";
 import { element, text } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { contentTypeDefault } from "./metadata.js";
 import { lockHeaders } from "./object-lock.js";
-import { encryptionHeaders } from "./object-options.js";
 import { tagsOf, tagsToHeader } from "./tags.js";
 
 type Listed = FileInfo & { readonly isLatest?: boolean; readonly isDeleteMarker?: boolean };

@@ -1,7 +1,10 @@
 /** GetObjectAttributes: returns selected HEAD information as XML. */
 import type { FileInfo } from "@quorumfs/client";
+import { plaintextSizeOf } from "@quorumfs/core";
 import { type ContentFacts, factsOf } from "@quorumfs/platform";
 import { onVersionId } from "../auth/authorize.js";
+import { customerKeyOf } from "../encryption/headers.js";
+import { keyOfObject } from "../encryption/object-key.js";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
@@ -32,7 +35,7 @@ export async function getObjectAttributes(call: Call): Promise<Answer> {
   if (unknown !== undefined) throw new S3Error("NotImplemented", `The object attribute ${unknown} is not supported.`);
   const file = await statVersion(call, version);
   checkReadConditions(file, call.headers);
-  const facts = factsOf(file);
+  const facts = (await keyOfObject(call, file, customerKeyOf(call)))?.factsOf(file) ?? factsOf(file);
   const { etag, checksum } = facts;
   const body = xmlDocument(
     "GetObjectAttributesResponse",
@@ -40,7 +43,7 @@ export async function getObjectAttributes(call: Call): Promise<Answer> {
     requestedNames.has("Checksum") && checksum ? element("Checksum", checksumXml(checksum)) : "",
     requestedNames.has("ObjectParts") ? partsXml(call, file, facts) : "",
     requestedNames.has("StorageClass") ? text("StorageClass", storageClassOf(file)) : "",
-    requestedNames.has("ObjectSize") ? text("ObjectSize", file.size) : "",
+    requestedNames.has("ObjectSize") ? text("ObjectSize", plaintextSizeOf(file)) : "",
   );
   return { status: 200, headers: { "Last-Modified": file.modifiedAt.toUTCString(), ...versionHeaders(file) }, body };
 }

@@ -5,6 +5,8 @@
 import type { BucketInfo, FileInfo } from "@quorumfs/client";
 import { isPublicAcl, type PublicAcl, s3AclAttribute, s3EncryptionAttribute } from "@quorumfs/core";
 import { factsOfHeaders } from "../auth/authorize.js";
+import { encryptionHeaders } from "../encryption/headers.js";
+import { requestedEncryption } from "../encryption/requested.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
@@ -15,11 +17,8 @@ import { checkStorageClass, classAttributeOf, storageClassOf } from "./storage-c
 type Attributes = FileInfo["attributes"];
 type HasAttributes = Pick<FileInfo, "attributes">;
 
-export const encryptionAttribute = s3EncryptionAttribute;
-export const encryptionHeader = "x-amz-server-side-encryption";
-
 /**
- * Returns the attributes for the ACL, storage class and encryption that a request asks for.
+ * Returns the attributes for the ACL, storage class and encryption that a request asks for, except for an envelope.
  *
  * @param headers must already have passed `checkHeaders`
  * @throws S3Error `AccessDenied`; `InvalidStorageClass`; `InvalidRequest` if encryption is requested but not provided
@@ -28,22 +27,16 @@ export async function optionAttributes(
   call: Call,
   { key, headers }: Pick<Call, "key"> & Pick<RequestHead, "headers">,
 ): Promise<Attributes> {
-  const { settings } = call.context;
   const bucket = call.knownBucket ?? (await call.bucketInfo());
-  const {
-    "x-amz-acl": acl,
-    "x-amz-storage-class": storageClass = "STANDARD",
-    // Use only cached settings, so that writes continue while the SuperNode is down.
-    [encryptionHeader]: encryption = settings.peek(bucket).settings.encryption,
-  } = headers;
+  const { "x-amz-acl": acl, "x-amz-storage-class": storageClass = "STANDARD" } = headers;
   checkStorageClass(bucket, storageClass);
-  if (encryption !== undefined) requireEncryption(call);
+  const encryption = requestedEncryption(call, headers);
   const keepsAcl = isPublicAcl(acl) && (await mayStoreAcl(call, bucket, { key, headers }));
   return {
     ...redirectAttributeOf(headers),
     ...(keepsAcl && { [s3AclAttribute]: acl }),
     ...classAttributeOf(storageClass),
-    ...(encryption !== undefined && { [encryptionAttribute]: encryption }),
+    ...(encryption === "stores" && { [s3EncryptionAttribute]: "AES256" }),
   };
 }
 
@@ -74,16 +67,6 @@ async function mayStoreAcl(
   return true;
 }
 
-/** @throws S3Error `InvalidRequest` */
-export function requireEncryption({ fs }: Call): void {
-  if (fs.buckets.areEncrypted()) return;
-  throw new S3Error(
-    "InvalidRequest",
-    "Server-side encryption needs all DataNodes to encrypt their data. Start each with --encrypt-with KEYFILE, " +
-      "or a local cluster with npm start -- --encrypt.",
-  );
-}
-
 /** @throws S3Error `AccessDenied` */
 export async function checkNotBlocked(call: Call): Promise<void> {
   if ((await call.context.settings.of(await call.bucketInfo())).settings.publicAccessBlock?.blockPublicAcls) {
@@ -97,15 +80,10 @@ export function withAcl(attributes: Attributes, acl: PublicAcl | undefined): Att
 }
 
 /** The storage class and encryption headers, for responses to both reads and writes. */
-export function optionHeaders(call: Call, file: HasAttributes): AnswerHeaders {
+export function optionHeaders(call: Call, file: HasAttributes, headers = call.headers): AnswerHeaders {
   const storageClass = storageClassOf(file);
   return {
     ...(storageClass !== "STANDARD" && { "x-amz-storage-class": storageClass }),
-    ...encryptionHeaders(call, file),
+    ...encryptionHeaders(call, file, headers),
   };
-}
-
-/** An object no longer counts as encrypted once a DataNode without encryption has joined. */
-export function encryptionHeaders({ fs }: Call, { attributes }: HasAttributes): AnswerHeaders | undefined {
-  return encryptionAttribute in attributes && fs.buckets.areEncrypted() ? { [encryptionHeader]: "AES256" } : undefined;
 }

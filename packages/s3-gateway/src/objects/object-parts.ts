@@ -1,5 +1,6 @@
 /** The parts of a multipart object. Clients download it part by part, and verify each part's checksum. */
 import type { FileInfo } from "@quorumfs/client";
+import { plaintextSizeOf } from "@quorumfs/core";
 import type { Checksum, ContentFacts } from "@quorumfs/platform";
 import { S3Error } from "../s3-error.js";
 
@@ -25,10 +26,14 @@ export function partsCountOf({ parts }: ContentFacts): number | undefined {
 }
 
 /** @throws S3Error `InvalidPart` */
-export function locatePart(number: number, file: Pick<FileInfo, "size">, facts: ContentFacts): PartLocation {
+export function locatePart(
+  number: number,
+  file: Pick<FileInfo, "size" | "attributes">,
+  facts: ContentFacts,
+): PartLocation {
   const { parts } = facts;
   // An object that was sent in one piece is its own first part.
-  if (!parts && number === 1) return { offset: 0, length: file.size, checksum: facts.checksum };
+  if (!parts && number === 1) return { offset: 0, length: plaintextSizeOf(file), checksum: facts.checksum };
   const partsCount = partsCountOf(facts);
   let offset = 0;
   let partsBefore = 0;

@@ -10,7 +10,7 @@ import { checkHeaders, withoutEmptyHeaders } from "../operations/request-headers
 import { S3Error } from "../s3-error.js";
 import { storedKey } from "./leading-slash.js";
 import { checksumHeaders } from "./object-headers.js";
-import { storeObject, requestedChecksum } from "./store-object.js";
+import { type ObjectToStore, requestedChecksum, storeObject } from "./store-object.js";
 import { tagsOfXml, tagsToHeader } from "./tags.js";
 
 export async function postObject(call: Call): Promise<Answer> {
@@ -29,8 +29,8 @@ export async function postObject(call: Call): Promise<Answer> {
     await call.access.admitLate({ action: "s3:PutObject", bucket, path: key, facts: factsOfHeaders(headers) });
     checkHeaders("PostObject", headers);
     await call.bucketInfo();
-    // `isSha256Given`: the SDK computes the SHA-256 while it stores the content, so the body need not compute it too.
-    const openBody = () => form.openFile({ isSha256Given: true, sizeRange, checksum: requestedChecksum(headers) });
+    const openBody: ObjectToStore["openBody"] = ({ isSha256Given }) =>
+      form.openFile({ isSha256Given, sizeRange, checksum: requestedChecksum(headers) });
     const store = () => storeObject(call, { key, headers, openBody });
     // The request itself is anonymous, because the signature is in the form.
     const storing = call.context.buckets.areAudited ? actingFor(auditNameOf(identity), store) : store();

@@ -1,15 +1,18 @@
 /** GET and HEAD of an object. */
-import { QuorumError } from "@quorumfs/core";
+import { plaintextSizeOf, QuorumError } from "@quorumfs/core";
 import type { FileInfo, ReadResult } from "@quorumfs/client";
 import { type ContentFacts, factsOf } from "@quorumfs/platform";
+import { customerKeyOf } from "../encryption/headers.js";
+import { checkCustomerKey, keyOfObject } from "../encryption/object-key.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checkReadConditions, satisfiesIfRange } from "./conditions.js";
 import { checksumHeaders, objectHeaders } from "./object-headers.js";
 import { partNumberOf, type PartLocation, locatePart } from "./object-parts.js";
-import { type ObjectVersion, onVersion, requestedVersion, statVersion } from "./object-version.js";
+import { type ObjectVersion, requestedVersion, statVersion } from "./object-version.js";
 import { type ByteRange, rangeOfHeader } from "./range.js";
+import { cancelDownload, type ObjectContent, readContent } from "./read-content.js";
 
 /** If the object changes this many times between the stat and the read of a range, the client is told to retry. */
 const attemptsMax = 5;
@@ -27,11 +30,18 @@ export async function headObject(call: Call): Promise<Answer> {
   const version = await requestedVersion(call);
   const file = await statVersion(call, version);
   checkConditions(call, file);
-  const facts = factsOf(file);
+  const customerKey = customerKeyOf(call);
+  checkCustomerKey(file, customerKey);
+  // Only the checksum needs the key service.
+  const key = wantsChecksum(call) ? await keyOfObject(call, file, customerKey) : undefined;
+  const facts = key?.factsOf(file) ?? factsOf(file);
   const partOrRange = requestedRange(call, file, facts);
   const headers = { ...objectHeaders(call, file, facts), ...overrideHeaders(call) };
   if (!partOrRange)
-    return { status: 200, headers: { ...headers, ...wholeObjectHeaders(call, facts), "Content-Length": file.size } };
+    return {
+      status: 200,
+      headers: { ...headers, ...wholeObjectHeaders(call, facts), "Content-Length": plaintextSizeOf(file) },
+    };
   return { status: 206, headers: { ...headers, ...rangeHeaders(call, file, partOrRange) } };
 }
 
@@ -47,9 +57,8 @@ export async function getObject(call: Call): Promise<Answer> {
 }
 
 async function readWholeObject(call: Call, version: ObjectVersion): Promise<Answer> {
-  const download = await read(call, version, {});
+  const { download, facts } = await read(call, version, {});
   const { file, length } = download;
-  const facts = factsOf(file);
   const headers = { ...objectHeaders(call, file, facts), ...overrideHeaders(call), ...wholeObjectHeaders(call, facts) };
   // The length comes last, because Node.js garbles a Content-Disposition that follows it and is not ASCII.
   return { status: 200, headers: { ...headers, "Content-Length": length }, body: download.content ?? download };
@@ -64,7 +73,7 @@ async function readRangeFromOffset(
   const { offset, length } = range;
   let download: ReadResult;
   try {
-    download = await read(call, version, { offset, ...(length !== undefined && { length }) });
+    ({ download } = await read(call, version, { offset, ...(length !== undefined && { length }) }));
   } catch (thrown) {
     // The SDK refuses an offset past the end. The 416 needs the object's size, and a failed condition takes precedence.
     if (QuorumError.from(thrown).code !== "invalid_argument") throw thrown;
@@ -74,7 +83,7 @@ async function readRangeFromOffset(
   }
   // An offset exactly at the end is an empty read for the SDK, but an error in HTTP.
   if (download.length > 0) return rangeAnswer(call, download);
-  await cancel(download);
+  await cancelDownload(download);
   throw unsatisfiableRange(download.file);
 }
 
@@ -85,44 +94,35 @@ async function readRangeAfterStat(call: Call, version: ObjectVersion): Promise<A
     checkConditions(call, file);
     const partOrRange = requestedRange(call, file, factsOf(file));
     if (!partOrRange) return readWholeObject(call, version);
-    const download = await read(call, version, partOrRange).catch((thrown: unknown) => {
+    const found = await read(call, version, partOrRange).catch((thrown: unknown) => {
       // The SDK refuses an offset past the end, so the object has been replaced by a smaller one since the stat.
       if (QuorumError.from(thrown).code === "invalid_argument") return undefined;
       throw thrown;
     });
-    if (download?.file.version === file.version) return rangeAnswer(call, download, partOrRange);
-    if (download) await cancel(download);
+    if (found?.download.file.version === file.version)
+      return rangeAnswer(call, found.download, requestedRange(call, file, found.facts));
+    if (found) await cancelDownload(found.download);
     if (attempt === attemptsMax) throw new S3Error("SlowDown", "The object changes too fast to be read.");
   }
 }
 
-async function read(
+function read(
   call: Call,
   version: ObjectVersion,
   range: { readonly offset?: number; readonly length?: number },
-): Promise<ReadResult> {
+): Promise<ObjectContent> {
   // No signal needed: when the client disconnects, the response stops reading, which ends the download.
-  const download = await onVersion(version, (name, versionOption) =>
-    call.fs.read(name, { ...versionOption, ...range }),
-  );
-  try {
-    checkConditions(call, download.file);
-  } catch (refusal) {
-    await cancel(download);
-    throw refusal;
-  }
-  return download;
+  return readContent(call, version, {
+    customerKey: customerKeyOf(call),
+    check: (file) => checkConditions(call, file),
+    ...range,
+  });
 }
 
 function checkConditions(call: Call, file: FileInfo): void {
   call.access.checkAcl(file);
   call.checkFile?.(file);
   checkReadConditions(file, call.headers, { overrides: overrideHeaders(call) });
-}
-
-async function cancel(download: ReadResult): Promise<void> {
-  // A small object arrives whole, in `content`, and leaves nothing to cancel.
-  if (!download.content) await download.body.cancel();
 }
 
 function rangeAnswer(call: Call, download: ReadResult, part: Partial<PartLocation> = {}): Answer {
@@ -144,17 +144,17 @@ function requestedRange(call: Call, file: FileInfo, facts: ContentFacts): PartLo
   }
   if (part !== undefined) return locatePart(partNumberOf(part), file, facts);
   if (!range || !satisfiesIfRange(file, call.headers)) return undefined;
-  const offset = range.kind === "from" ? range.offset : Math.max(0, file.size - range.length);
-  const length = Math.min(range.length ?? Infinity, file.size - offset);
+  const offset = range.kind === "from" ? range.offset : Math.max(0, plaintextSizeOf(file) - range.length);
+  const length = Math.min(range.length ?? Infinity, plaintextSizeOf(file) - offset);
   if (length <= 0) throw unsatisfiableRange(file);
   return { offset, length };
 }
 
-function rangeHeaders(call: Call, { size }: FileInfo, partOrRange: PartLocation): AnswerHeaders {
+function rangeHeaders(call: Call, file: FileInfo, partOrRange: PartLocation): AnswerHeaders {
   const { offset, length, partsCount, checksum } = partOrRange;
   return {
     "Content-Length": length,
-    "Content-Range": length === 0 ? undefined : `bytes ${offset}-${offset + length - 1}/${size}`,
+    "Content-Range": length === 0 ? undefined : `bytes ${offset}-${offset + length - 1}/${plaintextSizeOf(file)}`,
     "x-amz-mp-parts-count": partsCount,
     ...(wantsChecksum(call) && checksumHeaders(checksum)),
   };
@@ -188,7 +188,8 @@ function headerValue(value: string): string {
   return Buffer.from(value).toString("latin1");
 }
 
-function unsatisfiableRange({ size }: FileInfo): S3Error {
+function unsatisfiableRange(file: FileInfo): S3Error {
+  const size = plaintextSizeOf(file);
   return new S3Error("InvalidRange", "The requested range is not satisfiable", {
     elements: { ActualObjectSize: String(size) },
     headers: { "Content-Range": `bytes */${size}` },

@@ -1,19 +1,24 @@
 /** Stores an uploaded object, whichever way the client sends it. */
 import { crc32 } from "node:zlib";
-import type { FileInfo } from "@quorumfs/client";
-import { inlineBytesMax } from "@quorumfs/core";
+import type { ByteSink, FileInfo } from "@quorumfs/client";
+import { inlineBytesMax, noop } from "@quorumfs/core";
 import { attributeOfFacts, type ChecksumAlgorithm, type ContentFacts } from "@quorumfs/platform";
 import { factsOfHeaders } from "../auth/authorize.js";
 import { algorithmOf } from "../body/claimed-digests.js";
-import type { BodyDigests, RequestBody } from "../body/request-body.js";
+import { factsOfBody, type RequestBody } from "../body/request-body.js";
+import { customerKeyOf } from "../encryption/headers.js";
+import { ObjectKey } from "../encryption/object-key.js";
+import { requestedKey, type WrappingKey } from "../encryption/requested.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call, RepeatableMutation } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
 import { attributesOfHeaders } from "./metadata.js";
-import { lockOfRequest } from "./object-lock.js";
+import { type Lock, lockOfRequest } from "./object-lock.js";
 import { optionAttributes, optionHeaders } from "./object-options.js";
 import { newVersionHeaders } from "./object-version.js";
 import { uploadIdFor } from "./storage-class.js";
+import { findEncryptedAttempt, putEncrypted, type Written } from "./store-encrypted.js";
 import { tagsAttribute, tagsOfHeader } from "./tags.js";
 import { runConditional } from "./write-condition.js";
 
@@ -22,7 +27,7 @@ export interface ObjectToStore {
   /** The headers that carry the object's metadata. */
   readonly headers: RequestHead["headers"];
   /** Called only after the rest of the request has been validated. */
-  readonly openBody: () => RequestBody;
+  readonly openBody: (options: { readonly isSha256Given: boolean }) => RequestBody;
   /** Needed if the request stores several objects. */
   readonly mutation?: RepeatableMutation;
 }
@@ -39,7 +44,13 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
   const attributes = await attributesOfRequest(call, object);
   const lock = await lockOfRequest(call, object);
   const name = `${call.bucket}/${key}`;
-  const body = openBody();
+  const wrapping = requestedKey(call, headers);
+  if (wrapping) {
+    const { file, facts } = await storeEncrypted(call, object, { wrapping, attributes, ...lock });
+    return { file, headers: { ...newVersionHeaders(file), ...optionHeaders(call, file, headers) }, ...facts };
+  }
+  // The SDK computes the SHA-256 while it stores the content, so the body need not compute it too.
+  const body = openBody({ isSha256Given: true });
   const { size } = body;
   const isSmall = size !== undefined && size <= inlineBytesMax;
   const inlineContent = isSmall ? await body.readAll(inlineBytesMax) : undefined;
@@ -73,6 +84,41 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
   return { file, headers: responseHeaders, ...(facts ?? factsOfBody(body.check())) };
 }
 
+async function storeEncrypted(
+  call: Call,
+  object: ObjectToStore,
+  { wrapping, ...options }: { wrapping: WrappingKey; attributes: FileInfo["attributes"]; lock?: Lock },
+): Promise<Written> {
+  const { headers } = object;
+  const name = `${call.bucket}/${object.key}`;
+  const mutation = object.mutation ?? call.mutation(object.key);
+  const earlier = await findEncryptedAttempt(call, name, mutation);
+  const key = await (earlier
+    ? ObjectKey.unwrap(call, earlier, customerKeyOf(call, headers))
+    : ObjectKey.wrap(call, wrapping));
+  const body = object.openBody({ isSha256Given: false });
+  if (earlier) {
+    await body.writeTo(noop);
+    const facts = key.factsOf(earlier);
+    if (facts.etag === key.etagOf(body.check().md5)) return { file: earlier, facts };
+    throw new S3Error("InvalidRequest", "An earlier request with this amz-sdk-invocation-id had other content.");
+  }
+  const content = (body.size ?? Infinity) <= inlineBytesMax ? await body.readAll(inlineBytesMax) : undefined;
+  const repeatable = content && {
+    size: content.length,
+    check: () => body.check(),
+    writeTo: async (sink: ByteSink) => sink(content),
+  };
+  return runConditional(call, {
+    name,
+    ifMatch: headers["if-match"],
+    ifNoneMatch: headers["if-none-match"],
+    mutation: { ...mutation, mayHaveRun: false },
+    isRepeatable: repeatable !== undefined,
+    run: (writeOptions) => putEncrypted(call, name, { key, body: repeatable ?? body, ...writeOptions, ...options }),
+  });
+}
+
 /**
  * Metadata, tags and options.
  * @throws S3Error `MetadataTooLarge`, `InvalidTag`, and the same errors as {@link optionAttributes}
@@ -99,8 +145,4 @@ export async function attributesOfRequest(
 export function requestedChecksum(headers: RequestHead["headers"]): ChecksumAlgorithm | undefined {
   const name = headers["x-amz-checksum-algorithm"] ?? headers["x-amz-sdk-checksum-algorithm"];
   return name === undefined ? undefined : algorithmOf(name);
-}
-
-export function factsOfBody({ md5, checksum }: BodyDigests): ContentFacts {
-  return { etag: md5, checksum: checksum && { ...checksum, type: "FULL_OBJECT" } };
 }

@@ -2,7 +2,7 @@
  * Conditional writes and deletes. S3 identifies versions by ETag, and the cluster by number. So the gateway stats the
  * object, compares its ETag, and makes the write conditional on that version. After a concurrent write, it starts over.
  */
-import { QuorumError } from "@quorumfs/core";
+import { plaintextSizeOf, QuorumError } from "@quorumfs/core";
 import type { ConditionOptions, FileInfo, QuorumFs } from "@quorumfs/client";
 import { factsOf } from "@quorumfs/platform";
 import type { Call, RepeatableMutation } from "../operations/call.js";
@@ -125,11 +125,11 @@ function refusalOf(file: FileInfo | undefined, conditions: Conditions): S3Error 
   const { etag } = factsOf(file);
   if (ifMatch !== undefined && !matches(ifMatch, etag)) return preconditionFailed("If-Match");
   if (ifNoneMatch !== undefined && matches(ifNoneMatch, etag)) return preconditionFailed("If-None-Match");
-  if (ifSize !== undefined && ifSize !== file.size) return preconditionFailed("x-amz-if-match-size");
+  if (ifSize !== undefined && ifSize !== plaintextSizeOf(file)) return preconditionFailed("x-amz-if-match-size");
   if (ifModifiedSecond !== undefined && ifModifiedSecond !== Math.floor(file.modifiedAt.getTime() / 1000)) {
     return preconditionFailed("x-amz-if-match-last-modified-time");
   }
-  if (ifEndsAt !== undefined && ifEndsAt !== file.size) {
+  if (ifEndsAt !== undefined && ifEndsAt !== plaintextSizeOf(file)) {
     return new S3Error("InvalidWriteOffset", "The write offset does not match the current size of the object.");
   }
   return undefined;

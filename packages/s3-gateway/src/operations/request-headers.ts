@@ -8,9 +8,16 @@ import { isPublicAcl } from "@quorumfs/core";
 import { checksumAlgorithms } from "@quorumfs/platform";
 import { checksumHeaderOf } from "../body/claimed-digests.js";
 import { transitionMinimumHeader, transitionMinimums } from "../buckets/lifecycle-operations.js";
+import {
+  contextHeader,
+  customerHeaders,
+  encryptionHeader,
+  invalidHeader,
+  keyIdHeader,
+  sourceCustomerHeaders,
+} from "../encryption/headers.js";
 import type { RequestHead } from "../http/request-head.js";
 import { lockHeaderNames } from "../objects/object-lock.js";
-import { encryptionHeader } from "../objects/object-options.js";
 import { owner } from "../objects/owner.js";
 import { S3Error } from "../s3-error.js";
 import { redirectHeader } from "../website/object-redirect.js";
@@ -100,13 +107,19 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
         ? onlyIn(...writes, extractOperation, "PutObjectAcl", "PutBucketAcl", "CreateBucket")(value, operation)
         : oneOf(["private", "bucket-owner-full-control", "bucket-owner-read"])(value, operation),
   ],
-  [
-    encryptionHeader,
-    (value, operation) =>
-      creations.includes(operation)
-        ? oneOf(["AES256"], "; use AES256")(value, operation)
-        : new S3Error("InvalidArgument", `The header ${encryptionHeader} is not valid in ${operation}.`),
-  ],
+  ...[encryptionHeader, keyIdHeader, contextHeader].map((name): [string, Rule] => [
+    name,
+    (_value, operation) =>
+      [...writes, extractOperation].includes(operation)
+        ? undefined
+        : invalidHeader(name, `is not valid in ${operation}`),
+  ]),
+  // Every operation that reads or writes content checks these. Some clients send them with all their requests.
+  ...[...Object.values(customerHeaders), ...Object.values(sourceCustomerHeaders)].map(
+    (name) => [name, acceptAny] as const,
+  ),
+  // Safe to ignore: it only lowers what AWS charges for its key service.
+  [`${encryptionHeader}-bucket-key-enabled`, flagOf(...creations)],
   // Safe to ignore: a bucket policy cannot take rights away from a key.
   ["x-amz-confirm-remove-self-bucket-access", onlyIn("PutBucketPolicy")],
   // Safe to ignore: the target must always be registered, and no test event is ever sent.

@@ -202,6 +202,16 @@ const effects: Record<string, Effect> = {
   BucketRegion: answers("eu-west-1", { Buckets: [] }),
   FetchOwner: { ...answers(true, { Contents: [{ Owner: { ID: "quorumfs" } }] }), with: { MaxKeys: 1 } },
 
+  // This gateway has neither TLS nor named keys.
+  ...Object.fromEntries(
+    ["Algorithm", "Key", "KeyMD5"].flatMap((name) =>
+      ["", "CopySource"].map((side) => [`${side}SSECustomer${name}`, fails("sample", "400")]),
+    ),
+  ),
+  ServerSideEncryption: fails("aws:kms", "NotImplemented"),
+  SSEKMSKeyId: fails("sample", "InvalidArgument"),
+  SSEKMSEncryptionContext: fails("e30=", "InvalidArgument"),
+  BucketKeyEnabled: holds(true),
   StorageClass: fails("GLACIER", "InvalidStorageClass"),
   ConfirmRemoveSelfBucketAccess: holds(true),
   ObjectLockEnabledForBucket: fails(true, "BucketAlreadyOwnedByYou"),

@@ -138,7 +138,7 @@ function changeActions({
         ...bypass,
       ];
     case "amend": {
-      const { attributes, retention, legalHold } = change.value;
+      const { attributes, retention, legalHold, rewrap } = change.value;
       // All attributes are replaced. They include the ACL, so a caller that may only write could read by publishing.
       const replacing = [
         "s3:GetObject",
@@ -149,6 +149,8 @@ function changeActions({
       ] as const;
       const requests = [
         ...(attributes ? replacing.map(onVersion) : []),
+        // A wrong envelope destroys the content.
+        ...(rewrap ? [onFile("s3:DeleteObjectVersion")] : []),
         ...(retention ? [onFile("s3:PutObjectRetention")] : []),
         // Lifting a hold can let a lifecycle rule purge the version.
         ...(legalHold === undefined

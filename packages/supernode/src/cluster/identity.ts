@@ -52,6 +52,8 @@ export const shardsFormat = 5;
 export const policiesFormat = 6;
 /** The format once a lifecycle rule has had one of MinIO's actions. Earlier releases would ignore those actions. */
 export const minioFormat = 7;
+/** The format once an object has had a data key. Earlier DataNodes would hand out its ciphertext as content. */
+export const envelopesFormat = 8;
 
 export function encodeIdentity(identity: Identity): Uint8Array {
   return Buffer.from(JSON.stringify(identity));
@@ -61,8 +63,8 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const content = parse(Buffer.from(bytes).toString("utf8"));
   const { format, clusterId, replicas, starts, changes, bucketsMade } = content;
-  if (!isCount(format) || format < identityFormat || format > minioFormat) {
-    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${minioFormat}`);
+  if (!isCount(format) || format < identityFormat || format > envelopesFormat) {
+    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${envelopesFormat}`);
   }
   const isComplete =
     isCount(replicas) && isCount(starts) && isCount(changes) && isCount(bucketsMade) && typeof clusterId === "string";

@@ -34,6 +34,8 @@ export interface HeartbeatsOptions {
   readonly clock: ReportedClock;
   readonly log: Log;
   readonly times: MembershipTimes;
+  /** Called for each heartbeat with `hasEnvelopes`. */
+  readonly onEnvelopes: () => void;
 }
 
 export class Heartbeats {
@@ -146,6 +148,7 @@ export class Heartbeats {
       this.#running.add(node);
       if ((isResting && !beat.restMs) || (beat.activity && !isQuiet(beat.activity))) clock.pace?.use();
       this.#onHeartbeat(node, beat);
+      if (beat.hasEnvelopes) this.#options.onEnvelopes();
       // The timer that was set during the rest would be late.
       if (isResting) this.#scheduleTick();
       isResting = beat.restMs !== undefined;

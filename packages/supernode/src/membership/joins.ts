@@ -11,7 +11,7 @@ import {
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
-import { outdatedMessage, policiesFormat, shardsFormat } from "../cluster/identity.js";
+import { envelopesFormat, outdatedMessage, policiesFormat, shardsFormat } from "../cluster/identity.js";
 import { admit, senderOf } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
 import { fileRulesFor, isUnchanged, type Member } from "../cluster/member.js";
@@ -78,7 +78,10 @@ export class Joins {
       // `fileRules` is the feature level of the DataNode's release.
       if (member.fileRules < fileRulesFor(state.storeFormat)) {
         const features: Record<number, string> = { [policiesFormat]: "policies", [shardsFormat]: "erasure coding" };
-        const feature = features[Math.min(state.storeFormat, policiesFormat)] ?? "bucket settings";
+        const feature =
+          state.storeFormat >= envelopesFormat
+            ? "encrypted objects"
+            : (features[Math.min(state.storeFormat, policiesFormat)] ?? "bucket settings");
         const message = `this DataNode runs an earlier release, which does not know ${feature}; upgrade it`;
         throw new QuorumError({ code: "permission_denied", message });
       }

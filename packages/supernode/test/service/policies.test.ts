@@ -196,3 +196,11 @@ test("those who can reach a bucket are listed, and what everybody may do only on
     ["app", "write:files/app/"],
   ]);
 });
+
+test("once a DataNode reports an encrypted object, an earlier one cannot join", async () => {
+  for (const node of fixture.nodes) await joinAs(node, 7);
+  fixture.node(1).reports = { hasEnvelopes: true };
+  await fixture.clock.advance(1000);
+  expect(format()).toBe(8);
+  await expect(joinAs(fixture.node(2), 6)).rejects.toThrow("does not know encrypted objects");
+});

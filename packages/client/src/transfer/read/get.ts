@@ -2,7 +2,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { createHash, type Hash } from "node:crypto";
 import { ReadableStream } from "node:stream/web";
-import { invalidArgument, isContentHash, QuorumError } from "@quorumfs/core";
+import { invalidArgument, isContentHash, plaintextSizeOf, QuorumError } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
 import type { FileCalls, FoundFile } from "../../files/file-calls.js";
 import type { ByteSink, FileInfo, GetResult, ReadResult } from "../../model/file.js";
@@ -12,6 +12,7 @@ import type { OperationTracer } from "../../tracing/operation-tracer.js";
 import type { TransferContext } from "../context.js";
 import type { Lifetime } from "../lifetime.js";
 import { Progress } from "../progress.js";
+import { decryptedResult, decryptionOf, needsDecryption } from "./decryption.js";
 import { Download, type FileRange, fillerOf, locateChunks } from "./download.js";
 import { LeaseRenewal } from "./lease.js";
 
@@ -29,8 +30,9 @@ export async function getFile(context: TransferContext, name: string, call: GetC
     const { consistency = "linearizable" } = attempt === 1 ? call : {};
     const found = await context.calls.get(name, { ...call, consistency });
     const { file, acknowledged, replicas, durability } = found;
-    const { offset, length } = rangeOf(file, call);
-    if (found.kind === "inline" && !call.onProgress) {
+    const decrypts = needsDecryption(file, call);
+    const { offset, length } = decrypts ? plaintextRangeOf(file, call) : rangeOf(file, call);
+    if (found.kind === "inline" && !call.onProgress && !decrypts) {
       const content = length === file.size ? found.bytes : found.bytes.slice(offset, offset + length);
       return { file, content, offset, acknowledged, replicas, durability };
     }
@@ -39,11 +41,16 @@ export async function getFile(context: TransferContext, name: string, call: GetC
         `${file.name} has ${length} bytes; get returns up to ${bufferedBytesMax} (256 MiB), use read for larger files`,
       );
     }
+    const decryption = decrypts ? await decryptionOf(file, { offset, length }, call) : undefined;
     const content = Buffer.allocUnsafeSlow(length);
-    const read = new FileRead(context, found, { call, verb: "get" });
+    const fill = fillerOf(content);
+    const sink = (piece: Uint8Array): void => {
+      for (const plaintext of decryption?.push(piece) ?? [piece]) void fill(plaintext);
+    };
+    const read = new FileRead(context, found, { call: { ...call, ...decryption?.stored }, verb: "get" });
     try {
       await read.start();
-      await read.writeTo(fillerOf(content), { checksHash: true });
+      await read.writeTo(sink, { checksHash: !decrypts });
       return { file, content, offset, acknowledged, replicas, durability };
     } catch (thrown) {
       if (!read.wasOverwritten || attempt === versionsMax) throw thrown;
@@ -55,35 +62,51 @@ export async function readFile(context: TransferContext, name: string, call: Get
   const { tracer } = call;
   try {
     const found = await context.calls.get(name, call);
-    if (found.kind === "inline" && !call.onProgress && !tracer) return inlineResult(context, found, call);
-    const { file, acknowledged, replicas, durability } = found;
-    const read = new FileRead(context, found, { call, verb: "read" });
-    await read.start();
-    let body: ReadResult["body"] | undefined;
-    let usesWriteTo = false;
-    const result: ReadResult = {
-      file,
-      offset: read.range.offset,
-      length: read.range.length,
-      get body() {
-        if (usesWriteTo) throw alreadyReadError(name);
-        return (body ??= read.stream());
-      },
-      writeTo: (sink) => {
-        if (usesWriteTo || body) return Promise.reject(alreadyReadError(name));
-        usesWriteTo = true;
-        return read.writeTo(sink, { checksHash: false });
-      },
-      acknowledged,
-      replicas,
-      durability,
-    };
+    const reading = (needsDecryption(found.file, call) ? readDecrypted : readStored)(context, found, call);
+    const result = reading instanceof Promise ? await reading : reading;
     if (!tracer?.recordsSteps) return result;
     // The trace keeps growing while the body is read.
     return Object.defineProperty(result, "trace", { enumerable: true, get: () => tracer.trace });
   } catch (thrown) {
     throw tracer ? tracer.endWithError(QuorumError.from(thrown)) : thrown;
   }
+}
+
+async function readDecrypted(context: TransferContext, found: FoundFile, call: GetCall): Promise<ReadResult> {
+  const range = plaintextRangeOf(found.file, call);
+  const decryption = await decryptionOf(found.file, range, call);
+  return decryptedResult(await readStored(context, found, { ...call, ...decryption.stored }), decryption, range);
+}
+
+function plaintextRangeOf(file: FileInfo, call: GetCall): FileRange {
+  return rangeOf({ ...file, size: plaintextSizeOf(file) }, call);
+}
+
+/** Small content costs no promise. */
+function readStored(context: TransferContext, found: FoundFile, call: GetCall): ReadResult | Promise<ReadResult> {
+  if (found.kind === "inline" && !call.onProgress && !call.tracer) return inlineResult(context, found, call);
+  const { file, acknowledged, replicas, durability } = found;
+  const read = new FileRead(context, found, { call, verb: "read" });
+  let body: ReadResult["body"] | undefined;
+  let usesWriteTo = false;
+  const result: ReadResult = {
+    file,
+    offset: read.range.offset,
+    length: read.range.length,
+    get body() {
+      if (usesWriteTo) throw alreadyReadError(file.name);
+      return (body ??= read.stream());
+    },
+    writeTo: (sink) => {
+      if (usesWriteTo || body) return Promise.reject(alreadyReadError(file.name));
+      usesWriteTo = true;
+      return read.writeTo(sink, { checksHash: false });
+    },
+    acknowledged,
+    replicas,
+    durability,
+  };
+  return read.start().then(() => result);
 }
 
 /** The content has arrived already, so a read is set up only for a caller that wants the stream. */

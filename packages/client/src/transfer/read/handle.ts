@@ -1,5 +1,5 @@
 /** Reads one version of a file at any offset, with one vote for all reads. */
-import { QuorumError } from "@quorumfs/core";
+import { hasEnvelope, keyNeededError, QuorumError, s3EnvelopeAttribute } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
 import type { FileHandle, FileInfo } from "../../model/file.js";
 import { checkTimeout } from "../../operation/call-options.js";
@@ -19,6 +19,8 @@ export async function openHandle(context: TransferContext, name: string, call: G
   const timeoutMs = checkTimeout(call.timeoutMs);
   const found = await calls.get(name, call);
   const { file } = found;
+  // A handle does not decrypt, whatever options an untyped caller passes.
+  if (hasEnvelope(file)) throw keyNeededError(name, file.attributes[s3EnvelopeAttribute]);
   // Lasts until the handle or the client is closed. The signal applies only to the opening.
   const lifetime = lifetimes.start(`open ${name}`, undefined);
   const open = async (opening: Lifetime): Promise<Uint8Array | ChunkReader> => {

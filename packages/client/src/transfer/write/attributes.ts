@@ -1,5 +1,5 @@
 /** Changes attributes by putting the file's content or manifest again, on condition that the file has not changed. */
-import { type Condition, conditionFailed, QuorumError } from "@quorumfs/core";
+import { type Condition, conditionFailed, keepingEnvelope, QuorumError } from "@quorumfs/core";
 import type { Mutation } from "@quorumfs/proto";
 import type { FoundFile } from "../../files/file-calls.js";
 import type { FileInfo, PutResult } from "../../model/file.js";
@@ -15,6 +15,7 @@ export interface AttributeChange extends ConditionOptions {
   readonly name: string;
   readonly attributes: Map<string, string>;
   readonly inPlace?: boolean;
+  readonly rewrap?: boolean | undefined;
   /** Changes the current version of a versioned file in place, unless it has been replaced. */
   readonly amend: (version: { readonly versionId: string; readonly ifVersion: number }) => Promise<PutResult>;
   readonly timeoutMs: number;
@@ -27,7 +28,7 @@ export async function changeAttributes(context: TransferContext, change: Attribu
   const { name, timeoutMs, signal, lifetime, ifVersion } = change;
   const startedAtMs = context.clock.nowMs();
   for (let round = 1; ; round += 1) {
-    const currentFile = await context.calls.get(name, signal ? { timeoutMs, signal } : { timeoutMs });
+    const currentFile = await context.calls.get(name, { timeoutMs, ciphertext: true, ...(signal && { signal }) });
     checkConditions(currentFile.file, change);
     try {
       const { versionId, version } = currentFile.file;
@@ -55,7 +56,9 @@ function etagOf(text: string): Uint8Array {
 }
 
 async function putAgain(context: TransferContext, currentFile: FoundFile, change: AttributeChange): Promise<PutResult> {
-  const { name, attributes, timeoutMs, signal, lifetime } = change;
+  const { name, rewrap, timeoutMs, signal, lifetime } = change;
+  const stored = new Map(Object.entries(currentFile.file.attributes));
+  const attributes = keepingEnvelope(change.attributes, { stored, rewrap });
   const { version, size, etag: etagText } = currentFile.file;
   const requestId = context.random.bytes(16);
   const condition = { test: { $case: "ifVersion", value: version } } as const;

@@ -20,10 +20,12 @@ import type { UploadedPart } from "../../model/uploaded-part.js";
 
 const partNumberMax = 10_000;
 export const partBytesMax = 5 * 1024 ** 3;
+/** The largest part has grown by 640 KiB once it is encrypted. */
+export const ciphertextPartBytesMax = partBytesMax + chunkBytesMax;
 /** The most checksums that fit in a part's description: enough for 256 MiB. */
 const inlineChecksumsMax = 64;
 const indicesPerPart = Math.floor(firstPageIndex / partNumberMax);
-const chunksPerPartMax = partBytesMax / chunkBytesMax;
+const chunksPerPartMax = ciphertextPartBytesMax / chunkBytesMax;
 const wordBytes = 4;
 
 /** Picks a random first chunk index for a part with this number. */
@@ -101,7 +103,7 @@ export function checkParts(name: string, parts: readonly UploadedPart[]): readon
     checkPartNumber(number);
     if (seen.has(number)) throw invalidArgument(`part ${number} was given twice`);
     seen.add(number);
-    const isValidSize = Number.isSafeInteger(size) && size >= 0 && size <= partBytesMax;
+    const isValidSize = Number.isSafeInteger(size) && size >= 0 && size <= ciphertextPartBytesMax;
     if (!isValidSize || typeof chunks !== "string" || typeof proof !== "string" || !/^[0-9a-f]{64}$/.test(etag))
       throw alteredPartError(number);
     total += size;

@@ -34,6 +34,7 @@ import { Content } from "./content.js";
 import {
   checkPartNumber,
   checkParts,
+  ciphertextPartBytesMax,
   partBytesMax,
   partTooLargeError,
   describeChunks,
@@ -56,7 +57,7 @@ export class PartUploads implements Uploads {
   }
 
   async complete(name: string, options: CompleteUploadOptions): Promise<PutResult> {
-    const { uploadId, signal, mayHaveRun = false } = options;
+    const { uploadId, signal, ciphertext, mayHaveRun = false } = options;
     const parts = checkParts(name, options.parts);
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
     // Do not set `mayHaveRun`: a vote detects an earlier one with the same id anyway, and with the flag, a failed
@@ -66,7 +67,7 @@ export class PartUploads implements Uploads {
     const lock = lockOf(options.lock);
     try {
       return await this.#withScope(name, options, (scope) => {
-        const call = { mutation, attributes, lock, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
+        const call = { mutation, attributes, lock, ciphertext, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
         return completeUpload(this.#context, scope, parts, call);
       });
     } catch (thrown) {
@@ -139,7 +140,8 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
   const { number } = part;
   const { name, lifetime } = scope;
   const content = new Content(`part ${number} of ${name}`, part.content, { size: part.size, lifetime });
-  if ((content.size ?? 0) > partBytesMax) throw partTooLargeError(number);
+  const bytesMax = part.ciphertext ? ciphertextPartBytesMax : partBytesMax;
+  if ((content.size ?? 0) > bytesMax) throw partTooLargeError(number);
   const upload = new Upload(context, scope);
   const [sha256, contentProof, listProof] = [createHash("sha256"), new ContentProof(), new ContentProof()];
   // Only small content has a proof.
@@ -147,7 +149,7 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
   const hash = mayBeSmall ? { update: (bytes: Uint8Array) => [sha256.update(bytes), contentProof.add(bytes)] } : sha256;
   let isTooLarge = false;
   const source = async (sink: ByteSink): Promise<void> => {
-    isTooLarge = !(await content.writeTo(sink, partBytesMax));
+    isTooLarge = !(await content.writeTo(sink, bytesMax));
     if (isTooLarge) throw partTooLargeError(number);
   };
   try {

@@ -5,8 +5,11 @@ import {
   conditionFailed,
   extentsBytes,
   inlineBytesMax,
+  keepingEnvelope,
   parseFileName,
   QuorumError,
+  s3EnvelopeAttribute,
+  strayEnvelopeError,
 } from "@quorumfs/core";
 import type { Mutation, VersionLock } from "@quorumfs/proto";
 import { sha256 } from "../../files/content-hash.js";
@@ -27,6 +30,8 @@ import { Upload } from "./upload.js";
 /** The validated options of a put. */
 export interface CheckedPutOptions extends Omit<PutOptions, "attributes" | "lock"> {
   readonly lock?: VersionLock | undefined;
+  /** The file whose stored bytes are being copied. */
+  readonly copyOf?: FileInfo;
   readonly timeoutMs: number;
   readonly mutation: Mutation;
   readonly attributes: Map<string, string> | Extract<WantedAttributes, (content: StoredContent) => unknown>;
@@ -63,13 +68,21 @@ export function putBytes(
 
 /** Runs the caller's last callbacks; after this the put may take effect. */
 export function attributesToCommit(
-  { attributes, onCommit }: Pick<CheckedPutOptions, "attributes" | "onCommit">,
+  {
+    attributes,
+    onCommit,
+    ciphertext,
+    copyOf,
+  }: Pick<CheckedPutOptions, "attributes" | "onCommit" | "ciphertext" | "copyOf">,
   { size, etag }: { readonly size: number; readonly etag: Uint8Array },
 ): Map<string, string> {
   const finalAttributes =
     typeof attributes === "function" ? attributesOf(computeAttributes(attributes, { size, etag })) : attributes;
+  if (!ciphertext && !copyOf && finalAttributes.has(s3EnvelopeAttribute)) throw strayEnvelopeError();
   onCommit?.();
-  return finalAttributes;
+  return copyOf
+    ? keepingEnvelope(finalAttributes, { stored: new Map(Object.entries(copyOf.attributes)) })
+    : finalAttributes;
 }
 
 function computeAttributes(

@@ -4,6 +4,7 @@
  *     BUCKET/PATH                      current versions that are intact
  *     _versions/BUCKET/PATH@ID         older ones
  *     _damaged/, _unverified/          the same below them, for what is not known to be whole
+ *     _encrypted/                      the same, for objects that have data keys of their own
  *     _renamed/                        files whose names cannot be used here
  *     _report.jsonl                    the findings
  */
@@ -147,7 +148,7 @@ export class OutputDirectory {
         const file = this.#rename(
           path,
           place,
-          ["_damaged", "_unverified"].find((name) => name === segments[0]),
+          ["_damaged", "_encrypted", "_unverified"].find((name) => name === segments[0]),
         );
         renamed.push({ kind: "renamed", name: place, file, reason: "a directory or another file has its name" });
       }

@@ -2,6 +2,7 @@
 import {
   AssertionError,
   type Clock,
+  envelopesUnknownError,
   hasFeature,
   inlineBytesMax,
   invalidArgument,
@@ -11,6 +12,8 @@ import {
   noop,
   QuorumError,
   type Random,
+  s3EnvelopeAttribute,
+  strayEnvelopeError,
 } from "@quorumfs/core";
 import type { DeleteRequest, GetRequest, ListRequest, PutRequest, StatRequest } from "@quorumfs/proto";
 import { lockFromWire } from "@quorumfs/rpc";
@@ -27,11 +30,11 @@ import type { Lister } from "../../content/listing/lister.js";
 import { AdmittedCalls, type AdmittedCallsOptions } from "./admitted-calls.js";
 import { Call, type CallOptions, type FileOperationMessage, type FileResult } from "./call.js";
 import { checkFile, consistencyOf, parseDelete, listQuery, parsePut } from "./requests.js";
-import { fileInfo, listResponse, withRequestId, voteOf } from "./responses.js";
+import { ciphertextRefusal, fileInfo, listResponse, voteOf, withRequestId } from "./responses.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 
 export interface FileDispatcherOptions extends AdmittedCallsOptions {
-  readonly store: Pick<ClusterStore, "view">;
+  readonly store: Pick<ClusterStore, "view" | "hasEnvelopes">;
   readonly coordinator: Coordinator;
   readonly changes: FileChanges;
   readonly versions: VersionCalls;
@@ -112,6 +115,11 @@ export class FileDispatcher {
       if (request.manifest.byteLength === 0 && !request.mutation?.mayHaveRun) checkQuota(bucket);
       const params = parsePut(request, this.#options.random);
       checkFileRules(this.#options.store.view, { path, attributes: params.intent.attributes });
+      if (request.attributes.has(s3EnvelopeAttribute)) {
+        if (!request.ciphertext) throw strayEnvelopeError();
+        if (!hasFeature(this.#options.store.view, "envelopes")) throw envelopesUnknownError();
+        this.#options.store.hasEnvelopes = true;
+      }
       call.requestId = params.requestId;
       const { intent, manifest, condition, requestId, mayHaveRun, mayBeRepeated, seenVersion, origin } = params;
       const needsVersions = origin?.versionId !== undefined && origin.versionId !== "null";
@@ -177,6 +185,8 @@ export class FileDispatcher {
   #get(request: GetRequest, call: Call, done: Done<FileResult>): CancelOperation {
     return this.#read(request, { withContent: true, call }, done, (bucket, { value, holders, place }) => {
       const file = fileInfo(request.path, value, bucket);
+      const refusal = ciphertextRefusal(request, file);
+      if (refusal) return refusal;
       const vote = voteOf(bucket, place, holders);
       switch (value.content.kind) {
         case "inline":

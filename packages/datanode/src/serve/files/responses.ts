@@ -1,5 +1,22 @@
-import { blockOf, hasBlock, type NodeId, QuorumError, type Value, versionIdText, withoutBlock } from "@quorumfs/core";
-import { Durability, type FileInfo, type ListRequest, type ListResponse, type Vote } from "@quorumfs/proto";
+import {
+  blockOf,
+  hasBlock,
+  keyNeededError,
+  type NodeId,
+  QuorumError,
+  s3EnvelopeAttribute,
+  type Value,
+  versionIdText,
+  withoutBlock,
+} from "@quorumfs/core";
+import {
+  Durability,
+  type FileInfo,
+  type GetRequest,
+  type ListRequest,
+  type ListResponse,
+  type Vote,
+} from "@quorumfs/proto";
 import { lockToWire } from "@quorumfs/rpc";
 import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
 import { Hex } from "../../observe/hex.js";
@@ -26,6 +43,15 @@ export function fileInfo(path: string, value: Value, bucket?: BucketView): FileI
   return block.id === 0
     ? file
     : { ...file, versionId: versionIdText(block), lock: block.lock && lockToWire(block.lock) };
+}
+
+/** Withholds encrypted content from a caller that would take it for the plaintext, as all earlier releases do. */
+export function ciphertextRefusal(
+  { bucket, path, acceptCiphertext }: Pick<GetRequest, "bucket" | "path" | "acceptCiphertext">,
+  { attributes }: Pick<Value, "attributes">,
+): QuorumError | undefined {
+  const envelope = acceptCiphertext ? undefined : attributes.get(s3EnvelopeAttribute);
+  return envelope === undefined ? undefined : keyNeededError(`${bucket}/${path}`, envelope);
 }
 
 export function listResponse({ files, commonPrefixes, nextAfter }: ListPage, request: ListRequest): ListResponse {

@@ -36,7 +36,7 @@ import type { OperationSubject } from "./admitted-calls.js";
 import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault } from "./call.js";
 import type { FileChanges } from "./file-changes.js";
 import { checkFile, listQuery, type MutationParams, parseMutation } from "./requests.js";
-import { fileInfo, withRequestId, voteOf } from "./responses.js";
+import { ciphertextRefusal, fileInfo, voteOf, withRequestId } from "./responses.js";
 import { asPromise } from "../../content/files/current-file.js";
 import type { VersionHistory } from "../../content/files/history.js";
 import {
@@ -93,7 +93,8 @@ export class VersionCalls {
     }
   }
 
-  async #read({ path, versionId, withContent }: ReadVersionRequest, scope: CallScope): Promise<ReadVersionResponse> {
+  async #read(request: ReadVersionRequest, scope: CallScope): Promise<ReadVersionResponse> {
+    const { path, versionId, withContent } = request;
     const { bucket, signal } = scope;
     const displayName = `${bucket.name}/${path}`;
     const found = await this.#options.history.version(fileOf(path, scope), parseVersionId(versionId), {
@@ -103,6 +104,8 @@ export class VersionCalls {
     if (!found) throw versionNotFound(displayName, versionId);
     const { value, holders, place } = found;
     if (blockOf(value).isMarker) throw deleteMarkerError(displayName, blockOf(value));
+    const refusal = withContent && ciphertextRefusal(request, value);
+    if (refusal) throw refusal;
     const { content } = value;
     return {
       file: versionInfo(path, value, { isEntry: found.isEntry }),
@@ -229,7 +232,7 @@ function changeOf(
   }
 }
 
-function amendmentOf({ attributes, retention, legalHold }: AmendVersion, bucket: BucketView) {
+function amendmentOf({ attributes, retention, legalHold, rewrap }: AmendVersion, bucket: BucketView) {
   if (retention || legalHold !== undefined) checkLockable(bucket, undefined);
   else if (!attributes) throw invalidArgument("an amendment needs attributes, a retention or a legal hold");
   if (attributes) checkAttributes(attributes.attributes);
@@ -237,6 +240,7 @@ function amendmentOf({ attributes, retention, legalHold }: AmendVersion, bucket:
   const isRemoved = retention?.mode === RetentionMode.RETENTION_MODE_UNSPECIFIED;
   return {
     attributes: attributes?.attributes,
+    rewrap,
     retention: isRemoved ? ("none" as const) : retention && retentionFromWire(retention),
     legalHold,
   };

@@ -399,7 +399,11 @@ export interface HeartbeatRequest {
     | string
     | undefined;
   /** The DataNodes to which it cannot send votes at the moment; absent means none. */
-  unreached?: NodeRanges | undefined;
+  unreached?:
+    | NodeRanges
+    | undefined;
+  /** Since its start, the node has accepted a put with the attribute `s3:envelope`. */
+  hasEnvelopes?: boolean | undefined;
 }
 
 /** Reports that a node durably holds all of a partition that the given layout assigned to it. */
@@ -2192,6 +2196,7 @@ function createBaseHeartbeatRequest(): HeartbeatRequest {
     restMs: undefined,
     fault: undefined,
     unreached: undefined,
+    hasEnvelopes: undefined,
   };
 }
 
@@ -2235,6 +2240,9 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
     if (message.unreached !== undefined) {
       NodeRanges.encode(message.unreached, writer.uint32(650).fork()).join();
+    }
+    if (message.hasEnvelopes !== undefined) {
+      writer.uint32(656).bool(message.hasEnvelopes);
     }
     return writer;
   },
@@ -2356,6 +2364,14 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             message.unreached = NodeRanges.decode(reader, reader.uint32());
             continue;
           }
+          case 82: {
+            if (tag !== 656) {
+              break;
+            }
+
+            message.hasEnvelopes = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2390,6 +2406,7 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     message.unreached = (object.unreached !== undefined && object.unreached !== null)
       ? NodeRanges.fromPartial(object.unreached)
       : undefined;
+    message.hasEnvelopes = object.hasEnvelopes ?? undefined;
     return message;
   },
 };

@@ -250,7 +250,14 @@ export interface PutRequest {
    * If the file already has this content, it keeps its modification time. Not in a versioned bucket, where each version
    * has its own time; for a manifest, only once all DataNodes have file rules 4.
    */
-  keepModifiedAt?: boolean | undefined;
+  keepModifiedAt?:
+    | boolean
+    | undefined;
+  /**
+   * The content is the ciphertext that the attribute `s3:envelope` belongs to. Unless this is set, that attribute is
+   * refused as INVALID_ARGUMENT.
+   */
+  ciphertext?: boolean | undefined;
 }
 
 export interface PutRequest_AttributesEntry {
@@ -269,6 +276,11 @@ export interface GetRequest {
   consistency: Consistency;
   /** The caller reads chunks itself. Unless this is set, a file above 128 KiB is refused as INVALID_ARGUMENT. */
   acceptManifest: boolean;
+  /**
+   * The caller knows that the content of a file with the attribute `s3:envelope` is encrypted. Unless this is set, such
+   * a file is refused as PERMISSION_DENIED.
+   */
+  acceptCiphertext?: boolean | undefined;
 }
 
 export interface GetResponse {
@@ -345,6 +357,8 @@ export interface ReadVersionRequest {
   /** See FileInfo. */
   versionId: string;
   withContent: boolean;
+  /** See GetRequest. */
+  acceptCiphertext?: boolean | undefined;
 }
 
 /** The fields are those of GetResponse. */
@@ -387,7 +401,11 @@ export interface AmendVersion {
     | undefined;
   /** A Retention without a mode removes the retention. */
   retention?: Retention | undefined;
-  legalHold?: boolean | undefined;
+  legalHold?:
+    | boolean
+    | undefined;
+  /** Lets `attributes` replace `s3:envelope`, which is otherwise kept. Needs the `purge` right. */
+  rewrap?: boolean | undefined;
 }
 
 export interface VersionAttributes {
@@ -1925,6 +1943,7 @@ function createBasePutRequest(): PutRequest {
     lock: undefined,
     receipts: undefined,
     keepModifiedAt: undefined,
+    ciphertext: undefined,
   };
 }
 
@@ -1962,6 +1981,9 @@ export const PutRequest: MessageFns<PutRequest> = {
     }
     if (message.keepModifiedAt !== undefined) {
       writer.uint32(720).bool(message.keepModifiedAt);
+    }
+    if (message.ciphertext !== undefined) {
+      writer.uint32(88).bool(message.ciphertext);
     }
     return writer;
   },
@@ -2070,6 +2092,14 @@ export const PutRequest: MessageFns<PutRequest> = {
             message.keepModifiedAt = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.ciphertext = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2110,6 +2140,7 @@ export const PutRequest: MessageFns<PutRequest> = {
       : undefined;
     message.receipts = object.receipts ?? undefined;
     message.keepModifiedAt = object.keepModifiedAt ?? undefined;
+    message.ciphertext = object.ciphertext ?? undefined;
     return message;
   },
 };
@@ -2249,7 +2280,7 @@ export const PutResponse: MessageFns<PutResponse> = {
 };
 
 function createBaseGetRequest(): GetRequest {
-  return { bucket: "", path: "", consistency: 0, acceptManifest: false };
+  return { bucket: "", path: "", consistency: 0, acceptManifest: false, acceptCiphertext: undefined };
 }
 
 export const GetRequest: MessageFns<GetRequest> = {
@@ -2265,6 +2296,9 @@ export const GetRequest: MessageFns<GetRequest> = {
     }
     if (message.acceptManifest !== false) {
       writer.uint32(32).bool(message.acceptManifest);
+    }
+    if (message.acceptCiphertext !== undefined) {
+      writer.uint32(40).bool(message.acceptCiphertext);
     }
     return writer;
   },
@@ -2314,6 +2348,14 @@ export const GetRequest: MessageFns<GetRequest> = {
             message.acceptManifest = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.acceptCiphertext = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2335,6 +2377,7 @@ export const GetRequest: MessageFns<GetRequest> = {
     message.path = object.path ?? "";
     message.consistency = object.consistency ?? 0;
     message.acceptManifest = object.acceptManifest ?? false;
+    message.acceptCiphertext = object.acceptCiphertext ?? undefined;
     return message;
   },
 };
@@ -2955,7 +2998,7 @@ export const ListResponse: MessageFns<ListResponse> = {
 };
 
 function createBaseReadVersionRequest(): ReadVersionRequest {
-  return { bucket: "", path: "", versionId: "", withContent: false };
+  return { bucket: "", path: "", versionId: "", withContent: false, acceptCiphertext: undefined };
 }
 
 export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
@@ -2971,6 +3014,9 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
     }
     if (message.withContent !== false) {
       writer.uint32(32).bool(message.withContent);
+    }
+    if (message.acceptCiphertext !== undefined) {
+      writer.uint32(40).bool(message.acceptCiphertext);
     }
     return writer;
   },
@@ -3020,6 +3066,14 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
             message.withContent = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.acceptCiphertext = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3041,6 +3095,7 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
     message.path = object.path ?? "";
     message.versionId = object.versionId ?? "";
     message.withContent = object.withContent ?? false;
+    message.acceptCiphertext = object.acceptCiphertext ?? undefined;
     return message;
   },
 };
@@ -3383,7 +3438,7 @@ export const RestoreVersion: MessageFns<RestoreVersion> = {
 };
 
 function createBaseAmendVersion(): AmendVersion {
-  return { attributes: undefined, retention: undefined, legalHold: undefined };
+  return { attributes: undefined, retention: undefined, legalHold: undefined, rewrap: undefined };
 }
 
 export const AmendVersion: MessageFns<AmendVersion> = {
@@ -3396,6 +3451,9 @@ export const AmendVersion: MessageFns<AmendVersion> = {
     }
     if (message.legalHold !== undefined) {
       writer.uint32(24).bool(message.legalHold);
+    }
+    if (message.rewrap !== undefined) {
+      writer.uint32(32).bool(message.rewrap);
     }
     return writer;
   },
@@ -3437,6 +3495,14 @@ export const AmendVersion: MessageFns<AmendVersion> = {
             message.legalHold = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.rewrap = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3461,6 +3527,7 @@ export const AmendVersion: MessageFns<AmendVersion> = {
       ? Retention.fromPartial(object.retention)
       : undefined;
     message.legalHold = object.legalHold ?? undefined;
+    message.rewrap = object.rewrap ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,117 @@
+/** What an object's data key protects besides the content, and how a customer's key wraps it. */
+import { createHmac, timingSafeEqual } from "node:crypto";
+import { invalidArgument, jsonFieldsOf, type Random, s3SealedAttribute } from "@quorumfs/core";
+import { deriveKey, openValue, sealValue } from "./aead.js";
+import { alteredError, ciphertextSizeOf, type EncryptedPart } from "./segments.js";
+
+/** Half of the room for attributes: any number of parts of one size, or 1,100 parts whose sizes all differ. */
+const partsTextLengthMax = 8192;
+const partsMax = 10_000;
+
+interface EncryptedFile {
+  readonly name: string;
+  readonly size: number;
+  readonly attributes: Readonly<Record<string, string>>;
+}
+
+export function wrapForCustomer(dataKey: Uint8Array, options: { key: Uint8Array; random: Random }): string {
+  return sealValue(dataKey, { ...options, purpose: "data key" });
+}
+
+/** @returns undefined if the customer's key is another */
+export function unwrapForCustomer(wrapped: string, key: Uint8Array): Uint8Array | undefined {
+  return openValue(wrapped, { key, purpose: "data key" });
+}
+
+/** As long as an MD5, but tells nothing about the content to anyone without the key. */
+export function keyedEtagOf(dataKey: Uint8Array, md5: string): string {
+  return createHmac("sha256", deriveKey(dataKey, "etag")).update(md5).digest("hex").slice(0, 32);
+}
+
+export function sealChecksums(text: string, dataKey: Uint8Array, random: Random): string {
+  return sealValue(Buffer.from(text), { key: dataKey, purpose: "checksums", random });
+}
+
+/** @throws QuorumError `corrupt` */
+export function openChecksums(sealed: string, { name, dataKey }: { name: string; dataKey: Uint8Array }): string {
+  const text = openValue(sealed, { key: dataKey, purpose: "checksums" });
+  if (!text) throw alteredError(name);
+  return text.toString();
+}
+
+/** Signs the list of parts, and decrypts nothing. An open upload keeps it, since S3 completes one without the key. */
+export function partsKeyOf(dataKey: Uint8Array): string {
+  return deriveKey(dataKey, "parts").toString("base64");
+}
+
+/**
+ * @param sums from {@link sealChecksums}
+ * @throws QuorumError `invalid_argument` if the parts are too irregular
+ */
+export function sealedAttributeOf(
+  partsKey: string,
+  { parts, sums }: { readonly parts: readonly EncryptedPart[]; readonly sums?: string | undefined },
+): Record<string, string> {
+  const fields = { size: parts.reduce((sum, { size }) => sum + size, 0), parts: textOfParts(parts), sums };
+  return { [s3SealedAttribute]: JSON.stringify({ ...fields, mac: macOf(partsKey, fields) }) };
+}
+
+/** Verifies what {@link sealedAttributeOf} has written, and the file's size. @throws QuorumError `corrupt` */
+export function openSealedAttribute(
+  file: EncryptedFile,
+  dataKey: Uint8Array,
+): { readonly parts: readonly EncryptedPart[]; readonly sums: string | undefined } {
+  const fields = jsonFieldsOf(file.attributes[s3SealedAttribute]);
+  const { mac, parts: text, sums } = fields;
+  const [given, expected] = [
+    Buffer.from(typeof mac === "string" ? mac : ""),
+    Buffer.from(macOf(partsKeyOf(dataKey), fields)),
+  ];
+  const isSigned = given.length === expected.length && timingSafeEqual(given, expected);
+  const parts = isSigned && typeof text === "string" ? partsOfText(text) : undefined;
+  if (
+    parts?.reduce((sum, { size }) => sum + ciphertextSizeOf(size), 0) !== file.size ||
+    parts.reduce((sum, { size }) => sum + size, 0) !== fields["size"]
+  )
+    throw alteredError(file.name);
+  return { parts, sums: typeof sums === "string" ? sums : undefined };
+}
+
+function macOf(partsKey: string, { size, parts, sums }: Readonly<Record<string, unknown>>): string {
+  return createHmac("sha256", Buffer.from(partsKey, "base64"))
+    .update(JSON.stringify([size, parts, sums]))
+    .digest("base64");
+}
+
+/**
+ * Runs of `SIZE*COUNT+STEP` in base 36, where the step leads from the previous part's number, at first 0, to the next.
+ * A count or step of 1 is left out.
+ */
+function textOfParts(parts: readonly EncryptedPart[]): string {
+  const runs: { size: number; count: number; step: number }[] = [];
+  for (const [index, { number, size }] of parts.entries()) {
+    const [last, step] = [runs.at(-1), number - (parts[index - 1]?.number ?? 0)];
+    if (last?.size === size && last.step === step) last.count += 1;
+    else runs.push({ size, count: 1, step });
+  }
+  const unlessOne = (sign: string, value: number) => (value === 1 ? "" : sign + value.toString(36));
+  const text = runs
+    .map(({ size, count, step }) => size.toString(36) + unlessOne("*", count) + unlessOne("+", step))
+    .join();
+  if (text.length <= partsTextLengthMax) return text;
+  throw invalidArgument(
+    `the size of the parts changes ${runs.length - 1} times, too often for an encrypted object; use parts of one size, or larger ones`,
+  );
+}
+
+function partsOfText(text: string): EncryptedPart[] | undefined {
+  const parts: EncryptedPart[] = [];
+  let number = 0;
+  for (const run of text.split(",")) {
+    const [, size, count = "1", step = "1"] = /^([\da-z]+)(?:\*([\da-z]+))?(?:\+([\da-z]+))?$/.exec(run) ?? [];
+    const end = parts.length + parseInt(count, 36);
+    if (size === undefined || end > partsMax) return undefined;
+    while (parts.length < end) parts.push({ number: (number += parseInt(step, 36)), size: parseInt(size, 36) });
+  }
+  return parts;
+}

@@ -1,0 +1,157 @@
+/**
+ * The content of an encrypted object. Each part is one message in the STREAM construction (Hoang, Reyhanitabar, Rogaway
+ * and Vizár, 2015), keyed as in Tink's AES-GCM-HKDF: its key is derived from the data key, a random salt and the part's
+ * number, and a segment's nonce is its position and whether it is the last. So no segment can be moved or left out.
+ *
+ * A stored segment is the salt, the ciphertext and the tag. The salt is repeated so that any range takes one read.
+ */
+import { assert, QuorumError, type Random } from "@quorumfs/core";
+import { decrypt, deriveKey, encrypt, nonceBytes, saltBytes, tagBytes } from "./aead.js";
+
+/** Plaintext in each segment but the last. Each costs a cipher and a write to a socket; a range reads whole ones. */
+const segmentBytes = 256 * 1024;
+const overheadBytes = saltBytes + tagBytes;
+
+export interface EncryptedPart {
+  /** As in the upload; 0 for an object that was sent in one piece. */
+  readonly number: number;
+  /** Bytes of plaintext. */
+  readonly size: number;
+}
+
+interface ByteRange {
+  readonly offset: number;
+  readonly length: number;
+}
+
+function segmentCountOf(size: number): number {
+  return Math.max(1, Math.ceil(size / segmentBytes));
+}
+
+/** The stored size of one part. */
+export function ciphertextSizeOf(size: number): number {
+  return size + segmentCountOf(size) * overheadBytes;
+}
+
+function nonceOf(index: number, isLast: boolean): Buffer {
+  const nonce = Buffer.alloc(nonceBytes);
+  nonce.writeUInt32BE(index, nonceBytes - 5);
+  nonce.writeUInt8(Number(isLast), nonceBytes - 1);
+  return nonce;
+}
+
+/** Encrypts one attempt to send one part. */
+export class PartEncryption {
+  readonly #salt: Uint8Array;
+  readonly #key: Buffer;
+  readonly #segment: Buffer;
+  #filledBytes = 0;
+  #index = 0;
+
+  /** @param part.size if known, it must not be exceeded */
+  constructor(dataKey: Uint8Array, part: { number: number; size?: number | undefined }, random: Random) {
+    this.#salt = random.bytes(saltBytes);
+    this.#key = deriveKey(dataKey, `part ${part.number}`, this.#salt);
+    this.#segment = Buffer.allocUnsafe(Math.min(segmentBytes, part.size ?? Infinity));
+  }
+
+  /** @returns the bytes to store next, if any. The caller may reuse the memory of `plaintext` */
+  push(plaintext: Uint8Array): Uint8Array[] {
+    const stored: Uint8Array[] = [];
+    for (let at = 0; at < plaintext.length;) {
+      // Only a further byte shows that a full segment is not the last.
+      if (this.#filledBytes === segmentBytes) stored.push(...this.#finishSegment(false));
+      const taken = plaintext.subarray(at, at + segmentBytes - this.#filledBytes);
+      this.#segment.set(taken, this.#filledBytes);
+      this.#filledBytes += taken.length;
+      at += taken.length;
+    }
+    return stored;
+  }
+
+  end(): Uint8Array[] {
+    return this.#finishSegment(true);
+  }
+
+  #finishSegment(isLast: boolean): Uint8Array[] {
+    const plaintext = this.#segment.subarray(0, this.#filledBytes);
+    this.#filledBytes = 0;
+    return [this.#salt, ...encrypt(plaintext, { key: this.#key, nonce: nonceOf(this.#index++, isLast) })];
+  }
+}
+
+/** The segments of one part that a range touches. */
+interface Span extends EncryptedPart {
+  /** The range, counted from the start of the part's plaintext. */
+  readonly start: number;
+  readonly end: number;
+  /** The next segment. */
+  index: number;
+  /** From its first segment. Segments of another attempt to send the part do not fit it. */
+  stream?: { readonly salt: Buffer; readonly key: Buffer };
+}
+
+/** Decrypts a range of an object. No byte is returned before its whole segment is verified. */
+export class RangeDecryption {
+  /** The stored bytes to {@link push}. */
+  readonly stored: ByteRange;
+  readonly #name: string;
+  readonly #dataKey: Uint8Array;
+  readonly #spans: Span[] = [];
+  /** Collects a segment that arrives in several pieces. */
+  #segment: Buffer | undefined;
+  #filledBytes = 0;
+
+  constructor(object: { name: string; dataKey: Uint8Array; parts: readonly EncryptedPart[] }, range: ByteRange) {
+    this.#name = object.name;
+    this.#dataKey = object.dataKey;
+    let [plaintextAt, storedAt, storedStart, storedEnd] = [0, 0, 0, 0];
+    for (const { number, size } of object.parts) {
+      const [start, end] = [range.offset - plaintextAt, range.offset + range.length - plaintextAt];
+      if (range.length > 0 && start < size && end > 0) {
+        const index = Math.floor(Math.max(0, start) / segmentBytes);
+        if (this.#spans.length === 0) storedStart = storedAt + index * (segmentBytes + overheadBytes);
+        storedEnd = storedAt + ciphertextSizeOf(Math.min(size, segmentCountOf(end) * segmentBytes));
+        this.#spans.push({ number, size, start, end: Math.min(size, end), index });
+      }
+      plaintextAt += size;
+      storedAt += ciphertextSizeOf(size);
+    }
+    this.stored = { offset: storedStart, length: storedEnd - storedStart };
+  }
+
+  /** Yields plaintext that the caller may keep. @throws QuorumError `corrupt` */
+  *push(stored: Uint8Array): Generator<Uint8Array, void, undefined> {
+    for (let at = 0; at < stored.length;) {
+      const [span] = this.#spans;
+      assert(span !== undefined, "no more is read than the range needs");
+      const neededBytes = Math.min(segmentBytes, span.size - span.index * segmentBytes) + overheadBytes;
+      let segment = stored.subarray(at, at + neededBytes - this.#filledBytes);
+      at += segment.length;
+      if (segment.length < neededBytes) {
+        this.#segment ??= Buffer.allocUnsafe(segmentBytes + overheadBytes);
+        this.#segment.set(segment, this.#filledBytes);
+        this.#filledBytes += segment.length;
+        if (this.#filledBytes < neededBytes) return;
+        this.#filledBytes = 0;
+        segment = this.#segment.subarray(0, neededBytes);
+      }
+      yield this.#open(span, segment);
+    }
+  }
+
+  #open(span: Span, segment: Uint8Array): Uint8Array {
+    const salt = segment.subarray(0, saltBytes);
+    span.stream ??= { salt: Buffer.from(salt), key: deriveKey(this.#dataKey, `part ${span.number}`, salt) };
+    const offset = span.index * segmentBytes;
+    const nonce = nonceOf(span.index++, offset + segmentBytes >= span.size);
+    const plaintext = decrypt(segment.subarray(saltBytes), { key: span.stream.key, nonce });
+    if (!plaintext || !span.stream.salt.equals(salt)) throw alteredError(this.#name);
+    if (offset + segmentBytes >= span.end) this.#spans.shift();
+    return plaintext.subarray(Math.max(0, span.start - offset), span.end - offset);
+  }
+}
+
+export function alteredError(name: string): QuorumError {
+  return new QuorumError({ code: "corrupt", message: `${name} was damaged or altered after it had been encrypted` });
+}

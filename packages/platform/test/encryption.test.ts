@@ -1,0 +1,97 @@
+import { createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
+import { expect, test } from "@jest/globals";
+import {
+  ciphertextSizeOf,
+  openSealedAttribute,
+  PartEncryption,
+  partsKeyOf,
+  RangeDecryption,
+  sealedAttributeOf,
+  systemRandom,
+} from "../src/index.js";
+
+const segment = 256 * 1024;
+const storedSegment = segment + 32;
+const dataKey = randomBytes(32);
+const random = systemRandom();
+
+function piecesOf(bytes: Buffer, size: number): Buffer[] {
+  return Array.from({ length: Math.ceil(bytes.length / size) }, (_, index) =>
+    bytes.subarray(index * size, (index + 1) * size),
+  );
+}
+
+function encrypted(plaintext: Buffer, number = 1): Buffer {
+  const encryption = new PartEncryption(dataKey, { number }, random);
+  return Buffer.concat([
+    ...piecesOf(plaintext, 70_001).flatMap((piece) => encryption.push(piece)),
+    ...encryption.end(),
+  ]);
+}
+
+function decrypted(stored: Buffer, sizes: number[], range = { offset: 0, length: sizes[0] }): Buffer {
+  const parts = sizes.map((size, index) => ({ number: index + 1, size }));
+  const decryption = new RangeDecryption({ name: "a/b", dataKey, parts }, range);
+  const { offset, length } = decryption.stored;
+  return Buffer.concat(
+    piecesOf(stored.subarray(offset, offset + length), 300_007).flatMap((piece) => [...decryption.push(piece)]),
+  );
+}
+
+test("a segment is stored as PROTOCOL.md describes it", () => {
+  const last = encrypted(Buffer.alloc(segment + 3, "a"), 7).subarray(storedSegment);
+  const key = Buffer.from(hkdfSync("sha256", dataKey, last.subarray(0, 16), "quorumfs object 1 part 7", 32));
+  const decipher = createDecipheriv("aes-256-gcm", key, Buffer.from("000000000000000000000101", "hex")).setAuthTag(
+    last.subarray(-16),
+  );
+  expect(Buffer.concat([decipher.update(last.subarray(16, -16)), decipher.final()]).toString()).toBe("aaa");
+});
+
+test("every range between the edges of segments and parts is decrypted", () => {
+  const sizes = [segment + 1, segment, 2, 0];
+  const parts = sizes.map((size) => randomBytes(size));
+  const [whole, stored] = [parts, parts.map((part, index) => encrypted(part, index + 1))].map((all) =>
+    Buffer.concat(all),
+  );
+  const edges = [0, 1, ...[-1, 0, 1, 2, 3].flatMap((step) => [segment + step, 2 * segment + step])];
+  for (const offset of edges) {
+    const isWrong = (end: number) =>
+      !decrypted(stored, sizes, { offset, length: end - offset }).equals(whole.subarray(offset, end));
+    expect([offset, edges.filter((end) => end >= offset && isWrong(end))]).toEqual([offset, []]);
+  }
+});
+
+test("segments cannot be changed, moved, cut off, or taken from another part or attempt", () => {
+  const plaintext = randomBytes(3 * segment);
+  const [a, b, c] = piecesOf(encrypted(plaintext), storedSegment);
+  const [, again] = piecesOf(encrypted(plaintext), storedSegment);
+  const flipped = [0, 16, storedSegment - 1].map((at) => [a, Buffer.from(b).fill(b[at] ^ 1, at, at + 1), c]);
+  for (const segments of [
+    ...flipped,
+    [b, a, c],
+    [a, b],
+    [a, again, c],
+    piecesOf(encrypted(plaintext, 2), storedSegment),
+  ])
+    expect(() => decrypted(Buffer.concat(segments), [segments.length * segment])).toThrow("damaged or altered");
+});
+
+function fileOf(count: number, sizeOf: (index: number) => number) {
+  const parts = Array.from({ length: count }, (_, index) => ({ number: index + 1, size: sizeOf(index) }));
+  const size = parts.reduce((sum, part) => sum + ciphertextSizeOf(part.size), 0);
+  return { name: "a/b", parts, size, attributes: sealedAttributeOf(partsKeyOf(dataKey), { parts }) };
+}
+
+test("the list of parts holds 10,000 of one size, or 1,100 of different sizes", () => {
+  for (const file of [fileOf(10_000, () => 2 ** 29), fileOf(1100, (index) => 2 ** 30 + index)])
+    expect(openSealedAttribute(file, dataKey).parts).toEqual(file.parts);
+  expect(() => fileOf(2000, (index) => 2 ** 23 + index)).toThrow("use parts of one size");
+});
+
+test("the last part cannot be dropped", () => {
+  const [whole, cut] = [fileOf(3, () => 10), fileOf(2, () => 10)];
+  const { mac } = JSON.parse(whole.attributes["s3:sealed"]);
+  const forged = { "s3:sealed": JSON.stringify({ ...JSON.parse(cut.attributes["s3:sealed"]), mac }) };
+  for (const attributes of [whole.attributes, forged])
+    expect(() => openSealedAttribute({ ...cut, attributes }, dataKey)).toThrow("damaged or altered");
+});
