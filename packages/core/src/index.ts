@@ -41,6 +41,7 @@ export { parseIsoTime } from "./policy/adapters/iso-time.js";
 export * from "./policy/bucket-access.js";
 export { jwtClaims, principalArn, userIdOf } from "./policy/condition-keys.js";
 export * from "./policy/decide.js";
+export { dependsOnTags, withExistingTags } from "./policy/existing-tags.js";
 export * from "./policy/ip-range.js";
 export * from "./access/admin-task.js";
 export * from "./policy/minio-policies.js";

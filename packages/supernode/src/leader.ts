@@ -291,7 +291,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     jobRateRoute({ state, changes, notice }),
     ...accessRoutes({ keys, documents, gateways, confirmations, state, clock, stopping: stopping.signal }),
     administerRoute({ keys, knownKeys, documents, confirmations, settings, random }),
-    ...explainRoutes({ state, keys, knownKeys, changes, settingsOf, clock }),
+    ...explainRoutes({ state, dataNodes, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),
     ...gatewayRoutes({ keys, knownKeys, gatewayList, clusterId, clock, log }),
     ...auditRoutes({

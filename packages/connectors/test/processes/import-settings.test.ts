@@ -50,8 +50,8 @@ const linesOf = (remarks: readonly Remark[]) =>
 const ofMinio = { leadingSlash: "drop" };
 const settingsOf = async (bucket: string) => (await fs.buckets.settings(bucket)).settings;
 const policyOf = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-17", Statement });
-const isAllowed = async (who: string, action: string, resource: string) =>
-  (await fs.access.check({ who, action, resource })).allowed;
+const isAllowed = async (who: string, action: string, resource: string, context = {}) =>
+  (await fs.access.check({ who, action, resource, context })).allowed;
 
 describeProgram("minio")("from MinIO", () => {
   let store: OtherStore;
@@ -148,16 +148,18 @@ describeProgram("minio")("from MinIO", () => {
   });
 
   test("what cannot be enforced takes rights away, and never adds any", async () => {
-    const tagged = { Condition: { StringEquals: { "s3:ExistingObjectTag/level": ["secret"] } } };
+    const inLdap = { Condition: { StringEquals: { "ldap:username": ["guest"] } } };
     const everybody = { Principal: { AWS: ["*"] } };
-    const [allow, deny] = ["Allow", "Deny"].map((effect) => statement(effect, "GetObject", "site/*", tagged));
-    await run("admin policy create m by-tag", [allow, statement("Allow", "PutObject", "site/*")]);
-    await run("admin policy create m not-by-tag", [deny]);
+    const [allow, deny] = ["Allow", "Deny"].map((effect) => statement(effect, "GetObject", "site/*", inLdap));
+    const ifOpen = { Condition: { StringEquals: { "s3:ExistingObjectTag/level": ["open"] } } };
+    const enforced = [statement("Allow", "PutObject", "site/*"), statement("Allow", "GetObject", "site/*", ifOpen)];
+    await run("admin policy create m by-ldap", [allow, ...enforced]);
+    await run("admin policy create m not-by-ldap", [deny]);
     await run("admin policy create m home", [statement("Allow", "GetObject", "site/${aws:username}/*")]);
     await run("admin user add m writer writer-secret");
     await run("admin user add m a/ö slash-secret");
-    await run("admin policy attach m by-tag --user writer");
-    await run("admin policy attach m not-by-tag --user alice");
+    await run("admin policy attach m by-ldap --user writer");
+    await run("admin policy attach m not-by-ldap --user alice");
     await run("admin policy attach m home --user admin");
     await run(
       "anonymous set-json",
@@ -166,13 +168,14 @@ describeProgram("minio")("from MinIO", () => {
     );
 
     const lines = linesOf(await fromMinio().finish(settingsBuckets));
-    expect(lines).toMatch(/^policy by-tag: the Allow of \["s3:GetObject"\] is left out.*ExistingObjectTag/m);
-    expect(lines).toMatch(/^policy not-by-tag: whoever has this policy is refused everything/m);
+    expect(lines).toMatch(/^policy by-ldap: the Allow of \["s3:GetObject"\] is left out.*ldap:username/m);
+    expect(lines).toMatch(/^policy not-by-ldap: whoever has this policy is refused everything/m);
     expect(lines).toMatch(/^bucket site: it gets no policy/m);
     expect(lines).toMatch(/^user a\/ö: it is not carried over/m);
     expect(lines).toContain("user admin: it is disabled, because its policies depend on its name");
     expect(await isAllowed("writer", "PutObject", "site/a")).toBe(true);
     expect(await isAllowed("writer", "GetObject", "site/a")).toBe(false);
+    expect(await isAllowed("writer", "GetObject", "site/a", { "s3:ExistingObjectTag/level": "open" })).toBe(true);
     expect(await isAllowed("alice", "GetObject", "reports/a")).toBe(false);
     expect(await isAllowed("anonymous", "GetObject", "site/a")).toBe(false);
   });

@@ -1,8 +1,6 @@
-/**
- * The keys that conditions and variables can name. All are about the caller or the request, so a decision needs no
- * lookup. That leaves out keys about stored objects, such as `s3:ExistingObjectTag`.
- */
+/** The keys that conditions and variables can name. */
 import { parseS3Tags } from "../content/s3-facts.js";
+import { existingTagPrefix, hasExistingTags } from "./existing-tags.js";
 import { isLocalAddress } from "./ip-range.js";
 import { type Identity, principalsOf, type Question, type RequestFacts } from "./question.js";
 
@@ -27,7 +25,10 @@ const callerKeys = new Map<string, (identity: Identity) => string | undefined>([
 ]);
 
 const dayMs = 24 * 60 * 60 * 1000;
-const tagKeyPrefix = "s3:RequestObjectTag/";
+const tagFamilies = [
+  ["s3:RequestObjectTag/", requestTagsOf],
+  [existingTagPrefix, existingTagsOf],
+] as const;
 
 const fact =
   (name: Exclude<keyof RequestFacts, "retainUntilMs">) =>
@@ -57,7 +58,7 @@ const keys: readonly (readonly [ConditionKey["name"], ConditionKey["type"], Cond
   ["s3:x-amz-metadata-directive", "string", fact("metadataDirective")],
   ["s3:x-amz-server-side-encryption", "string", fact("encryption")],
   ["s3:x-amz-storage-class", "string", fact("storageClass")],
-  ["s3:RequestObjectTagKeys", "string", (question) => tagsOf(question)?.map(([key]) => key)],
+  ["s3:RequestObjectTagKeys", "string", (question) => requestTagsOf(question)?.map(([key]) => key)],
   ["s3:object-lock-mode", "string", fact("lockMode")],
   ["s3:object-lock-legal-hold", "string", fact("legalHold")],
   ["s3:object-lock-retain-until-date", "date", retention((untilMs) => untilMs / 1000)],
@@ -70,7 +71,8 @@ const keys: readonly (readonly [ConditionKey["name"], ConditionKey["type"], Cond
 
 /** Finds a key by its name in any case. */
 export function conditionKeyNamed(text: string): ConditionKey | undefined {
-  if (text.toLowerCase().startsWith(tagKeyPrefix.toLowerCase())) {
+  for (const [tagKeyPrefix, tagsOf] of tagFamilies) {
+    if (!text.toLowerCase().startsWith(tagKeyPrefix.toLowerCase())) continue;
     const tag = text.slice(tagKeyPrefix.length);
     const valueOf = (question: Question) => tagsOf(question)?.find(([key]) => key === tag)?.[1];
     // AWS ignores the case of the tag's name here, and MinIO does not. A native caller can also repeat a tag.
@@ -127,6 +129,10 @@ export function userIdOf(identity: Identity): string {
   return userNameOf(identity) ?? (session ? `${name}:${session.claims?.["jwt:sub"]}` : "anonymous");
 }
 
-function tagsOf({ request }: Question): ReturnType<typeof parseS3Tags> | undefined {
+function existingTagsOf({ request: { action, existing } }: Question): ReturnType<typeof parseS3Tags> | undefined {
+  return typeof existing === "object" && hasExistingTags(action) ? parseS3Tags(existing.tags) : undefined;
+}
+
+function requestTagsOf({ request }: Question): ReturnType<typeof parseS3Tags> | undefined {
   return request.facts?.tags ? parseS3Tags(request.facts.tags) : undefined;
 }

@@ -1,6 +1,7 @@
 /** The Condition of a statement. All of its operators and keys must hold; of the values for one key, any may match. */
 import { parseIsoTime } from "./adapters/iso-time.js";
 import { type ConditionKey, conditionKeyNamed, keyInMinio, variableNames, variableOf } from "./condition-keys.js";
+import { existingTagPrefix, hasExistingTags } from "./existing-tags.js";
 import { isInRange, parseIpRange } from "./ip-range.js";
 import { Pattern, type Variables } from "./pattern.js";
 import { Place } from "./place.js";
@@ -12,6 +13,7 @@ export interface Condition {
    * of them is enough for a Deny, and an Allow needs all.
    */
   holds(question: Question, effect: Statement["effect"]): boolean | undefined;
+  readonly isAboutExistingTags: boolean;
   /** Only certain callers can meet it, so a statement for everybody is not public. */
   readonly selectsCallers: boolean;
   /** Set if it allows only listings whose prefixes begin with one of these. */
@@ -138,13 +140,18 @@ function conditionOf(operatorName: string, key: ConditionKey, { place, isOfMinio
   const values = place.items().map(asText);
   const holdsFor =
     operatorName === "Null" ? nullTest(values) : valueTest(operatorName, key, { place, values, isOfMinio });
-  const isFact = key.name.startsWith("s3:") && key.name !== "s3:authType";
+  const isAboutExistingTags = key.name.startsWith(existingTagPrefix);
+  const isFact = !isAboutExistingTags && key.name.startsWith("s3:") && key.name !== "s3:authType";
   const isAboutPrefixes = key.name === "s3:prefix" && /^String(Like|Equals)$/.test(operatorName);
   const patterns =
     isAboutPrefixes && values.map((value) => patternAt(value, value.text, operatorName === "StringLike"));
   return {
     listPrefixes: patterns ? (variables) => patterns.flatMap((one) => one.start(variables)?.prefix ?? []) : undefined,
+    isAboutExistingTags,
     holds: (question, effect) => {
+      const { action, existing } = question.request;
+      if (isAboutExistingTags && typeof existing !== "object" && hasExistingTags(action))
+        return existing === "later" ? undefined : effect === "Deny";
       const actual = key.valueOf(question);
       const readings = key.otherValuesOf?.(question);
       if (readings?.length)

@@ -14,6 +14,7 @@ import {
 } from "./actions.js";
 import { variableOf } from "./condition-keys.js";
 import { type Condition, parseConditions, patternAt } from "./conditions.js";
+import { hasExistingTags } from "./existing-tags.js";
 import {
   aclCallInMinio,
   cappedId,
@@ -237,6 +238,8 @@ class PolicyStatement implements Statement {
     this.makesOperator = effect === "Allow" && this.#actions.has("quorumfs:Operate");
     const condition = fields.get("Condition");
     this.#conditions = condition ? parseConditions(condition, isOfMinio) : [];
+    if (!isOfMinio && this.#conditions.some(({ isAboutExistingTags }) => isAboutExistingTags))
+      listed.forEach(checkHasTags);
     const sid = sidOf(place);
     this.source = `statement ${index + 1}${sid ? ` (${sid})` : ""} of ${title}`;
     this.text = JSON.stringify(place.value);
@@ -372,6 +375,15 @@ function parseAction(place: Place, { effect, bucket }: { effect: string; bucket:
   const includingAction = Object.entries(includedActions).find(([name]) => isNamed(name))?.[1];
   if (includingAction && effect === "Allow") return [];
   throw place.unsupported(includingAction ?? "an action of docs/ACCESS.md");
+}
+
+/** A Deny of deleting objects with a certain tag would protect nothing. */
+function checkHasTags(item: Place): void {
+  const named = actions.filter(actionMatcher(item));
+  if (named.length === 0 || named.some(hasExistingTags)) return;
+  throw item.error(
+    "cannot depend on s3:ExistingObjectTag; only GetObject and the actions for an object's tags and ACL can",
+  );
 }
 
 function isAdminItem({ text }: Place): boolean {

@@ -42,6 +42,11 @@ export interface ActionRequest {
    * condition on a fact that is missing then neither denies, nor keeps a statement from allowing.
    */
   readonly isPartial?: boolean | undefined;
+  /**
+   * The tags of the stored version, in the format of `x-amz-tagging`; empty if it is new or missing. Without them, a
+   * condition on them counts against the caller. With `later`, it counts for the caller, so ask again with the version.
+   */
+  readonly existing?: { readonly tags: string } | "later" | undefined;
   /** This is S3's call that reads or sets the ACL of an object, and not a request that merely includes an ACL. */
   readonly isAclCall?: boolean | undefined;
   /** This is S3's HeadBucket, which MinIO decides as a listing without a prefix. */

@@ -4,6 +4,7 @@
  */
 import { assert, AssertionError } from "../assert.js";
 import { keepingEnvelope } from "../content/envelope.js";
+import type { QuorumError } from "../errors.js";
 import type { Ballot } from "../register/ballot.js";
 import type { Update } from "../register/update.js";
 import { inlineBytesMax, tombstoneAt, type Value } from "../register/value.js";
@@ -62,6 +63,8 @@ export interface History {
   readonly head: Value | undefined;
   /** The version that the change names, if it exists: the head, or an entry. */
   readonly target?: Value | undefined;
+  /** Set if the caller may not make this change to `target`. */
+  readonly forbidden?: QuorumError | undefined;
   /** If the current version is purged: the newest older one. */
   readonly successor?: Value | undefined;
   readonly isSuspended: boolean;
@@ -81,6 +84,8 @@ export interface History {
 export type ChangeRefusal =
   | { readonly kind: "no_version" }
   | { readonly kind: "not_reserved" }
+  /** The caller may not change a version with these tags. */
+  | { readonly kind: "forbidden"; readonly error: QuorumError }
   | { readonly kind: "marker"; readonly marker: VersionBlock }
   | { readonly kind: "locked"; readonly lock: VersionLock };
 
@@ -112,7 +117,8 @@ export function planChange(change: VersionChange, history: History): ChangePlan 
   if (change.kind === "put") return newVersion(history, { body: change, lock: change.lock });
   if (change.kind === "delete") return newVersion(history, {});
   if (change.kind === "reinstate") return reinstate(history, change);
-  const { target } = history;
+  const { target, forbidden } = history;
+  if (forbidden) return refusalPlan(history, { kind: "forbidden", error: forbidden });
   if (!target) return refusalPlan(history, { kind: "no_version" });
   if (change.kind === "purge") return purge(history, target, change.bypass);
   const block = blockOf(target);

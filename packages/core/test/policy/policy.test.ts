@@ -29,8 +29,12 @@ test.each([
   [{ ...read, Principal: "*" }, 'has the element "Principal"'],
   [allow("quorumfs:Observe", arn("*")), 'needs the Resource "*"'],
   [
-    under({ StringEquals: { "s3:ExistingObjectTag/team": "web" } }),
-    "Statement[1].Condition.StringEquals.s3:ExistingObjectTag/team is a condition key",
+    under({ StringEquals: { "aws:PrincipalTag/team": "web" } }),
+    "Statement[1].Condition.StringEquals.aws:PrincipalTag/team is a condition key",
+  ],
+  [
+    { ...under({ Null: { "s3:ExistingObjectTag/keep": false } }), Action: ["s3:Get*", "s3:DeleteObject"] },
+    "Statement[1].Action[1] cannot depend on s3:ExistingObjectTag",
   ],
   [under({ StringMatches: { "aws:Referer": "x" } }), "has an operator that is not supported"],
   [under({ StringEquals: {} }), "names no key"],

@@ -20,6 +20,7 @@ import { conflictRoutes } from "./files/conflict-routes.js";
 import { FileChanges } from "./files/file-changes.js";
 import { FileDispatcher, hasOtherWriter } from "./files/file-dispatcher.js";
 import { type FileRoutes, fileRoutes } from "./files/file-routes.js";
+import { TaggedReads } from "./files/tagged-reads.js";
 import { VersionCalls } from "./files/version-calls.js";
 import { DurabilityCheck } from "./large-files/durability-check.js";
 import { LargePuts } from "./large-files/large-puts.js";
@@ -79,7 +80,7 @@ export class Serving {
     }));
     const receipts = new ReceiptCheck({ pieces, store, clock, validityMs: chunks.receiptValidityMs });
     const durability = new DurabilityCheck({ pieces, receipts, store, clock });
-    const check = new UploadCheck({ durability, pages, current });
+    const check = new UploadCheck({ durability, pages, current, history });
     const mutate: Coordinator["mutate"] = (request, done) =>
       request.bucket.versioning ? versions.mutate(request, done) : coordinator.mutate(request, done);
     const largePuts = new LargePuts({ coordinator, mutate, check, clock });
@@ -114,8 +115,10 @@ export class Serving {
     });
     const inspector = new Inspector({ replica, context, localPartitions });
     const explainer = new Explainer({ self, store, buckets, inspector, peers, links, pieces, pages, clock, follow });
+    const tagged = new TaggedReads({ buckets, history, current, audit: fileAudit, clock });
     this.#chunks = chunkRoutes({
       ...options,
+      tagged,
       context,
       view: () => store.view,
       traffic,
@@ -126,7 +129,7 @@ export class Serving {
     });
     this.routes = [
       ...this.#files.routes,
-      ...explainRoutes({ explainer, inspector, context }),
+      ...explainRoutes({ explainer, tagged, inspector, context }),
       ...this.#chunks.routes,
       ...conflictRoutes({ ...options, self, store }),
       ...auditRoutes(audit, fileAudit),

@@ -11,19 +11,22 @@ import {
   type Clock,
   decide,
   type Decision,
+  dependsOnTags,
   hasBusinessIn,
   noPolicy,
   objectAclPolicy,
   type Policy,
   type RequestFacts,
+  s3TagsAttribute,
   scopeOf,
+  withExistingTags,
 } from "@quorumfs/core";
 import type { BucketNames } from "../buckets/bucket-names.js";
 import type { CachedSettings, SettingsCache } from "../buckets/settings-cache.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Address } from "../http/address.js";
 import { decodePercent, parameterOf, type RequestHead } from "../http/request-head.js";
-import { aclOf, currentFile } from "../objects/stored-file.js";
+import { aclOf, currentFile, storedTags } from "../objects/stored-file.js";
 import type { FailureLog } from "../operations/failure-log.js";
 import { S3Error } from "../s3-error.js";
 import { actingFor } from "./acting-for.js";
@@ -53,6 +56,11 @@ export interface GuardedOperation {
   readonly permission: Permission;
   /** Its headers do not have all that conditions may ask about. */
   readonly isPartial: boolean;
+}
+
+interface NamedVersion {
+  readonly name: string;
+  readonly versionId?: string | undefined;
 }
 
 export interface S3Request {
@@ -95,6 +103,15 @@ export function onVersionId(request: ActionRequest, versionId: string | undefine
   return { ...request, action: actionOnVersion(request.action, versionId), facts: { ...request.facts, versionId } };
 }
 
+/** The same request for a version whose tags are at hand. */
+export function onFile(request: ActionRequest, file: Pick<FileInfo, "attributes">): ActionRequest {
+  return withExistingTags(request, file.attributes[s3TagsAttribute]);
+}
+
+function isAbout({ bucket, path, facts }: ActionRequest, { name, versionId }: NamedVersion): boolean {
+  return facts?.versionId === versionId && `${bucket}/${path}` === name;
+}
+
 function actionRequestOf(action: Action, { operation, address, head, headers }: S3Request): ActionRequest {
   const { bucket, key } = address;
   const { isPartial } = operation;
@@ -126,6 +143,10 @@ export class RequestAccess {
   #admitted: ActionRequest | undefined;
   /** Set if only the object's ACL allows the request. */
   #objectPolicy = noPolicy;
+  /** What has been allowed because of tags that were looked up. They may change before the operation reads its version. */
+  readonly #allowedByTags = new Set<ActionRequest>();
+  /** The version that {@link #admitted} is about, once the operation has it. */
+  #served: FileInfo | undefined;
 
   /** @param onRefused audits the refusal of anything but the operation itself */
   constructor(
@@ -201,13 +222,24 @@ export class RequestAccess {
   checkAcl(file: FileInfo): void {
     if (this.#objectPolicy === noPolicy) return;
     this.#objectPolicy = objectAclPolicy(aclOf(file));
-    if (this.decideNow(this.request()).outcome !== "allowed") throw accessDenied();
+    if (this.decideNow(onFile(this.request(), file)).outcome !== "allowed") throw accessDenied();
+  }
+
+  /** Call this with each version that is served, copied or changed. @throws S3Error `AccessDenied` */
+  checkTags(version: NamedVersion, file: FileInfo): void {
+    if (this.#admitted && isAbout(this.#admitted, version)) this.#served = file;
+    for (const request of this.#allowedByTags) {
+      if (isAbout(request, version) && this.decideNow(onFile(request, file)).outcome !== "allowed")
+        throw this.refuse(request);
+    }
   }
 
   /** Whether the operation may go on, now that the caller's rights are these. */
   async isStillAllowed(identity: Identity): Promise<boolean> {
     this.identity = identity;
-    return this.#admitted === undefined || this.allows(this.#admitted);
+    return (
+      this.#admitted === undefined || this.allows(this.#served ? onFile(this.#admitted, this.#served) : this.#admitted)
+    );
   }
 
   #bucketOf({ bucket }: ActionRequest): BucketInfo | undefined {
@@ -235,9 +267,21 @@ export class RequestAccess {
     const { settings } = this.#context;
     const bucket = this.#bucketOf(request);
     if (!bucket || this.#isAllowedAtOnce(request)) return this.decideNow(request);
-    const decision = this.#decideWith(request, await settings.of(bucket));
-    if (decision.outcome !== "allowed" || !decision.isByBucket) return decision;
-    return this.#decideWith(request, await settings.confirmed(bucket));
+    const cached = await settings.of(bucket);
+    const needsTags = dependsOnTags(request, (one) => this.#decideWith(one, cached));
+    const asked = needsTags ? await this.#withStoredTags(request) : request;
+    let decision = this.#decideWith(asked, cached);
+    if (decision.outcome === "allowed" && decision.isByBucket) {
+      decision = this.#decideWith(asked, await settings.confirmed(bucket));
+    }
+    if (needsTags && decision.outcome === "allowed") this.#allowedByTags.add(request);
+    return decision;
+  }
+
+  async #withStoredTags(request: ActionRequest): Promise<ActionRequest> {
+    const { fs, buckets } = this.#context;
+    const stat = () => storedTags(fs, `${request.bucket}/${request.path}`, request.facts?.versionId);
+    return withExistingTags(request, await (buckets.areAudited ? actingFor(auditNameOf(this.identity), stat) : stat()));
   }
 
   async #admitDeletes(name: string): Promise<void> {
@@ -270,13 +314,14 @@ export class RequestAccess {
     const { fs, buckets, settings } = this.#context;
     const honorsAcls = (await settings.of(bucket)).honorsAcls && (await settings.confirmed(bucket)).honorsAcls;
     const listing = await this.#decide({ action: "s3:ListBucket", bucket: bucket.name, path: request.path });
-    const mayList = listing.outcome === "allowed" && listing.isByBucket;
+    const mayReadSome = this.decideNow({ ...request, existing: "later" }).outcome === "allowed";
+    const mayList = listing.outcome === "allowed" && (listing.isByBucket || mayReadSome);
     const stat = () => (honorsAcls || mayList ? currentFile(fs, `${bucket.name}/${request.path}`) : undefined);
     const file = await (buckets.areAudited ? actingFor(auditNameOf(this.identity), stat) : stat());
     if (mayList && !file) throw new S3Error("NoSuchKey", "The specified key does not exist.");
     if (!honorsAcls || !file) return false;
     this.#objectPolicy = objectAclPolicy(aclOf(file));
-    return this.decideNow(request).outcome === "allowed";
+    return this.decideNow(onFile(request, file)).outcome === "allowed";
   }
 
   async #explainToOperator(

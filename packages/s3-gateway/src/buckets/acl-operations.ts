@@ -6,7 +6,7 @@ import { isPublicAcl, type PublicAcl, publicAcls } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { parseXml } from "../http/xml-request.js";
-import { onVersionId } from "../auth/authorize.js";
+import { onFile, onVersionId } from "../auth/authorize.js";
 import { amendAttributes } from "../objects/change-attributes.js";
 import { checkNotBlocked, withAcl } from "../objects/object-options.js";
 import { requestedVersion, statVersion, versionHeaders } from "../objects/object-version.js";
@@ -55,7 +55,8 @@ export async function putObjectAcl(call: Call): Promise<Answer> {
   if (acl !== undefined) {
     await checkNotBlocked(call);
     // The caller must also be allowed to read. Otherwise, one that may only write could read by publishing.
-    await access.require({ action: "s3:GetObject", bucket, path });
+    const read = { action: "s3:GetObject", bucket, path } as const;
+    await access.require(version.versionId ? onFile(read, file) : read);
   }
   if (acl !== aclOf(file)) file = await amendAttributes(call, version, ({ attributes }) => withAcl(attributes, acl));
   return { status: 200, headers: versionHeaders(file) };

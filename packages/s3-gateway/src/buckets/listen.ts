@@ -1,6 +1,7 @@
 /** MinIO's ListenBucketNotification: a response without an end, with one line of JSON for each change in the feed. */
 import type { FileChange } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
+import { onFile } from "../auth/authorize.js";
 import type { Answer } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -53,7 +54,8 @@ export async function listenToBucket(call: Call): Promise<Answer> {
 async function lineOf({ access, bucket }: Call, change: FileChange): Promise<string> {
   const { path } = change;
   if (access.decideNow({ action: "s3:ListBucket", bucket, path }).outcome === "denied") return "";
-  const isHidden = change.type === "put" && !(await access.allows({ action: "s3:GetObject", bucket, path }));
+  const isHidden =
+    change.type === "put" && !(await access.allows(onFile({ action: "s3:GetObject", bucket, path }, change)));
   const { Records } = minioEvent(change, { omitsMetadata: isHidden });
   return `${JSON.stringify({ Records })}\n`;
 }

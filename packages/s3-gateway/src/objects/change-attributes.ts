@@ -33,6 +33,7 @@ export function amendAttributes(call: Call, version: ObjectVersion, attributesFr
   const { fs, signal } = call;
   return retryOnConflict(async () => {
     const { file, ifUnchanged } = await statForChange(call, version);
+    call.access.checkTags(version, file);
     const wanted = attributesFrom(file);
     if (isDeepStrictEqual(wanted, file.attributes)) return file;
     const attributes = { ...wanted, ...attributeOfFacts(file.etag, factsOf(file)) };

@@ -3,7 +3,15 @@
  * content is copied in that case, unless the storage class changes: a chunk keeps the class that it was written with.
  * An encrypted object gets a new envelope for its data key, and is rewritten only if the kind of its ETag changes.
  */
-import { attributeOfEnvelope, envelopeOf, hasEnvelope, noop, plaintextSizeOf, s3SealedAttribute } from "@quorumfs/core";
+import {
+  attributeOfEnvelope,
+  envelopeOf,
+  hasEnvelope,
+  noop,
+  plaintextSizeOf,
+  s3SealedAttribute,
+  withExistingTags,
+} from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/client";
 import {
   attributeOfFacts,
@@ -12,7 +20,7 @@ import {
   type ContentFacts,
   factsOf,
 } from "@quorumfs/platform";
-import { onVersionId } from "../auth/authorize.js";
+import { onFile, onVersionId } from "../auth/authorize.js";
 import { bodyOfPieces } from "../body/checked-body.js";
 import { type ContentHashes, contentHashes } from "../body/content-hashes.js";
 import { factsOfBody } from "../body/request-body.js";
@@ -72,7 +80,10 @@ export async function copyObject(call: Call): Promise<Answer> {
       { action: "s3:GetObjectTagging", bucket: source.bucket, path: source.path },
       source.versionId,
     );
-    const withTags = [{ ...put, action: "s3:PutObjectTagging" } as const, ...(replacesTags ? [] : [readTags])];
+    const withTags = [
+      withExistingTags({ ...put, action: "s3:PutObjectTagging" }),
+      ...(replacesTags ? [] : [onFile(readTags, file)]),
+    ];
     for (const request of [put, ...(tags.length > 0 ? withTags : [])]) {
       if (call.access.decideNow(request).outcome !== "allowed") throw call.access.refuse(request);
     }
@@ -82,6 +93,7 @@ export async function copyObject(call: Call): Promise<Answer> {
   // Set by the callback below, for the response header that names the version that was copied.
   let sourceFile: Pick<FileInfo, "versionId"> = {};
   const checkSourceAndGetAttributes = (file: FileInfo): Record<string, string> => {
+    call.access.checkTags(source, file);
     checkReadConditions(file, call.headers, sourceConditions);
     if (isInPlace) {
       checkWriteConditions(file, { ifMatch: call.header("if-match"), ifNoneMatch: call.header("if-none-match") });

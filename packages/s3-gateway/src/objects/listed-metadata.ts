@@ -1,7 +1,7 @@
 /** MinIO's `metadata=true`: a listing also has each object's metadata and tags, by which `mc find` selects. */
 import type { FileInfo } from "@quorumfs/client";
 import { encodeWord, metaPrefix, reservedPrefix, standardHeaderSet } from "@quorumfs/platform";
-import { onVersionId } from "../auth/authorize.js";
+import { onFile, onVersionId } from "../auth/authorize.js";
 import { encryptionHeaders } from "../encryption/headers.js";
 import { element, text } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
@@ -31,7 +31,7 @@ export async function listedMetadata(
 async function elementsOf(call: Call, file: Listed): Promise<string> {
   const versionId = file.isLatest === false ? (file.versionId ?? "null") : undefined;
   const may = (action: "s3:GetObject" | "s3:GetObjectTagging") =>
-    call.access.allows(onVersionId({ action, bucket: call.bucket, path: file.path }, versionId));
+    call.access.allows(onVersionId(onFile({ action, bucket: call.bucket, path: file.path }, file), versionId));
   const tags = tagsOf(file);
   const metadata = (await may("s3:GetObject")) ? metadataXml(call, file, versionId) : "";
   return metadata + (tags.length > 0 && (await may("s3:GetObjectTagging")) ? text("UserTags", tagsToHeader(tags)) : "");

@@ -4,7 +4,7 @@
  */
 import type { FileInfo } from "@quorumfs/client";
 import { type PartOfRead, type RequestFacts, retentionMsMax } from "@quorumfs/core";
-import { factsOfHeaders, onVersionId } from "../auth/authorize.js";
+import { factsOfHeaders, onFile, onVersionId } from "../auth/authorize.js";
 import { documentBytesMax, requireOnlyChildren } from "../buckets/settings-operations.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
@@ -46,12 +46,13 @@ export async function lockOfRequest(
 /** For GET, HEAD and listings. A policy with MinIO's meaning may allow to read a file, but not its lock. */
 export function lockHeaders(
   { access, bucket }: Call,
-  { lock, path }: FileInfo,
+  { lock, path, attributes }: FileInfo,
   versionId: string | undefined,
 ): AnswerHeaders {
   const shows = (partInMinio: PartOfRead) =>
-    access.decideNow(onVersionId({ action: "s3:GetObject", bucket, path, partInMinio }, versionId)).outcome ===
-    "allowed";
+    access.decideNow(
+      onVersionId(onFile({ action: "s3:GetObject", bucket, path, partInMinio }, { attributes }), versionId),
+    ).outcome === "allowed";
   const retention = lock?.retention && shows("s3:GetObjectRetention") ? lock.retention : undefined;
   return {
     [modeHeader]: retention?.mode.toUpperCase(),

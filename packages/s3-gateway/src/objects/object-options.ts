@@ -58,6 +58,7 @@ async function mayStoreAcl(
     bucket: call.bucket,
     path: key,
     facts: factsOfHeaders(headers),
+    existing: { tags: "" },
   } as const;
   await checkNotBlocked(call);
   if (!honorsAcls) return access.allows(request);

@@ -70,8 +70,12 @@ export async function onVersion<Result>(
   }
 }
 
-export function statVersion({ fs, signal }: Call, version: ObjectVersion): Promise<FileInfo> {
-  return onVersion(version, async (name, versionOption) => (await fs.stat(name, { ...versionOption, signal })).file);
+export function statVersion({ fs, access, signal }: Call, version: ObjectVersion): Promise<FileInfo> {
+  return onVersion(version, async (name, versionOption) => {
+    const { file } = await fs.stat(name, { ...versionOption, signal });
+    access.checkTags(version, file);
+    return file;
+  });
 }
 
 export function versionHeaders({ versionId }: Pick<FileInfo, "versionId">): AnswerHeaders {

@@ -23,6 +23,7 @@ export async function readContent(
 ): Promise<ObjectContent> {
   let facts: ContentFacts | undefined;
   const dataKey = async (file: FileInfo): Promise<Uint8Array> => {
+    call.access.checkTags(version, file);
     check?.(file);
     const key = await ObjectKey.unwrap(call, file, customerKey);
     facts = key.factsOf(file);
@@ -33,6 +34,7 @@ export async function readContent(
   );
   if (facts) return { download, facts };
   try {
+    call.access.checkTags(version, download.file);
     check?.(download.file);
     checkCustomerKey(download.file, customerKey);
   } catch (refusal) {

@@ -135,6 +135,7 @@ export async function attributesOfRequest(
       bucket: call.bucket,
       path: key,
       facts: factsOfHeaders(headers),
+      existing: { tags: "" },
     });
   }
   const tags = tagsAttribute(tagList);

@@ -1,6 +1,6 @@
 /** What both the operations and the checks of access ask about a stored object. */
 import type { FileInfo, QuorumFs } from "@quorumfs/client";
-import { isPublicAcl, type PublicAcl, QuorumError, s3AclAttribute } from "@quorumfs/core";
+import { isPublicAcl, type PublicAcl, QuorumError, s3AclAttribute, s3TagsAttribute } from "@quorumfs/core";
 
 export async function currentFile(fs: Pick<QuorumFs, "stat">, name: string): Promise<FileInfo | undefined> {
   try {
@@ -15,4 +15,19 @@ export async function currentFile(fs: Pick<QuorumFs, "stat">, name: string): Pro
 export function aclOf({ attributes }: Pick<FileInfo, "attributes">): PublicAcl | undefined {
   const acl = attributes[s3AclAttribute];
   return isPublicAcl(acl) ? acl : undefined;
+}
+
+/** In the format of `x-amz-tagging`. @returns undefined if there are none, or no such version */
+export async function storedTags(
+  fs: Pick<QuorumFs, "stat">,
+  name: string,
+  versionId: string | undefined,
+): Promise<string | undefined> {
+  try {
+    return (await fs.stat(name, versionId ? { versionId } : {})).file.attributes[s3TagsAttribute];
+  } catch (thrown) {
+    // The operation reports a malformed name or id, if the caller gets that far.
+    if (["not_found", "invalid_argument"].includes(QuorumError.from(thrown).code)) return undefined;
+    throw thrown;
+  }
 }

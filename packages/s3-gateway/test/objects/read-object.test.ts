@@ -27,7 +27,7 @@ function getSuffix(...contents: readonly string[]) {
   const call = {
     ...{ fs, bucket: "b", key: "k", headers, head: { query: [] }, bucketInfo: async () => ({}) },
     ...{ header: (name: string) => headers[name], parameter: () => undefined },
-    access: { checkAcl: () => undefined },
+    access: { checkAcl: () => undefined, checkTags: () => undefined },
     context: { buckets: { find: () => undefined }, settings: { peek: () => ({ lifecycle: new LifecyclePolicy([]) }) } },
   };
   return getObject(call as unknown as Call);

@@ -7,15 +7,19 @@ import {
   actionOnVersion,
   type ActionRequest,
   decideFor,
+  dependsOnTags,
   isAllowed,
   isUnderPolicies,
+  may,
   type Principal,
+  QuorumError,
   type RequestFacts,
   requireAction,
   s3AclAttribute,
   s3ClassAttribute,
   s3EncryptionAttribute,
   s3TagsAttribute,
+  withExistingTags,
 } from "@quorumfs/core";
 import {
   type AmendVersion,
@@ -32,27 +36,73 @@ import {
 type FileOperation = NonNullable<FileRequest["operation"]>;
 type Lock = Pick<AmendVersion, "retention" | "legalHold">;
 
+/** Decides on the version that an operation has found, or on its absence. @returns the refusal, if any */
+export type TagCheck = (
+  version: { readonly attributes: ReadonlyMap<string, string> } | undefined,
+) => QuorumError | undefined;
+
 /**
  * Authorizes an operation within a session exactly like the equivalent standalone call.
  *
  * @param isVersioned whether versioning was ever enabled in a bucket
+ * @returns the rest of the decision, if that depends on tags
  * @throws QuorumError `permission_denied`
  */
 export function requireFileAccess(
   principal: Principal | undefined,
   operation: FileOperation,
   isVersioned: (bucket: string) => boolean,
-): void {
+): TagCheck | undefined {
   // Gateways decide for their clients, and every caller is `trusted` in a cluster that does not require TLS.
-  if (principal?.kind === "trusted" || principal?.kind === "gateway") return;
+  if (principal?.kind === "trusted" || principal?.kind === "gateway") return undefined;
+  const undecided: ActionRequest[] = [];
+  const admit = (request: ActionRequest): void => {
+    if (may(principal, request)) return;
+    requireAction(principal, { existing: "later", ...request });
+    undecided.push(request);
+  };
   for (const request of actionsOf(operation)) {
-    requireAction(principal, request);
+    admit(request);
     const { bucket = "", path } = request;
     const action = actionsOnOnlyVersion[request.action];
-    if (action && !isVersioned(bucket) && isUnderPolicies(principal, bucket)) {
-      requireAction(principal, { action, bucket, path });
-    }
+    if (action && !isVersioned(bucket) && isUnderPolicies(principal, bucket)) admit({ action, bucket, path });
   }
+  // A put can reuse the chunks of the current version, and so give its content other tags.
+  if (operation.$case === "put" && operation.value.manifest.byteLength > 0)
+    return tagCheckOfRead(principal, operation.value);
+  return undecided.length > 0 ? tagCheckOf(principal, undecided) : undefined;
+}
+
+/** @returns undefined unless its tags decide whether the caller may read the file's current version */
+export function tagCheckOfRead(
+  principal: Principal | undefined,
+  { bucket, path }: Pick<PutRequest, "bucket" | "path">,
+): TagCheck | undefined {
+  const request = { action: "s3:GetObject", bucket, path } as const;
+  return dependsOnTags(request, (one) => decideFor(principal, one)) ? tagCheckOf(principal, [request]) : undefined;
+}
+
+function tagCheckOf(principal: Principal | undefined, requests: readonly ActionRequest[]): TagCheck {
+  const { bucket = "", path } = requests[0] ?? {};
+  const caller = withPresentPolicy(principal, bucket);
+  return (version) => {
+    // Whoever may list a file may know that it is missing.
+    if (!version && may(caller, { action: "s3:ListBucket", bucket, path })) return undefined;
+    try {
+      for (const request of requests)
+        requireAction(caller, withExistingTags(request, version?.attributes.get(s3TagsAttribute)));
+      return undefined;
+    } catch (thrown) {
+      return QuorumError.from(thrown);
+    }
+  };
+}
+
+/** Keeps the bucket's policy that holds now. A later one may not have arrived yet when the operation ends. */
+function withPresentPolicy(principal: Principal | undefined, bucket: string): Principal | undefined {
+  if (!principal || !("rules" in principal) || !principal.surroundings) return principal;
+  const policy = principal.surroundings.bucketPolicy(bucket);
+  return { ...principal, surroundings: { ...principal.surroundings, bucketPolicy: () => policy } };
 }
 
 /** In a bucket without versions, the id `null` names the file itself, and must not get around a policy about that. */
@@ -104,7 +154,8 @@ export function putActions({ bucket, path, attributes, lock, mutation }: PutRequ
     [facts.lockMode, "s3:PutObjectRetention"],
     [facts.legalHold, "s3:PutObjectLegalHold"],
   ] as const;
-  for (const [fact, action] of further) if (fact !== undefined) requests.push({ action, bucket, path, facts });
+  for (const [fact, action] of further)
+    if (fact !== undefined) requests.push(withExistingTags({ action, bucket, path, facts }));
   return requests;
 }
 
@@ -134,7 +185,9 @@ function changeActions({
       // The new version gets the tags and the ACL of the old one, if that has any.
       return [
         onVersion("s3:GetObject"),
-        ...(["s3:PutObject", "s3:PutObjectTagging", "s3:PutObjectAcl"] as const).map(onFile),
+        ...(["s3:PutObject", "s3:PutObjectTagging", "s3:PutObjectAcl"] as const).map((action) =>
+          withExistingTags(onFile(action)),
+        ),
         ...bypass,
       ];
     case "amend": {
@@ -198,19 +251,16 @@ export function attributeFilterFor(
 ): ((file: FileInfo, versionId?: string) => FileInfo) | undefined {
   if (!principal || !("rules" in principal) || !isUnderPolicies(principal, bucket)) return undefined;
   const { rules, policies = [], limits = [], surroundings } = principal;
-  // Keep the policy that holds now. A later one may not have arrived yet when the operation ends.
   const policy = surroundings?.bucketPolicy(bucket) ?? [];
   const mayHide = limits.length > 0 || [...policies, policy].some((one) => one.some(({ effect }) => effect === "Deny"));
   if (!mayHide && isAllowed(rules, { right: "list", bucket })) return undefined;
-  const caller = {
-    ...principal,
-    ...(surroundings && { surroundings: { ...surroundings, bucketPolicy: () => policy } }),
-  };
+  const caller = withPresentPolicy(principal, bucket);
   return (file, versionId) => {
     const { path } = file;
     const hidden = guardedAttributes.filter(([name, action]) => {
       if (!file.attributes.has(name)) return false;
-      const { outcome } = decideFor(caller, { action: actionOnVersion(action, versionId), bucket, path });
+      const request = { action: actionOnVersion(action, versionId), bucket, path };
+      const { outcome } = decideFor(caller, withExistingTags(request, file.attributes.get(s3TagsAttribute)));
       return outcome !== "allowed" && !(outcome === "not allowed" && isAllowed(rules, { right: "list", bucket, path }));
     });
     if (hidden.length === 0) return file;

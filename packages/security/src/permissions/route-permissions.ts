@@ -76,9 +76,10 @@ const superNodes = { nodes: ["supernode"] } as const;
 const observe = { cluster: "observe" } as const;
 const operate = { cluster: "operate" } as const;
 
+/** Handlers that tell anything about a version decide again with its tags. */
 const read = {
   actions: ({ bucket, path }: { bucket: string; path: string }): ActionRequest[] => [
-    { action: "s3:GetObject", bucket, path },
+    { action: "s3:GetObject", bucket, path, existing: "later" },
   ],
 };
 const list = {
@@ -104,7 +105,7 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/CreateLink": {
     // The gateway decides again when the link is used, and knows the rest of the request then.
     actions: ({ upload, bucket, path }) => [
-      { action: upload ? "s3:PutObject" : "s3:GetObject", bucket, path, isPartial: true },
+      { action: upload ? "s3:PutObject" : "s3:GetObject", bucket, path, isPartial: true, existing: "later" },
     ],
   },
   "/quorumfs.v1.AccessService/DeleteAccessKey": operate,
@@ -145,7 +146,7 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/PlanLayout": observe,
   "/quorumfs.v1.AdminService/ReportLifecyclePass": configure,
   "/quorumfs.v1.AdminService/ReportReplication": {
-    actions: ({ name, report }) => [{ action: "s3:GetObject", bucket: name, path: report?.prefix }],
+    actions: ({ name, report }) => [{ action: "s3:GetObject", bucket: name, path: report?.prefix, existing: "later" }],
   },
   "/quorumfs.v1.AdminService/SaveWorkloadReport": observe,
   // A bucket's administrators may not do this, or they could turn off the log of their own actions.

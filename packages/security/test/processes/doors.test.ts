@@ -2,11 +2,35 @@
 import { execFile, spawnSync } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { promisify } from "node:util";
-import { CreateBucketCommand, PutBucketPolicyCommand, PutObjectCommand } from "@aws-sdk/client-s3";
+import {
+  CopyObjectCommand,
+  CreateBucketCommand,
+  CreateMultipartUploadCommand,
+  DeleteObjectTaggingCommand,
+  GetObjectAclCommand,
+  GetObjectAttributesCommand,
+  GetObjectCommand,
+  PutBucketPolicyCommand,
+  PutObjectAclCommand,
+  PutObjectCommand,
+  PutObjectTaggingCommand,
+  UploadPartCopyCommand,
+} from "@aws-sdk/client-s3";
 import { AssumeRoleCommand } from "@aws-sdk/client-sts";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
+import { ringSizeMax, s3TagsAttribute, silentLog } from "@quorumfs/core";
 import { commandScript } from "@quorumfs/platform";
+import {
+  AdminServiceService,
+  ChunkServiceService,
+  FileServiceService,
+  GetRequest,
+  PutRequest,
+  ReadChunkRequest,
+} from "@quorumfs/proto";
+import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
+import { knownAuthority, proveAccess } from "@quorumfs/security";
 import { isInstalled } from "../../../../scripts/test-programs.mjs";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
@@ -24,7 +48,7 @@ import {
 } from "../support/doors.js";
 import { s3At, sessionOf, stsAt, until, urlOf } from "../support/gateway.js";
 import { forMinio, minioDifferences } from "../support/minio-differences.js";
-import { actionsOf, policyCases } from "../support/policy-cases.js";
+import { actionsOf, ifLevel, policyCases, storedTagsCase } from "../support/policy-cases.js";
 
 jest.setTimeout(isSoak ? 1_800_000 : 300_000);
 
@@ -48,6 +72,7 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
 });
 
+const tagged = (tags) => ({ attributes: tags ? { [s3TagsAttribute]: tags } : {} });
 const textOf = (Statement) => JSON.stringify({ Version: "2012-10-17", Statement });
 
 async function assume(endpoint, key, statements) {
@@ -63,12 +88,13 @@ function withNames(template, { bucket, user }) {
 }
 
 /** Gives a case its own bucket, user and group, and waits until the DataNode and the gateway know all of it. */
-async function install(template) {
+async function install(template, settings?) {
   const { admin } = cluster;
   count += 1;
   const [bucket, user] = [`bucket-${count}`, `user-${count}`];
   const { policies, targets } = withNames(template, { bucket, user });
   await admin.buckets.create(bucket);
+  if (settings) await admin.buckets.setSettings(bucket, settings);
   for (const kind of ["user", "group"]) await admin.access.setPolicy(`${kind}-${count}`, textOf(policies[kind]));
   await admin.access.setGroup(`group-${count}`, { policies: [`group-${count}`] });
   const key = await admin.keys.create(user, { policies: [`user-${count}`], groups: [`group-${count}`] });
@@ -124,7 +150,7 @@ const describeRequest = ({ caller, operation, path, tags }) => `${caller}: ${ope
 test("every door answers as `access.check` does", async () => {
   const wrong = [];
   const seen = new Set();
-  for (const template of generated) {
+  for (const template of [...generated, storedTagsCase]) {
     const installed = await install(template);
     const { policies, targets, key, account } = installed;
     const callers = {
@@ -135,7 +161,7 @@ test("every door answers as `access.check` does", async () => {
     try {
       for (const target of targets) {
         const { caller, operation, bucket, folder, path } = target;
-        const store = () => cluster.admin.put(`${bucket}/${path}`, contentOf(path));
+        const store = () => cluster.admin.put(`${bucket}/${path}`, contentOf(path), tagged(target.stored));
         await store();
         if (operation === "list") await cluster.admin.put(`${bucket}/${folder}${unnamedFile}`, "text");
         for (const [name, door] of Object.entries(callers[caller].doors)) {
@@ -162,6 +188,137 @@ test("a large write is refused like a small one if the caller has no right at al
   await using fs = await open(key);
   for (const path of ["a.txt", "b.bin"]) expect(await sdkDoor(fs).put({ bucket: "files", path })).toBe(false);
   await expect(fs.put("elsewhere/b.bin", contentOf("b.bin"))).rejects.toMatchObject({ code: "not_found" });
+});
+
+describe.each([
+  [
+    "an Allow",
+    [ifLevel("Allow", "open", "s3:*"), { Effect: "Allow", Action: ["s3:PutObject", "s3:ListBucket"], Resource: "*" }],
+  ],
+  ["a Deny", [ifLevel("Deny", "secret", "s3:*"), { Effect: "Allow", Action: "s3:*", Resource: "*" }]],
+])("%s by stored tags", (_, statements) => {
+  let bucket, user, key, fs, s3;
+  const store = async (path, level) =>
+    (await cluster.admin.put(`${bucket}/${path}`, contentOf(".bin"), tagged(`level=${level}`))).file;
+  const outcomeOf = (attempt) =>
+    attempt.then(
+      () => "allowed",
+      (error) => (error.code === "permission_denied" || error.name === "AccessDenied" ? "refused" : String(error)),
+    );
+
+  async function expectAll(attempts, expected) {
+    for (const [name, attempt] of Object.entries(attempts))
+      expect([name, await outcomeOf(attempt())]).toEqual([name, expected]);
+  }
+
+  beforeAll(async () => {
+    const policies = { user: statements, group: statements, session: statements, bucket: [] };
+    ({ bucket, user, key } = await install({ policies, requests: [] }, { versioning: "enabled" }));
+    [fs, s3] = [await open(key), s3At(url, key)];
+  });
+
+  afterAll(() => fs?.close());
+
+  test.each([
+    ["current", "open", "allowed"],
+    ["current", "secret", "refused"],
+    ["older", "open", "allowed"],
+    ["older", "secret", "refused"],
+  ])("decides by the very version: the %s one, if %s, is %s", async (which, level, expected) => {
+    const [Key, other] = [`${which}-${level}`, level === "open" ? "secret" : "open"];
+    const first = await store(Key, which === "older" ? level : other);
+    await store(Key, which === "older" ? other : level);
+    const versionId = which === "older" ? first.versionId : undefined;
+    const [name, object] = [`${bucket}/${Key}`, { Bucket: bucket, Key, VersionId: versionId }];
+    const copy = { Bucket: bucket, Key: "copy", CopySource: versionId ? `${name}?versionId=${versionId}` : name };
+    const { UploadId } = await s3.send(new CreateMultipartUploadCommand(copy));
+    const question = versionId
+      ? { action: "GetObjectVersion", context: { "s3:VersionId": versionId } }
+      : { action: "GetObject" };
+    expect((await cluster.admin.access.check({ who: user, resource: name, ...question })).allowed).toBe(
+      expected === "allowed",
+    );
+    const Tagging = { TagSet: [{ Key: "level", Value: "open" }] };
+    await expectAll(
+      {
+        get: () => fs.get(name, { versionId }),
+        stat: () => fs.stat(name, { versionId }),
+        ...(versionId
+          ? { amend: () => fs.setAttributes(name, tagged("level=open&a=b").attributes, { versionId }) }
+          : { explain: () => fs.explain(name), nativeCopy: () => fs.copy(name, `${bucket}/copy`, tagged()) }),
+        range: async () =>
+          (await s3.send(new GetObjectCommand({ ...object, Range: "bytes=1-2" }))).Body.transformToString(),
+        attributes: () => s3.send(new GetObjectAttributesCommand({ ...object, ObjectAttributes: ["ETag"] })),
+        copy: () => s3.send(new CopyObjectCommand({ ...copy, TaggingDirective: "REPLACE" })),
+        copyPart: () => s3.send(new UploadPartCopyCommand({ ...copy, UploadId, PartNumber: 1 })),
+        getAcl: () => s3.send(new GetObjectAclCommand(object)),
+        putAcl: () => s3.send(new PutObjectAclCommand({ ...object, ACL: "public-read" })),
+        putTags: () => s3.send(new PutObjectTaggingCommand({ ...object, Tagging })),
+        deleteTags: () => s3.send(new DeleteObjectTaggingCommand(object)),
+      },
+      expected,
+    );
+  });
+
+  test("lets whoever may list see which files are missing, but not forbidden tags", async () => {
+    await expect(fs.stat(`${bucket}/missing`)).rejects.toMatchObject({ code: "not_found" });
+    await expect(s3Door(s3).get({ bucket, path: "missing" })).rejects.toMatchObject({ name: "NoSuchKey" });
+    for (const level of ["open", "secret"]) await store(`listed/${level}`, level);
+    const tags = [];
+    for await (const file of fs.list(bucket, { prefix: "listed/" })) tags.push(file.attributes[s3TagsAttribute]);
+    expect(tags).toEqual(["level=open", undefined]);
+  });
+
+  test("holds against a caller that has kept the names of the chunks", async () => {
+    const network = grpcNetwork({ log: silentLog, tls: knownAuthority(login.authority) });
+    const channelTo = (address, server, name) =>
+      network.connect({
+        address,
+        server,
+        purpose: "control",
+        identity: new Map(),
+        credentials: () => proveAccess(key, name, Date.now()),
+      });
+    const control = channelTo(cluster.endpoint, { role: "supernode" }, "supernode");
+    const { cluster: view } = await control.unary(AdminServiceService.getStatus, {}, {}).finally(() => control.close());
+    const [{ address, certificateId: id }] = view.nodes;
+    const channel = channelTo(address, { role: "datanode", id }, `datanode/${id}`);
+    try {
+      const { path, name, versionId } = await store("kept", "open");
+      const get = () =>
+        channel.unary(FileServiceService.get, GetRequest.fromPartial({ bucket, path, acceptManifest: true }), {});
+      const { manifest, file } = await get();
+      const owner = { bucket: view.buckets.find((one) => one.name === bucket).id, path };
+      const [{ upload, first: index }] = decodeManifest(manifest).extents;
+      const readChunk = () =>
+        new Promise((resolve, reject) => {
+          const stream = channel.duplex(ChunkServiceService.readChunk, {});
+          stream.onMessage(resolve);
+          stream.onEnd(reject);
+          stream.write(ReadChunkRequest.fromPartial({ owner, upload, index, length: 10 }));
+          stream.end();
+        });
+      await readChunk();
+      await cluster.admin.setAttributes(name, tagged("level=secret").attributes, { versionId });
+      const condition = { test: { $case: "ifVersion", value: (await cluster.admin.stat(name)).file.version } };
+      const put = (mutation) =>
+        channel.unary(
+          FileServiceService.put,
+          PutRequest.fromPartial({ bucket, path, manifest, size: file.size, etag: file.etag, mutation }),
+          {},
+        );
+      const reuse = () => put({ requestId: Buffer.alloc(16, 1), condition });
+      await expectAll({ get, readChunk, reuse, restore: () => fs.restore(name, { versionId }) }, "refused");
+      await store(path, "open");
+      await expect(readChunk()).rejects.toMatchObject({ code: "not_found" });
+      // The file forgets the request that has stored the chunks.
+      for (let left = ringSizeMax; left > 0; left -= 1) await fs.put(name, "text");
+      await expectAll({ claim: () => put({ requestId: upload }) }, "refused");
+      await fs.put(name, contentOf(".bin"));
+    } finally {
+      channel.close();
+    }
+  });
 });
 
 (canMount ? test : test.skip)("a Deny reaches the programs that use a real mount", async () => {
@@ -238,8 +395,10 @@ test("a large write is refused like a small one if the caller has no right at al
     const differing = [];
     for (const [index, target] of ours.targets.entries()) {
       const { caller, operation, path } = target;
-      await cluster.admin.put(`${Bucket}/${path}`, "text");
-      await minio.s3.send(new PutObjectCommand({ Bucket, Key: targets[index].path, Body: "text" }));
+      await cluster.admin.put(`${Bucket}/${path}`, "text", tagged(target.stored));
+      await minio.s3.send(
+        new PutObjectCommand({ Bucket, Key: targets[index].path, Body: "text", Tagging: target.stored }),
+      );
       const allowed = await s3Door(s3At(url, ourKeys[caller]))[operation](target);
       if (allowed === (await s3Door(s3At(minio.url, theirKeys[caller]))[operation](targets[index]))) continue;
       const explain = (action) => check(nameOf(ours, caller), target, [action]);
@@ -254,6 +413,10 @@ test("a large write is refused like a small one if the caller has no right at al
     for (const template of generated) differing.push(...(await compare(forMinio(template))));
     const unexplained = differing.filter((one) => !minioDifferences.some(({ explains }) => explains(one)));
     expect(unexplained.map((one) => JSON.stringify(one))).toEqual([]);
+  });
+
+  test("it decides by stored tags as the gateway does", async () => {
+    expect(await compare(storedTagsCase)).toEqual([]);
   });
 
   test.each(minioDifferences)("unlike the gateway, it $minio", async ({ example, explains }) => {

@@ -23,6 +23,8 @@ export interface Request {
   readonly name: string;
   /** For `putTagged`: the value of the tag `level`. */
   readonly level: string;
+  /** The tags that the file has before the request. */
+  readonly stored?: string;
 }
 
 export interface Statement {
@@ -112,3 +114,34 @@ export function policyCases(count: number, requestsEach: number): PolicyCase[] {
   const requests = fc.array(request, { minLength: requestsEach, maxLength: requestsEach });
   return fc.sample(fc.record({ policies, requests }), { numRuns: count, unbiased: true });
 }
+
+export const ifLevel = (Effect: string, level: string, Action: string | string[]): Statement => ({
+  Effect,
+  Action,
+  Resource: `${arn}/*`,
+  Condition: { StringEquals: { "s3:ExistingObjectTag/level": level } },
+});
+
+const reads = ["s3:GetObject", "s3:GetObjectTagging"];
+
+/** The user may read all but secret files, and the others only open ones. */
+export const storedTagsCase: PolicyCase = {
+  policies: {
+    user: [allowAll],
+    group: [ifLevel("Deny", "secret", reads)],
+    session: [ifLevel("Allow", "open", reads)],
+    bucket: [{ ...ifLevel("Allow", "open", reads), Principal: "*" }],
+  },
+  requests: (["user", "limited", "anonymous"] as const).flatMap((caller) =>
+    ["a=b&level=open", "level=secret", undefined].flatMap((stored) =>
+      (["get", "getTags"] as const).map((operation) => ({
+        caller,
+        operation,
+        stored,
+        folder: "pub/",
+        name: names[stored ? 1 : 0],
+        level: "open",
+      })),
+    ),
+  ),
+};

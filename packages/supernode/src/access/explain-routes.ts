@@ -1,12 +1,14 @@
 /** Answers an operator's questions about access: how a request would be decided, and who can reach a bucket. */
 import {
   actionNamed,
+  type ActionRequest,
   anonymousName,
   bucketAccessOf,
   type BucketSettings,
   checkBucketName,
   type Clock,
   decide,
+  dependsOnTags,
   describeDecision,
   formatAccessRule,
   groupsOfClaim,
@@ -24,6 +26,7 @@ import {
   scopeOf,
   type Semaphore,
   unaryRoute,
+  withExistingTags,
 } from "@quorumfs/core";
 import {
   type Bucket,
@@ -34,12 +37,14 @@ import {
 } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
+import type { DataNodes } from "../state/data-nodes.js";
 import type { AccessKeys } from "./access-keys.js";
 import type { KnownKeys } from "./guard.js";
 import { requireDocument } from "./key-identity.js";
 
 export interface ExplainOptions {
   readonly state: ClusterState;
+  readonly dataNodes: Pick<DataNodes, "tagsOf">;
   readonly keys: AccessKeys;
   readonly knownKeys: KnownKeys;
   /** The lock that serializes all changes to the cluster. */
@@ -91,12 +96,17 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
     );
   }
   const bucket = hasBucket ? checkBucketName(request.bucket) : undefined;
-  const { claims, facts, ...circumstances } = parseContext(request.context, options.clock.wallMs());
+  const { claims, facts, existingTags, ...circumstances } = parseContext(request.context, options.clock.wallMs());
   const identity = identityNamed(request.who, claims, options);
   if (!identity) return { allowed: false, reason: `${request.who} is disabled, revoked or has expired`, statement: "" };
   const path = isList || scope === "object" ? request.path : undefined;
   const policy = bucket === undefined ? noPolicy : await bucketPolicyOf(bucket, options);
-  const decision = decide({ identity, request: { action, bucket, path, facts }, ...circumstances }, policy);
+  const decideOn = (one: ActionRequest) => decide({ identity, request: one, ...circumstances }, policy);
+  const asked = { action, bucket, path, facts };
+  const tags =
+    existingTags ??
+    (dependsOnTags(asked, decideOn) ? await options.dataNodes.tagsOf(request, facts.versionId) : undefined);
+  const decision = decideOn(withExistingTags(asked, tags));
   return {
     allowed: decision.outcome === "allowed",
     reason: describeDecision(decision),
@@ -108,7 +118,11 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
 function parseContext(
   context: ReadonlyMap<string, string>,
   nowMs: number,
-): Pick<Question, "origin" | "wallMs"> & { readonly claims: Record<string, string>; readonly facts: RequestFacts } {
+): Pick<Question, "origin" | "wallMs"> & {
+  readonly claims: Record<string, string>;
+  readonly facts: RequestFacts;
+  readonly existingTags: string | undefined;
+} {
   const unused = new Map([...context].map(([key, value]) => [key.toLowerCase(), { key, value }]));
   const take = <Value>(name: string, parse: (text: string) => Value | undefined): Value | undefined => {
     const given = unused.get(name);
@@ -120,8 +134,13 @@ function parseContext(
   };
   const texts = (keys: readonly (readonly [key: string, name: string])[]): Record<string, string> =>
     Object.fromEntries(keys.flatMap(([key, name]) => (unused.has(key) ? [[name, take(key, String) ?? ""]] : [])));
-  const tags = [...unused].filter(([name]) => name.startsWith("s3:requestobjecttag/"));
-  const tagPairs = tags.map(([name, { key }]) => [key.slice(key.indexOf("/") + 1), take(name, String) ?? ""]);
+  const takeTags = (prefix: string): string | undefined => {
+    const tags = [...unused].filter(([name]) => name.startsWith(prefix));
+    return (
+      new URLSearchParams(texts(tags.map(([name, { key }]) => [name, key.slice(prefix.length)]))).toString() ||
+      undefined
+    );
+  };
   const parsed = {
     origin: {
       address: take("aws:sourceip", ipAddressIn),
@@ -134,9 +153,10 @@ function parseContext(
     },
     wallMs: take("aws:currenttime", parseIsoTime) ?? nowMs,
     claims: texts([...jwtClaims, "groups"].map((claim) => [`jwt:${claim}`, `jwt:${claim}`])),
+    existingTags: takeTags("s3:existingobjecttag/"),
     facts: {
       ...texts(Object.entries(factByKey)),
-      tags: new URLSearchParams(tagPairs as [string, string][]).toString() || undefined,
+      tags: takeTags("s3:requestobjecttag/"),
       retainUntilMs: take("s3:object-lock-retain-until-date", parseIsoTime),
     },
   };

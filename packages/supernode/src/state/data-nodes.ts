@@ -8,9 +8,12 @@ import {
   type Network,
   type NodeId,
   QuorumError,
+  s3TagsAttribute,
 } from "@quorumfs/core";
 import {
   AuditServiceService,
+  Consistency,
+  FileServiceService,
   type RecordRefusalsRequest,
   ReplicaServiceService,
   type ScanWindowRequest,
@@ -35,7 +38,7 @@ export class DataNodes {
   readonly #clock: Clock;
   readonly #identity: ReadonlyMap<string, string>;
   readonly #channels = new Map<NodeId, { readonly channel: Channel; readonly certificateId: string }>();
-  #auditCalls = 0;
+  #turn = 0;
 
   constructor({ network, state, clock, version }: DataNodesOptions) {
     this.#network = network;
@@ -90,18 +93,43 @@ export class DataNodes {
       .map(({ id }) => id);
   }
 
-  /** Passes audit entries to a node that is up. Each call tries the next one. */
   async recordRefusals(refusals: RecordRefusalsRequest, options: CallOptions): Promise<void> {
-    const members = this.#state.members.filter(({ id }) => this.#state.healthOf(id) === "up");
-    const member = members[this.#auditCalls++ % members.length];
-    if (!member) throw new QuorumError({ code: "unavailable", message: "no DataNode is up" });
-    await this.#channelTo(member.id).unary(AuditServiceService.recordRefusals, refusals, options);
+    await this.#nextChannel().unary(AuditServiceService.recordRefusals, refusals, options);
+  }
+
+  /** @returns undefined if the version has no tags, or does not exist */
+  async tagsOf(
+    file: { readonly bucket: string; readonly path: string },
+    versionId: string | undefined,
+  ): Promise<string | undefined> {
+    const [channel, options] = [this.#nextChannel(), { timeoutMs: answerTimeoutMs }];
+    try {
+      const found = await (versionId
+        ? channel.unary(FileServiceService.readVersion, { ...file, versionId, withContent: false }, options)
+        : channel.unary(
+            FileServiceService.stat,
+            { ...file, consistency: Consistency.CONSISTENCY_UNSPECIFIED },
+            options,
+          ));
+      return found.file?.attributes.get(s3TagsAttribute);
+    } catch (thrown) {
+      if (QuorumError.from(thrown).code === "not_found") return undefined;
+      throw thrown;
+    }
   }
 
   /** Idempotent. */
   close(): void {
     for (const { channel } of this.#channels.values()) channel.close();
     this.#channels.clear();
+  }
+
+  /** To a node that is up. Each call tries the next one. */
+  #nextChannel(): Channel {
+    const members = this.#state.members.filter(({ id }) => this.#state.healthOf(id) === "up");
+    const member = members[this.#turn++ % members.length];
+    if (!member) throw new QuorumError({ code: "unavailable", message: "no DataNode is up" });
+    return this.#channelTo(member.id);
   }
 
   #channelTo(node: NodeId): Channel {

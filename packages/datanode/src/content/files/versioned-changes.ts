@@ -34,6 +34,7 @@ import {
   type VersionLock,
   visibleEntry,
 } from "@quorumfs/core";
+import type { TagCheck } from "@quorumfs/security";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { nameOf } from "../../store/records/file-name.js";
@@ -63,7 +64,10 @@ export interface VersionedChangesOptions {
   readonly log: Log;
 }
 
-export type ChangeRequest = Omit<MutateRequest, "intent" | "lock"> & { readonly change: VersionChange };
+export type ChangeRequest = Omit<MutateRequest, "intent" | "lock"> & {
+  readonly change: VersionChange;
+  readonly checkTarget?: TagCheck | undefined;
+};
 
 export interface VersionChangeResult extends MutateResult {
   /**
@@ -242,8 +246,9 @@ export class VersionedChanges {
     const successor = isCurrent && change.kind === "purge" ? await this.#newestOlder(run, head) : undefined;
     const nowMs = Math.trunc(run.modifiedAtMs ?? clock.wallMs());
     const isSuspended = bucket.versioning === "suspended";
+    const forbidden = run.checkTarget?.(target);
     const planAt = (certainMs: number) =>
-      planChange(change, { head, target, successor, isSuspended, nowMs, origin, certainMs });
+      planChange(change, { head, target, forbidden, successor, isSuspended, nowMs, origin, certainMs });
     const plan = planAt(expiryTimeMs(clock));
     if (plan.refusal?.kind === "locked" && clock.isInDoubt === true && !planAt(nowMs).refusal) {
       throw unavailable("no retention ends while the cluster is not sure of the time; run `quorumfs doctor`");
@@ -380,6 +385,8 @@ function refusalError(
   }
   const targetVersion = "version" in change && change.version !== "current" ? change.version : undefined;
   switch (refusal.kind) {
+    case "forbidden":
+      return refusal.error;
     case "no_version":
       return versionNotFound(file, targetVersion);
     case "not_reserved": {

@@ -66,6 +66,7 @@ import type { Withdraw } from "../../store/chunks/retention/receipt-issuer.js";
 import { isFromNode, votingCaller } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
+import type { TaggedReads } from "../files/tagged-reads.js";
 import type { ReceiptCheck } from "../large-files/receipt-check.js";
 import { ChunkExchange } from "./chunk-exchange.js";
 import { ReadCall, type ReadSource } from "./read-call.js";
@@ -102,6 +103,7 @@ export interface ChunkRoutesOptions {
   readonly clock: Clock;
   readonly traffic: ChunkTraffic;
   readonly audit: FileAudit;
+  readonly tagged: Pick<TaggedReads, "mayReadChunk">;
   readonly assembler: Pick<ChunkAssembler, "read" | "copy" | "findShards" | "findPieces">;
   readonly pieces: Pick<PiecePeers, "findHere">;
   readonly receipts: Pick<ReceiptCheck, "withdraw">;
@@ -226,11 +228,10 @@ class ChunkService {
     });
   }
 
-  #sourceOf(request: ReadChunkRequest, call: CallContext): ReadSource {
+  #sourceOf(request: ReadChunkRequest, call: CallContext): ReadSource | Promise<ReadSource> {
     const { chunks, assembler, context } = this.#options;
     const key = chunkKeyFromWire(request);
     const { contentProof } = request;
-    this.#requireAnyRight(call, key.owner, contentProof ? ["read", "write"] : ["read"]);
     // `stored` asks for a piece as this node stores it. Nothing is assembled from other nodes.
     if (request.stored) requireNode(call, context);
     const mayAssemble = !request.stored && !key.shard && context.bucket(key.owner.bucket)?.store !== undefined;
@@ -239,7 +240,9 @@ class ChunkService {
         ? assembler.read(key, request, { pieceBytes, signal: call.signal })
         : chunks.read(key, request, pieceBytes);
     const reads = request.stored ? this.#pieceReads : this.#reads;
-    if (!contentProof || this.#hasAnyRight(call, key.owner, ["read"])) return { reads, mayAssemble, read };
+    if (this.#hasAnyRight(call, key.owner, ["read"])) return { reads, mayAssemble, read };
+    if (!contentProof) return this.#requireByTags(call, key).then(() => ({ reads, mayAssemble, read }));
+    this.#requireAnyRight(call, key.owner, ["read", "write"]);
     return {
       reads,
       mayAssemble,
@@ -273,7 +276,7 @@ class ChunkService {
   async copyChunk(request: CopyChunkRequest, call: CallContext): Promise<CopyChunkResponse> {
     const { target } = request;
     const source = chunkKeyFromWire(request);
-    this.#requireAnyRight(call, source.owner, ["read"]);
+    if (!this.#hasAnyRight(call, source.owner, ["read"])) await this.#requireByTags(call, source);
     if (!target) throw invalidArgument("a copy must have a target");
     const key = this.#keyToWrite(target, call);
     await this.#options.assembler.copy(source, {
@@ -341,7 +344,12 @@ class ChunkService {
     return this.#options.chunks.abortUpload(file, uploadFromWire(upload), this.#options.withdraw);
   }
 
-  #hasAnyRight({ principal }: CallContext, { bucket, path }: FileOwner, rights: readonly Use[]): boolean {
+  #hasAnyRight(
+    { principal }: CallContext,
+    { bucket, path }: FileOwner,
+    rights: readonly Use[],
+    existing?: "later",
+  ): boolean {
     if (principal?.kind === "trusted" || principal?.kind === "datanode") return true;
     const { name, versioning } = this.#options.context.bucket(bucket) ?? {};
     if (name === undefined) return false;
@@ -350,9 +358,17 @@ class ChunkService {
       actionsByUse[use].some(
         (action) =>
           (versioning !== undefined || action !== "s3:GetObjectVersion") &&
-          may(principal, { action, bucket: name, path, isPartial: use === "write" }),
+          may(principal, { action, bucket: name, path, isPartial: use === "write", existing }),
       ),
     );
+  }
+
+  /** For a caller that may not read the chunk's file whatever its tags are. */
+  async #requireByTags(call: CallContext, key: ChunkKey): Promise<void> {
+    const { context, tagged } = this.#options;
+    const bucket = this.#hasAnyRight(call, key.owner, ["read"], "later") && context.bucket(key.owner.bucket);
+    if (!bucket || !(await tagged.mayReadChunk(bucket.name, key, call)))
+      this.#requireAnyRight(call, key.owner, ["read"]);
   }
 
   #requireAnyRight(call: CallContext, owner: FileOwner, rights: readonly Use[]): void {

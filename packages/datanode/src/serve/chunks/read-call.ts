@@ -29,7 +29,7 @@ export interface ReadCallOptions {
   /** Traffic counters for this kind of caller. */
   readonly counts: TrafficCounts;
   /** Validates the request, and finds out how to serve it. @throws QuorumError */
-  readonly sourceOf: (request: ReadChunkRequest) => ReadSource;
+  readonly sourceOf: (request: ReadChunkRequest) => ReadSource | Promise<ReadSource>;
 }
 
 export interface ReadSource {
@@ -78,18 +78,23 @@ export class ReadCall {
   }
 
   #admit(request: ReadChunkRequest): void {
-    const { sourceOf, signal } = this.#options;
     try {
-      const source = sourceOf(request);
-      const release = source.reads.tryAcquire(1, signal);
-      if (release) return this.#serve(request, source, release);
-      source.reads
-        .acquire(1, signal)
-        .then((releaseSlot) => this.#serve(request, source, releaseSlot))
-        .catch(this.#fail);
+      const source = this.#options.sourceOf(request);
+      if (source instanceof Promise) source.then((found) => this.#takeSlot(request, found)).catch(this.#fail);
+      else this.#takeSlot(request, source);
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  #takeSlot(request: ReadChunkRequest, source: ReadSource): void {
+    const { signal } = this.#options;
+    const release = source.reads.tryAcquire(1, signal);
+    if (release) return this.#serve(request, source, release);
+    source.reads
+      .acquire(1, signal)
+      .then((releaseSlot) => this.#serve(request, source, releaseSlot))
+      .catch(this.#fail);
   }
 
   #serve(request: ReadChunkRequest, { reads, read, mayAssemble }: ReadSource, releaseSlot: () => void): void {

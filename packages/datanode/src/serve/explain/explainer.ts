@@ -36,6 +36,7 @@ import { callerOf } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { checkTarget } from "../../vote/replica/wire-check.js";
 import { checkFile } from "../files/requests.js";
+import type { TaggedReads } from "../files/tagged-reads.js";
 import { type Census, type CensusOptions, type HeldChunks, takeChunkCensus } from "./chunk-census.js";
 import { addressAndZoneOf, censusSentences, verdictToWire, versionOf, voteOf } from "./explain-response.js";
 import type { Inspector } from "./inspector.js";
@@ -198,12 +199,16 @@ const noChunks = { chunks: 0, heldChunks: new Map<NodeId, HeldChunks>(), reasons
 /** `FileService.Explain`, for clients; `ReplicaService.Inspect`, for members of the cluster. */
 export function explainRoutes(options: {
   readonly explainer: Explainer;
+  readonly tagged: TaggedReads;
   readonly inspector: Inspector;
   readonly context: ReplicaContext;
 }): readonly Route[] {
-  const { explainer, inspector, context } = options;
+  const { explainer, tagged, inspector, context } = options;
   return [
-    unaryRoute(FileServiceService.explain, (request, { signal }) => explainer.explain(request, signal)),
+    unaryRoute(FileServiceService.explain, async (request, call) => {
+      await tagged.admitExplain(request, call);
+      return explainer.explain(request, call.signal);
+    }),
     unaryRoute(ReplicaServiceService.inspect, async (request, call) => {
       // Throws unless the caller is a node of this cluster.
       callerOf(call, context);

@@ -1,4 +1,5 @@
 import type { FileRequest, FileResponse } from "@quorumfs/proto";
+import type { TagCheck } from "@quorumfs/security";
 import type { OperationTracer } from "../../observe/tracing/operation-tracer.js";
 import type { Caller, OperationKind, AdmittedOperation } from "../admission/admission.js";
 import { checkOperationId } from "./requests.js";
@@ -19,6 +20,7 @@ export interface CallOptions {
   /** The client's 16-byte id for a read, logged by all nodes; may be empty. A mutation uses its request id. */
   readonly operationId: Uint8Array;
   readonly tracer: OperationTracer | undefined;
+  readonly checkTags: TagCheck | undefined;
 }
 
 /** An operation from arrival to completion. A class gives it a fixed shape, which keeps the hot path fast. */
@@ -28,18 +30,20 @@ export class Call implements AdmittedOperation {
   readonly atMs: number;
   readonly deadlineMs: number;
   readonly tracer: OperationTracer | undefined;
+  readonly checkTags: TagCheck | undefined;
   /** Identifies the operation on all nodes. A mutation without a client-supplied id gets one when it starts. */
   requestId: Uint8Array;
   contentBytes = 0;
   /** Set on admission: the node was nearly idle when the operation arrived. */
   isUnloaded = false;
 
-  constructor(kind: OperationKind, atMs: number, { timeoutMs, caller, operationId, tracer }: CallOptions) {
+  constructor(kind: OperationKind, atMs: number, { timeoutMs, caller, operationId, tracer, checkTags }: CallOptions) {
     this.kind = kind;
     this.caller = caller;
     this.atMs = atMs;
     this.deadlineMs = atMs + Math.min(timeoutMsMax, timeoutMs === 0 ? timeoutMsDefault : timeoutMs);
     this.tracer = tracer;
+    this.checkTags = checkTags;
     this.requestId = checkOperationId(operationId);
   }
 }

@@ -12,6 +12,7 @@ import {
   sameBallot,
 } from "@quorumfs/core";
 import { decodeManifest } from "@quorumfs/rpc";
+import type { TagCheck } from "@quorumfs/security";
 import { quotaError } from "../../cluster/quota.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -25,6 +26,7 @@ import type { VersionHistory } from "../../content/files/history.js";
 export type ChangeRequest = MutateRequest & {
   readonly manifest?: Manifest | undefined;
   readonly receipts?: Uint8Array | undefined;
+  readonly checkBase?: TagCheck | undefined;
 };
 
 /** The result of the mutation, and all chunks that the new version references, if known. */

@@ -134,6 +134,7 @@ export class FileDispatcher {
         intent: keepsModifiedAt ? { ...intent, keepsModifiedAt } : intent,
         manifest,
         receipts: request.receipts,
+        checkBase: call.checkTags,
         condition,
         requestId,
         mayHaveRun,
@@ -227,7 +228,8 @@ export class FileDispatcher {
       return this.#options.coordinator.read(
         { bucket, path, consistency, withContent, deadlineMs, requestId, tracer },
         (error, readResult) => {
-          const result = readResult ? resultOf(bucket, readResult) : error;
+          const refusal = readResult || error?.code === "not_found" ? call.checkTags?.(readResult?.value) : undefined;
+          const result = refusal ?? (readResult ? resultOf(bucket, readResult) : error);
           if (!result || result instanceof QuorumError) finish(result, undefined);
           else finish(undefined, result);
         },

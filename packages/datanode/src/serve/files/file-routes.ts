@@ -30,7 +30,7 @@ import {
   type StatResponse,
 } from "@quorumfs/proto";
 import { errorToDetail, type LaneCaller, type ServedLane, serveLane } from "@quorumfs/rpc";
-import { requireFileAccess } from "@quorumfs/security";
+import { requireFileAccess, type TagCheck } from "@quorumfs/security";
 import { Caller } from "../admission/admission.js";
 import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
 import { OperationTracer } from "../../observe/tracing/operation-tracer.js";
@@ -74,18 +74,18 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
     id !== 0 &&
     (operation?.$case === "put" || operation?.$case === "delete") &&
     hasOtherWriter(operation.value);
-  // Version operations can need several rights, and the route guard checks only one.
+  // The route guard knows neither whether a bucket is versioned, nor the tags of a file.
   const checkAndRunUnary = async <Case extends keyof Responses>(
     operation: Extract<FileOperationMessage, { $case: Case }>,
     call: CallContext,
   ) => {
-    requireAccess(options, new AuditedCaller(call), call, operation);
-    return await runUnary<Case>(unaryDeps, operation, call);
+    const checkTags = requireAccess(options, new AuditedCaller(call), call, operation);
+    return await runUnary<Case>({ ...unaryDeps, checkTags }, operation, call);
   };
   const routes = [
-    unaryRoute(service.put, (value, context) => runUnary(unaryDeps, { $case: "put", value }, context)),
-    unaryRoute(service.get, (value, context) => runUnary(unaryDeps, { $case: "get", value }, context)),
-    unaryRoute(service.stat, (value, context) => runUnary(unaryDeps, { $case: "stat", value }, context)),
+    unaryRoute(service.put, (value, context) => checkAndRunUnary({ $case: "put", value }, context)),
+    unaryRoute(service.get, (value, context) => checkAndRunUnary({ $case: "get", value }, context)),
+    unaryRoute(service.stat, (value, context) => checkAndRunUnary({ $case: "stat", value }, context)),
     unaryRoute(service.delete, (value, context) => runUnary(unaryDeps, { $case: "delete", value }, context)),
     unaryRoute(service.list, (value, context) => runUnary(unaryDeps, { $case: "list", value }, context)),
     unaryRoute(service.readVersion, (value, context) => checkAndRunUnary({ $case: "readVersion", value }, context)),
@@ -102,9 +102,10 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
         pack: (responses) => ({ responses, floors: floorUpdates.next(), takesPinned: true }),
         bytesOf: sizeOf,
         dispatch: (request, reply, lane) => {
-          if (request.operation) requireAccess(options, auditedCaller, call, request.operation);
+          const checkTags = request.operation && requireAccess(options, auditedCaller, call, request.operation);
+          const deps = checkTags ? { ...sessionDeps, checkTags } : sessionDeps;
           if (shouldDecline(request)) reply({ id: request.id, result: undefined, trace: undefined, declined: true });
-          else dispatch(sessionDeps, auditedCaller, request, replyTo(call, request, reply), lane);
+          else dispatch(deps, auditedCaller, request, replyTo(call, request, reply), lane);
         },
         refuse: ({ id, operation }, error) => ({
           id,
@@ -135,9 +136,9 @@ function requireAccess(
   auditedCaller: AuditedCaller,
   { principal }: CallContext,
   operation: NonNullable<FileRequest["operation"]>,
-): void {
+): TagCheck | undefined {
   try {
-    requireFileAccess(principal, operation, isVersioned);
+    return requireFileAccess(principal, operation, isVersioned);
   } catch (error) {
     const isRefusal = QuorumError.from(error).code === "permission_denied";
     if (isRefusal && operation.$case !== "cancel") audit.recordRefusedOperation(auditedCaller, operation);
@@ -163,6 +164,7 @@ interface OperationDeps {
   readonly tracer: Tracer;
   readonly clock: Clock;
   readonly caller: Caller;
+  readonly checkTags?: TagCheck | undefined;
 }
 
 function dispatch(
@@ -172,7 +174,7 @@ function dispatch(
   reply: Reply,
   lane: LaneCaller,
 ): void {
-  const { dispatcher, audit, tracer, caller } = deps;
+  const { dispatcher, audit, tracer, caller, checkTags } = deps;
   const { id, operation, timeoutMs, operationId } = request;
   if (operation === undefined || operation.$case === "cancel") {
     throw invalidArgument("the operation is missing or unknown");
@@ -184,11 +186,12 @@ function dispatch(
   const operationTracer = request.trace || tracer.enabled ? traceOperation(deps, operation, request) : undefined;
   const cancel = dispatcher.dispatch(
     operation,
-    { timeoutMs, caller, operationId, tracer: operationTracer },
+    { timeoutMs, caller, operationId, tracer: operationTracer, checkTags },
     (error, result) => {
       ended = true;
       operationTracer?.ended(error);
-      recordEnd?.(error, result);
+      if (recordEnd) recordEnd(error, result);
+      else if (checkTags && error?.code === "permission_denied") audit.recordRefusedOperation(auditedCaller, operation);
       reply({
         id,
         result: result ?? { $case: "error", value: errorToDetail(QuorumError.from(error)) },
@@ -237,17 +240,19 @@ function runUnary<Case extends keyof Responses>(
   operation: Extract<FileOperationMessage, { $case: Case }>,
   call: CallContext,
 ): Promise<Responses[Case]> {
-  const { dispatcher, audit, tracer, caller } = deps;
+  const { dispatcher, audit, tracer, caller, checkTags } = deps;
   const { signal } = call;
   const operationTracer = tracer.enabled ? traceOperation(deps, operation, untraced) : undefined;
-  const callOptions = { timeoutMs: 0, caller, operationId: noBytes, tracer: operationTracer };
+  const callOptions = { timeoutMs: 0, caller, operationId: noBytes, tracer: operationTracer, checkTags };
   return new Promise((resolve, reject) => {
     const filter = resultFilterFor(call.principal, operation);
-    const recordEnd = audit.begin(new AuditedCaller(call), operation, { operationId: noBytes });
+    const auditedCaller = new AuditedCaller(call);
+    const recordEnd = audit.begin(auditedCaller, operation, { operationId: noBytes });
     const cancel = dispatcher.dispatch(operation, callOptions, (error, wholeResult) => {
       signal.removeEventListener("abort", onAbort);
       operationTracer?.ended(error);
-      recordEnd?.(error, wholeResult);
+      if (recordEnd) recordEnd(error, wholeResult);
+      else if (checkTags && error?.code === "permission_denied") audit.recordRefusedOperation(auditedCaller, operation);
       const result = wholeResult && filter ? filter(wholeResult) : wholeResult;
       if (!result) reject(QuorumError.from(error));
       else if (isResultOf(operation.$case, result)) resolve(result.value);

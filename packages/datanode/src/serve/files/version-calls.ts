@@ -101,6 +101,8 @@ export class VersionCalls {
       withContent,
       signal,
     });
+    const forbidden = scope.call.checkTags?.(found && !blockOf(found.value).isMarker ? found.value : undefined);
+    if (forbidden) throw forbidden;
     if (!found) throw versionNotFound(displayName, versionId);
     const { value, holders, place } = found;
     if (blockOf(value).isMarker) throw deleteMarkerError(displayName, blockOf(value));
@@ -126,7 +128,7 @@ export class VersionCalls {
     const file = { ...fileOf(request.path, scope), ...params };
     try {
       const changed = bucket.versioning
-        ? await changes.change({ ...file, change }, signal)
+        ? await changes.change({ ...file, change, checkTarget: call.checkTags }, signal)
         : await this.#changeUnversioned(file, change, signal);
       const vote = voteOf(bucket, changed.place, changed.acknowledged);
       const deleteMarker = blockOf(changed.target).isMarker ?? false;

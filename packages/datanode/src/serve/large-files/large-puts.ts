@@ -16,6 +16,7 @@ import {
   mayBeForgotten,
   QuorumError,
 } from "@quorumfs/core";
+import type { TagCheck } from "@quorumfs/security";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type {
   CancelOperation,
@@ -33,6 +34,7 @@ export interface LargePutRequest extends MutateRequest {
   readonly manifest: Manifest;
   /** See `PutRequest.receipts`. */
   readonly receipts?: Uint8Array | undefined;
+  readonly checkBase?: TagCheck | undefined;
 }
 
 export interface LargePut extends MutateResult {
@@ -77,7 +79,9 @@ export class LargePuts {
       request.tracer?.waited(this.#options.clock.nowMs() - sinceMs, "to check that its chunks are on W replicas");
     } catch (thrown) {
       const error = QuorumError.from(thrown);
-      if (!request.mayHaveRun || error.code === "cancelled") throw error;
+      // The version whose tags refuse this put may be the work of its own earlier attempt.
+      const mayBeApplied = request.mayHaveRun || error.code === "permission_denied";
+      if (!mayBeApplied || error.code === "cancelled") throw error;
       return await this.#outcomeOfOtherAttempt(request, error, signal);
     }
     switch (verdict.kind) {

@@ -7,16 +7,21 @@
  * which the vote's condition guarantees.
  */
 import {
+  blockOf,
   type CancelSignal,
   type ChunkRange,
   chunkRangesOf,
   type Condition,
   type Extent,
+  inlineBytesMax,
   invalidArgument,
   type Manifest,
   sameBytes,
   Semaphore,
+  type Value,
 } from "@quorumfs/core";
+import type { TagCheck } from "@quorumfs/security";
+import type { VersionHistory } from "../../content/files/history.js";
 import type { FileRequest } from "../../vote/coordinator/operations.js";
 import { foreignExtentIn } from "./foreign-extent.js";
 import type { CurrentFiles } from "../../content/files/current-file.js";
@@ -32,6 +37,8 @@ export interface UploadCheckRequest extends FileRequest {
   readonly size: number;
   readonly requestId: Uint8Array;
   readonly condition: Condition;
+  /** Decides whether the caller may reuse chunks of an existing version. */
+  readonly checkBase?: TagCheck | undefined;
 }
 
 export type UploadVerdict =
@@ -73,6 +80,7 @@ export class UploadCheck {
   checkReceipts(request: Omit<UploadCheckRequest, "size">, receipts: Uint8Array): readonly ChunkRange[] | undefined {
     const { manifest, requestId } = request;
     const [extent] = manifest.extents;
+    if (request.checkBase) return undefined;
     if (!extent || manifest.extents.length > 1 || manifest.pages || !sameBytes(extent.upload, requestId))
       return undefined;
     return this.#options.durability.isProved(request, extent, receiptsIn(receipts))
@@ -91,7 +99,29 @@ export class UploadCheck {
     const verdict = ownExtents.length < extents.length && (await this.#checkReusedChunks(request, extents, signal));
     if (verdict) return verdict;
     await durability.check(request, ownExtents, signal);
+    if (request.checkBase) await this.#checkOwnUpload(request, request.checkBase, signal);
     return { kind: "durable", ranges: chunkRangesOf(manifest, extents) };
+  }
+
+  /** Callers choose their request ids. One that the file has forgotten could claim the upload of a forbidden version. */
+  async #checkOwnUpload(request: UploadCheckRequest, checkTags: TagCheck, signal: CancelSignal): Promise<void> {
+    const { history, current } = this.#options;
+    const check = async (version: Value | undefined): Promise<void> => {
+      const refusal = version && checkTags(version);
+      if (!refusal) return;
+      const { ranges } = await current.open(request, version, signal);
+      if (ranges.some(({ upload }) => sameBytes(upload, request.requestId))) throw refusal;
+    };
+    const head = (await history.read(request, { withContent: true, signal }))?.value;
+    await check(head);
+    if (!request.bucket.versioning) return;
+    for await (const older of history.allOlder(request, blockOf(head), {
+      deadlineMs: () => request.deadlineMs,
+      signal,
+    })) {
+      if (older.size > inlineBytesMax && checkTags(older))
+        await check((await history.entry(request, blockOf(older).id, { withContent: true, signal }))?.value);
+    }
   }
 
   /** @returns a verdict if the rest of the check can be skipped */
@@ -106,6 +136,8 @@ export class UploadCheck {
     const currentVersion = current?.value.version.counter ?? 0;
     if (currentVersion > condition.counter) return { kind: "superseded" };
     if (!current || currentVersion < condition.counter) return { kind: "base_missing", currentVersion };
+    const refusal = request.checkBase?.(current.value);
+    if (refusal) throw refusal;
     const foreignExtent = foreignExtentIn(extents, { own, current: current.extents });
     if (!foreignExtent) return undefined;
     throw invalidArgument(
@@ -119,4 +151,5 @@ export interface UploadCheckOptions {
   readonly durability: DurabilityCheck;
   readonly pages: ManifestPages;
   readonly current: CurrentFiles;
+  readonly history: VersionHistory;
 }

@@ -1,0 +1,120 @@
+/**
+ * Decides by a file's tags on requests that name no version: those for chunks, and `explain`. This costs reads of the
+ * file, so it is done only for callers whose right depends on tags.
+ */
+import {
+  blockOf,
+  type CallContext,
+  type Clock,
+  inlineBytesMax,
+  may,
+  QuorumError,
+  s3TagsAttribute,
+  sameBytes,
+  Semaphore,
+  type Value,
+  withExistingTags,
+} from "@quorumfs/core";
+import { tagCheckOfRead } from "@quorumfs/security";
+import type { Buckets } from "../../cluster/buckets.js";
+import type { CurrentFiles } from "../../content/files/current-file.js";
+import type { VersionHistory } from "../../content/files/history.js";
+import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
+import type { FileRequest } from "../../vote/coordinator/operations.js";
+import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
+import { timeoutMsDefault } from "./call.js";
+import { checkFile } from "./requests.js";
+
+export interface TaggedReadsOptions {
+  readonly buckets: Buckets;
+  readonly history: VersionHistory;
+  readonly current: Pick<CurrentFiles, "open">;
+  readonly audit: FileAudit;
+  readonly clock: Clock;
+}
+
+interface FileName {
+  readonly bucket: string;
+  readonly path: string;
+}
+
+/** Each holds the manifest of a file in memory. */
+const lookupsMax = 8;
+/** As many as there may be waiting reads of chunks. */
+const waitingMax = 4096;
+const retryAfterMs = 100;
+
+export class TaggedReads {
+  readonly #options: TaggedReadsOptions;
+  readonly #lookups = new Semaphore({
+    unitsMax: lookupsMax,
+    waitingMax,
+    refusal: queueFullRefusal("lookups of tags", retryAfterMs),
+  });
+
+  constructor(options: TaggedReadsOptions) {
+    this.#options = options;
+  }
+
+  /** @throws QuorumError `permission_denied` if the tags of the current version forbid it */
+  async admitExplain({ bucket, path }: FileName, call: CallContext): Promise<void> {
+    const checkTags = tagCheckOfRead(call.principal, { bucket, path });
+    if (!checkTags) return;
+    const refusal = await this.#withHead({ bucket, path }, call, async (head) =>
+      checkTags(head?.kind === "live" ? head : undefined),
+    );
+    if (!refusal) return;
+    this.#options.audit.refused(new AuditedCaller(call), { operation: "explain", bucket, path });
+    throw refusal;
+  }
+
+  /**
+   * Whether the chunk belongs to a version that the caller may read. Knowing its name proves nothing, since the tags
+   * may have changed since.
+   *
+   * @throws QuorumError `not_found` if the caller may read only a version that has replaced it
+   */
+  mayReadChunk(bucket: string, { owner: { path }, upload, index }: ChunkKey, call: CallContext): Promise<boolean> {
+    const { history, current } = this.#options;
+    const { principal, signal } = call;
+    const allows = (action: "s3:GetObject" | "s3:GetObjectVersion", { attributes }: Value) =>
+      may(principal, withExistingTags({ action, bucket, path }, attributes.get(s3TagsAttribute)));
+    return this.#withHead({ bucket, path }, call, async (head, file) => {
+      if (!head) return false;
+      const hasChunk = async (version: Value) =>
+        (await current.open(file, version, signal)).ranges.some(
+          (range) => sameBytes(range.upload, upload) && index >= range.first && index < range.first + range.count,
+        );
+      const readsVersions =
+        file.bucket.versioning !== undefined &&
+        may(principal, { action: "s3:GetObjectVersion", bucket, path, existing: "later" });
+      const readsHead = allows("s3:GetObject", head) || (readsVersions && allows("s3:GetObjectVersion", head));
+      if (readsHead && (await hasChunk(head))) return true;
+      const older = readsVersions
+        ? history.allOlder(file, blockOf(head), { deadlineMs: () => file.deadlineMs, signal })
+        : [];
+      for await (const version of older) {
+        if (version.size <= inlineBytesMax || !allows("s3:GetObjectVersion", version)) continue;
+        const entry = await history.entry(file, blockOf(version).id, { withContent: true, signal });
+        if (entry && (await hasChunk(entry.value))) return true;
+      }
+      if (!readsHead) return false;
+      throw new QuorumError({ code: "not_found", message: "no version that the caller may read has the chunk" });
+    });
+  }
+
+  #withHead<Result>(
+    name: FileName,
+    { signal }: CallContext,
+    use: (head: Value | undefined, file: FileRequest) => Promise<Result>,
+  ): Promise<Result> {
+    const { buckets, history, clock } = this.#options;
+    checkFile(name);
+    return this.#lookups.run(async () => {
+      const bucket = buckets.named(name.bucket) ?? (await buckets.lookUp(name.bucket));
+      const file = { bucket, path: name.path, deadlineMs: clock.nowMs() + timeoutMsDefault };
+      return use((await history.read(file, { withContent: true, signal }))?.value, file);
+    }, signal);
+  }
+}
