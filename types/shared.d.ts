@@ -586,7 +586,6 @@ declare const actionNeeds: {
   readonly "s3:GetBucketVersioning": "visible";
   readonly "s3:GetBucketObjectLockConfiguration": "visible";
   readonly "s3:GetBucketRequestPayment": "visible";
-  readonly "s3:GetBucketWebsite": "visible";
   readonly "s3:GetBucketOwnershipControls": "visible";
   readonly "s3:GetReplicationConfiguration": "visible";
   readonly "s3:GetBucketPolicy": "settings";
@@ -597,6 +596,7 @@ declare const actionNeeds: {
   readonly "s3:GetEncryptionConfiguration": "settings";
   readonly "s3:GetLifecycleConfiguration": "settings";
   readonly "s3:GetBucketNotification": "settings";
+  readonly "s3:GetBucketWebsite": "settings";
   readonly "s3:CreateBucket": "admin";
   readonly "s3:DeleteBucket": "admin";
   readonly "s3:PutBucketVersioning": "admin";
@@ -604,6 +604,7 @@ declare const actionNeeds: {
   readonly "s3:PutBucketCORS": "admin";
   readonly "s3:PutBucketTagging": "admin";
   readonly "s3:PutEncryptionConfiguration": "admin";
+  readonly "s3:PutBucketWebsite": "admin";
   readonly "s3:DeleteBucketWebsite": "admin";
   readonly "s3:PutBucketOwnershipControls": "admin";
   readonly "s3:PutReplicationConfiguration": "admin";
@@ -1137,6 +1138,36 @@ interface NotificationRule {
   /** The region in the ARN that an S3 client gave. It has no effect, and is only stored to be returned. */
   readonly region?: string;
 }
+/** Has either `redirectAll` alone, or `index`. */
+interface WebsiteSettings {
+  /** The file that stands for its folder, such as `index.html`. */
+  readonly index?: string;
+  /** The path of the file that is sent with the statuses 403 and 404. */
+  readonly error?: string;
+  /** 1 to 50 rules, of which the first match applies. */
+  readonly redirects?: readonly WebsiteRedirect[];
+  /** Sends every request to the same path on another host. */
+  readonly redirectAll?: {
+    readonly host: string;
+    readonly protocol?: "http" | "https";
+  };
+}
+/** What S3 calls a routing rule. The parts of the address that it does not name stay as they are. */
+interface WebsiteRedirect {
+  /** Only for paths that begin with this. */
+  readonly prefix?: string;
+  /** Only for requests that would fail with this status. */
+  readonly onStatus?: number;
+  readonly protocol?: "http" | "https";
+  /** May end in a port. */
+  readonly host?: string;
+  /** Replaces the whole path. */
+  readonly toPath?: string;
+  /** Replaces `prefix`. */
+  readonly toPrefix?: string;
+  /** 301, 302, 303, 307 or 308. Default: 301. */
+  readonly status?: number;
+}
 /**
  * While versioning is `suspended`, existing versions stay, but a write replaces the file's null version instead of
  * adding one.
@@ -1205,6 +1236,8 @@ interface BucketSettings {
   readonly notifications?: readonly NotificationRule[];
   /** Gateways take the key `/a/b` for `a/b`, as MinIO does. An import from MinIO sets it. */
   readonly leadingSlash?: "drop";
+  /** Gateways with `--website-port` or `--website-domain` serve the bucket's public files to browsers. */
+  readonly website?: WebsiteSettings;
 }
 /** Each document that is named is replaced as a whole; `null` removes it. */
 type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
@@ -1660,6 +1693,19 @@ interface GetOptions extends ReadOptions, ProgressOptions {
   readonly offset?: number;
   /** Maximum bytes to read; fewer if the file ends first. Default: to the end. */
   readonly length?: number;
+  /**
+   * The 32 bytes with which an S3 client has encrypted the file (SSE-C). They never leave this process. `offset` and
+   * `length` then count plaintext, while `file` still describes the stored bytes. Without its key, an encrypted file
+   * fails with `permission_denied`. Other files are read as usual.
+   */
+  readonly customerKey?: Uint8Array | undefined;
+  /** In place of `customerKey`: called for an encrypted file, to unwrap the key in its attribute `s3:envelope`. */
+  readonly dataKey?: ((file: FileInfo) => Promise<Uint8Array>) | undefined;
+  /**
+   * Reads an encrypted file as it is stored, without a key, as a backup does. Keep its attributes with the bytes, and
+   * put both back with the same option. Default: false.
+   */
+  readonly ciphertext?: boolean | undefined;
 }
 /** What must hold for a mutation to take effect; at most one of these. */
 interface ConditionOptions {
@@ -1711,6 +1757,8 @@ interface VersionOrigin {
   readonly reservedIds?: number | undefined;
 }
 interface PutOptions extends MutationOptions, ProgressOptions {
+  /** The content and attributes were read with this option; see {@link GetOptions}. Default: false. */
+  readonly ciphertext?: boolean | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
   readonly origin?: VersionOrigin | undefined;
   /** Requires that the file does not exist. */
@@ -1757,12 +1805,16 @@ interface UploadPartOptions extends UploadOptions {
   readonly content: FileContent | ByteSource;
   /** The content's length in bytes, for streams. If the actual length differs, the part fails. */
   readonly size?: number;
+  /** The content is encrypted, and may be 4 MiB larger. */
+  readonly ciphertext?: boolean | undefined;
 }
 interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   /** The file's parts, in order. Parts that are left out are deleted later. */
   readonly parts: readonly UploadedPart[];
   /** Requires that the file does not exist. */
   readonly ifAbsent?: boolean;
+  /** See {@link PutOptions}. */
+  readonly ciphertext?: boolean | undefined;
   /** See {@link PutOptions}. */
   readonly attributes?: WantedAttributes;
   /** See {@link PutOptions}. */
@@ -1784,7 +1836,7 @@ interface RenewUploadOptions extends UploadOptions {
   readonly parts?: readonly UploadedPart[];
 }
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
-interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure"> {
+interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
 }
@@ -1799,6 +1851,12 @@ interface SetAttributesOptions extends OperationOptions, ConditionOptions {
    * lifecycle rules, and no notification is sent. This holds once all DataNodes run 0.3.0 or later. Default: false.
    */
   readonly inPlace?: boolean;
+  /**
+   * Replaces `s3:envelope` of an encrypted file, which is otherwise kept whatever the new attributes are. It must wrap
+   * the same data key, or the content is lost, and come with the file's `s3:sealed`. To change a version in place, this
+   * needs the `purge` right. Default: false.
+   */
+  readonly rewrap?: boolean | undefined;
 }
 /** Needs `versionId` or `asOf`. Conditions apply to the current version. */
 interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
@@ -4661,6 +4719,8 @@ export {
   type WatchCursorOptions,
   type WatchEventsOptions,
   type WatchOptions,
+  type WebsiteRedirect,
+  type WebsiteSettings,
   type WorkloadReports,
   connect,
   eventKinds,
