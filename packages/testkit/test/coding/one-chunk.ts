@@ -3,8 +3,8 @@
  * changing. A seed orders every query, answer, write and commit, and decides when each node learns of a new revision.
  */
 import { setImmediate } from "node:timers/promises";
-import { includesPiece } from "@quorumfs/core";
-import { ChunkReview } from "../../../datanode/src/maintain/reconcile/reconciler.js";
+import { includesPiece, noop } from "@quorumfs/core";
+import { Reconciler } from "../../../datanode/src/maintain/reconcile/reconciler.js";
 import { targetsOf } from "../../../datanode/src/content/pieces/chunk-targets.js";
 import { reportOf } from "../../../datanode/src/content/pieces/piece-peers.js";
 import { Prng } from "../../src/simulation/prng.js";
@@ -92,25 +92,24 @@ export async function playOneChunk(seed: number) {
         else pieces.push({ ...place, checksum: content.checksum, isKept: true });
       }
     };
-    return new ChunkReview({
+    const reconciler = new Reconciler({
       self: { id },
       store,
-      chunks: { pieces: local, has: () => false },
-      large: { pieces: { find } },
+      chunks: { pieces: local, has: () => false, owed: { onOwed: noop } },
+      pieces: { find },
       clock,
-      delivery: { deliver, send },
-      fetch: { fetch: async () => [] },
       conflicts: { has: () => false },
       hasRecordsToCheck: () => false,
-      onObstacle: () => undefined,
+      jobs: { get: () => ({ worker: noop, fail: noop }) },
     });
+    return Object.assign(reconciler, { delivery: { deliver, send }, fetch: { fetch: async () => [] } });
   }
 
   async function work(id) {
     const review = reviewOf(id);
     for (;;) {
       await step();
-      await review.advance([{ chunk, debt: {} }], undefined);
+      await review.advance([{ chunk, debt: { causes: new Set() } }], undefined);
     }
   }
 

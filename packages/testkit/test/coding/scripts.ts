@@ -1,5 +1,5 @@
 /** Short scripted scenarios for single components of a DataNode. Each returns true if a guarantee was broken. */
-import { ChunkReview } from "../../../datanode/src/maintain/reconcile/reconciler.js";
+import { Reconciler } from "../../../datanode/src/maintain/reconcile/reconciler.js";
 import { PieceDelivery } from "../../../datanode/src/maintain/reconcile/piece-delivery.js";
 import { buildPieces } from "../../../datanode/src/content/pieces/build-pieces.js";
 import {
@@ -30,16 +30,15 @@ async function storeShard({ store }: TestStore): Promise<void> {
 /** A node has missed that the file was replaced by upload 2. */
 async function spreadsReplacedChunk(): Promise<boolean> {
   let isSent = false;
-  const large = {
-    needed: { read: async () => ({ value: { version }, ranges: [range(2, 0, 1)] }) },
+  const content = {
+    neededChunks: { read: async () => ({ value: { version }, ranges: [range(2, 0, 1)] }) },
     assembler: { whole: async () => whole },
-    pieces: { write: async () => (isSent = true) },
-    peers: { keep: async () => undefined },
+    pieces: { write: async () => (isSent = true), keepAll: async () => undefined },
     ownerWalks: { check: async () => undefined },
   };
   const view = { buckets: new Map([[owner.bucket, {}]]), isAnyVersionAtRisk: () => false };
   const jobs = { get: () => ({ spend: async () => undefined }) };
-  const parts = { self: { id: 1 }, store: { view }, chunks: {}, large, jobs, clock: { nowMs: () => 0 } };
+  const parts = { self: { id: 1 }, store: { view }, chunks: {}, ...content, jobs, clock: { nowMs: () => 0 } };
   const finding = { task: { chunk: keyOf(1, 0) }, view, step: { send: [{ node: 2, shard }] }, local: [], reported: [] };
   await new PieceDelivery(parts).deliver(owner, [finding], never);
   return isSent;
@@ -89,16 +88,17 @@ async function dropsChunkOfConflict({ isConflictKnown }: { readonly isConflictKn
   const layout = { partitions: [{ nodes: [2], joining: [] }] };
   const view = { revision: 1, layout, shardTables: [], buckets: new Map(), nodes: new Map() };
   const pieces = [{ node: 2, chunk: 0, size: bytes.length, crc32c: checksum, kept: true }];
-  const review = new ChunkReview({
+  const review = new Reconciler({
     self: { id: 1 },
     store: { view },
     chunks: node.store,
-    large: { pieces: { find: async () => ({ pieces, revision: 1 }) } },
+    pieces: { find: async () => ({ pieces, revision: 1 }) },
+    jobs: { get: () => ({ worker: () => undefined }) },
     clock: node.clock,
     conflicts: { has: () => isConflictKnown },
     hasRecordsToCheck: () => !isConflictKnown,
   });
-  await review.advance([{ chunk: keyOf(1, 0), debt: {} }], never);
+  await review.advance([{ chunk: keyOf(1, 0), debt: { causes: new Set() } }], never);
   await node.store.close();
   return !node.store.has(keyOf(1, 0));
 }

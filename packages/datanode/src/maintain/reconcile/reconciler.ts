@@ -97,7 +97,7 @@ export class Reconciler {
     const { owed } = this.#options.chunks;
     for (let batch = await this.#next(); batch && !signal.aborted; batch = await this.#next(batch)) {
       const { tasks, isRanked } = batch;
-      const outcomes = await (isRanked ? this.#advance(tasks, signal) : this.#rank(tasks, signal));
+      const outcomes = await (isRanked ? this.advance(tasks, signal) : this.#rank(tasks, signal));
       if (signal.aborted) break;
       await owed.settle(outcomes);
       // A success shows that an obstacle is gone. One retry of the others is enough, not one for each batch.
@@ -159,7 +159,7 @@ export class Reconciler {
   }
 
   /** Fetches, repairs and sends missing pieces, and drops those that are confirmed elsewhere. */
-  async #advance(tasks: readonly ChunkDebt[], signal: AbortSignal): Promise<Outcomes> {
+  async advance(tasks: readonly ChunkDebt[], signal: AbortSignal): Promise<Outcomes> {
     const before = await survey(this.#options, tasks, { withBlocks: true, signal });
     const { results, handedOver } = await this.#transfer(before, signal);
 
