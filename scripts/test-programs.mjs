@@ -54,8 +54,10 @@ const condaForge = {
   minio: "minio-server",
   "node@22": "nodejs=22",
   "python3.13": "python=3.13",
+  "python@boto3": "boto3",
   s5cmd: "s5cmd",
   traefik: "traefik",
+  vault: "vault",
   weed: "seaweedfs",
 };
 

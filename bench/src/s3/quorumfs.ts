@@ -28,6 +28,8 @@ export interface QuorumFsOptions {
 
 export interface PlaintextOptions extends QuorumFsOptions, ServerOptions {
   readonly gateways: number;
+  /** Whether the bucket's default is SSE-KMS. */
+  readonly encrypts?: boolean;
   /** Creates the key for the load. Default: one that may do everything. */
   readonly keyFor?: (client: QuorumFs) => Promise<Credentials>;
 }
@@ -44,12 +46,18 @@ export async function startPlaintext(options: PlaintextOptions): Promise<Store> 
   try {
     await using client = await cluster.connect();
     const credentials = await createBucket(client, scheme, options.keyFor);
+    const keyFile = join(cluster.directory, "kms.keys");
+    if (options.encrypts) {
+      await writeFile(keyFile, `bench:${randomBytes(32).toString("base64")}`, { mode: 0o600 });
+      await client.buckets.setSettings(bucket, { encryption: "aws:kms" });
+    }
     while (gateways.length < options.gateways) {
       const name = `s3-gateway-${gateways.length + 1}`;
       const args = [
         ...["--endpoint", cluster.superNode.address, "--port", "0", "--metrics-port", "off"],
         ...["--data-dir", join(cluster.directory, name)],
         ...["--log-dir", join(cluster.directory, "logs"), "--log-format", "none"],
+        ...(options.encrypts ? ["--kms-key-file", keyFile] : []),
       ];
       gateways.push(await ServerProcess.start(name, "s3", args, { profile, clone }));
     }

@@ -21,6 +21,7 @@ const allRatios: readonly Ratio[] = [
   { title: "QuorumFS / best peer", ours: "QuorumFS", others: ["MinIO", "Garage", "SeaweedFS"] },
   { title: "/ best with copies", ours: "QuorumFS", others: ["Garage", "SeaweedFS"] },
   { title: "/ baseline", ours: "QuorumFS", others: ["Baseline"] },
+  { title: "encrypted / plain", ours: "QuorumFS-KMS", others: ["QuorumFS"] },
   { title: "2+1 / MinIO", ours: "QuorumFS-2+1", others: ["MinIO"] },
   { title: "copies / MinIO", ours: "QuorumFS-TLS", others: ["MinIO-TLS"] },
   { title: "2+1 / MinIO", ours: "QuorumFS-2+1-TLS", others: ["MinIO-TLS"] },

@@ -40,6 +40,7 @@ The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (mi
   --rows A,B,...     some of ${allOperations} (default: all); only sizes up to 4 KiB are listed and deleted
   --stores A,B,...   some of ${allStores} (default: all)
                      With TLS, QuorumFS is three quorumfs-server, and requests are spread over them.
+                     quorumfs-kms encrypts each object with SSE-KMS, and runs only if it is named.
   --gateways N       S3 gateways of QuorumFS without TLS (default 1)
   --baseline DIR     a built clone of another commit, which runs as the store "baseline"
   --directory DIR    where the data goes meanwhile (default: the system's temporary directory)
@@ -104,7 +105,10 @@ function parseOptions(args: readonly string[]): Options | string {
   if (!rows) return `--rows must be some of ${allOperations}`;
   const { directory, profile, name, baseline } = values;
   const available = storeNames.filter((store) => store !== "Baseline" || baseline !== undefined);
-  const stores = values.stores === undefined ? available : chosen(available, values.stores);
+  const stores =
+    values.stores === undefined
+      ? available.filter((store) => store !== "QuorumFS-KMS")
+      : chosen(available, values.stores);
   if (!stores) return `--stores must be some of ${allStores}; baseline needs --baseline`;
   return { rounds, measureMs, warmUpMs, loads, operations: rows, stores, gateways, baseline, directory, profile, name };
 }

@@ -23,7 +23,7 @@ export const peers = {
 export type PeerName = keyof typeof peers;
 
 export const storeNames = [
-  ...["QuorumFS", "QuorumFS-2+1", "Baseline", "MinIO", "Garage", "SeaweedFS"],
+  ...["QuorumFS", "QuorumFS-2+1", "QuorumFS-KMS", "Baseline", "MinIO", "Garage", "SeaweedFS"],
   ...["QuorumFS-TLS", "QuorumFS-2+1-TLS", "MinIO-TLS"],
 ] as const;
 export type StoreName = (typeof storeNames)[number];
@@ -72,7 +72,14 @@ function startQuorumFs(name: StoreName, { directory, profile, gateways = 1, base
   const scheme = name.includes("2+1") ? "2+1" : undefined;
   if (hasTls(name)) return startWithTls({ directory, scheme });
   const clone = name === "Baseline" ? baseline : undefined;
-  return startPlaintext({ directory, scheme, gateways, clone, profile: profile && join(profile, name) });
+  return startPlaintext({
+    encrypts: name === "QuorumFS-KMS",
+    directory,
+    scheme,
+    gateways,
+    clone,
+    profile: profile && join(profile, name),
+  });
 }
 
 /**

@@ -243,7 +243,7 @@ export interface SetAttributesOptions extends OperationOptions, ConditionOptions
   /**
    * Replaces `s3:envelope` of an encrypted file, which is otherwise kept whatever the new attributes are. It must wrap
    * the same data key, or the content is lost, and come with the file's `s3:sealed`. To change a version in place, this
-   * needs the `purge` right. Default: false.
+   * needs the `purge` right, and then changes no other attribute. Default: false.
    */
   readonly rewrap?: boolean | undefined;
 }

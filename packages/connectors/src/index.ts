@@ -13,6 +13,7 @@ export type { BucketPrefix } from "./replicate/cluster-bucket.js";
 export { Replication, type ReplicationOptions } from "./replicate/replication.js";
 export type { ReplicationStatus } from "./replicate/replicator.js";
 export type { Reporter } from "./reporter.js";
+export { type KeyVersionUse, rewrapObjects } from "./rewrap.js";
 export { runLifecycle } from "./run-lifecycle.js";
 export { S3Connection, S3Refusal } from "./s3/adapters/s3-connection.js";
 export { s3CredentialsOf, type S3Store, s3StoreOf } from "./s3/s3-settings.js";

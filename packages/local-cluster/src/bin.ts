@@ -1,7 +1,9 @@
 import { resolve } from "node:path";
 import { systemClock, installedVersion } from "@quorumfs/platform";
+import { type FlagValues, gatewayKmsFlags, kmsSettingsOf, Secret } from "@quorumfs/service/flags";
 import { logLevels } from "@quorumfs/service/log";
 import { runBinary, type Running } from "@quorumfs/service/process";
+import { environmentName } from "@quorumfs/service/settings";
 import { temporaryDirectory } from "./adapters/temporary-directory.js";
 import { checkLocalSettings, defaultDataDir, type LocalConfig } from "./processes/local-config.js";
 import { memberEnvironment } from "./processes/member-environment.js";
@@ -73,6 +75,7 @@ await runBinary({
       describe: "Port at which BUCKET.localhost is that bucket's website",
       defaultDescription: "off",
     },
+    ...gatewayKmsFlags,
     "log-level": { choices: logLevels, default: "info" as const, describe: "Lowest severity that the processes log" },
   },
   examples: [
@@ -83,8 +86,8 @@ await runBinary({
     ["$0 --ephemeral", "a throwaway cluster"],
     ["QUORUMFS_PUBLIC_ACLS=honor $0", "pass a setting on to the gateway, the DataNodes or the SuperNode"],
   ],
-  configOf: (values) =>
-    checkLocalSettings({
+  configOf: (values) => ({
+    ...checkLocalSettings({
       ...values,
       replicas: values.replicas,
       dataDir: values["data-dir"],
@@ -94,14 +97,26 @@ await runBinary({
       s3Port: values["s3-port"],
       websitePort: values["website-port"],
     }),
+    kms: kmsVariablesOf(values),
+  }),
   start,
 });
 
-async function start(config: LocalConfig): Promise<Running> {
+type Variables = Readonly<Record<string, Secret>>;
+
+/** The gateway gets these flags as variables, since some are secret. */
+function kmsVariablesOf(values: FlagValues<typeof gatewayKmsFlags>): Variables | undefined {
+  if (!kmsSettingsOf(values)) return undefined;
+  const given = Object.entries(values).filter(([flag, value]) => flag in gatewayKmsFlags && value !== undefined);
+  return Object.fromEntries(given.map(([flag, value]) => [environmentName(flag), new Secret(String(value))]));
+}
+
+async function start(config: LocalConfig & { readonly kms: Variables | undefined }): Promise<Running> {
   const parent = config.dataDir === undefined ? undefined : resolve(config.dataDir);
   const temporary = config.ephemeral ? await temporaryDirectory("quorumfs-local-", parent) : undefined;
   const dataDir = temporary?.path ?? parent ?? resolve(defaultDataDir);
-  const { passed: environment, ignored } = memberEnvironment(process.env);
+  const kms = Object.entries(config.kms ?? {}).map(([name, value]) => [name, value.reveal()] as const);
+  const { passed: environment, ignored } = memberEnvironment({ ...process.env, ...Object.fromEntries(kms) });
   for (const name of ignored)
     process.stderr.write(`warning: ${name} does not apply to a local cluster, and is ignored\n`);
   const startedMs = performance.now();

@@ -47,6 +47,7 @@ export {
   sealChecksums,
   sealedAttributeOf,
   unwrapForCustomer,
+  unwrapWithNamedKey,
   wrapForCustomer,
 } from "./encryption/data-key.js";
 export {

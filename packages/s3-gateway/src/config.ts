@@ -1,8 +1,16 @@
 import { resolve } from "node:path";
 import type { ChunkCacheOptions } from "@quorumfs/client";
-import { invalidArgument, parseBytes, parseDuration, parseIpRange } from "@quorumfs/core";
-import { type KmsSettings, parseJoin, parseTlsNames } from "@quorumfs/security";
-import { type FlagValues, type LogConfig, logConfigOf, logFlags, Secret } from "@quorumfs/service/flags";
+import { invalidArgument, type KmsSettings, parseBytes, parseDuration, parseIpRange } from "@quorumfs/core";
+import { parseJoin, parseTlsNames } from "@quorumfs/security";
+import {
+  type FlagValues,
+  gatewayKmsFlags,
+  kmsSettingsOf,
+  type LogConfig,
+  logConfigOf,
+  logFlags,
+  Secret,
+} from "@quorumfs/service/flags";
 import { parseGatewayUrl, parsePortOrOff } from "@quorumfs/service/http";
 import type { GatewayTlsSettings } from "./adapters/gateway-tls.js";
 
@@ -37,6 +45,8 @@ export interface S3GatewayConfig {
   readonly transfersMax: number;
   /** The named keys for SSE-KMS and SSE-S3. Default: none. */
   readonly kms?: KmsSettings | undefined;
+  /** Whether writes get SSE-KMS if neither they nor their bucket ask for encryption. Default: no. */
+  readonly encryptsByDefault?: boolean;
 }
 
 const dayMs = 86_400_000;
@@ -237,6 +247,7 @@ export const flags = {
     default: "data/s3",
     describe: "Directory for slow uploads, and for copies of keys, settings and layout to start without a SuperNode",
   },
+  ...gatewayKmsFlags,
   ...logFlags,
 } as const;
 
@@ -276,6 +287,8 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       transfersMax: values["max-transfers"],
       publicAcls: values["public-acls"],
       ...(values["minio-metrics"] === "public" && { minioMetrics: "public" }),
+      kms: kmsSettingsOf(values),
+      ...(values["kms-auto-encryption"] && { encryptsByDefault: true }),
       allowsHttp: values["allow-http"],
       ...(values["trusted-proxy"].length > 0 && { trustedProxies: values["trusted-proxy"].map(String) }),
       corsOrigins: values["cors-origin"].map(String).filter((origin) => origin !== "none"),

@@ -55,14 +55,14 @@ export interface S3Gateway {
 /** @throws QuorumError `unavailable` if the port is taken */
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
   const { config, fs, credentials, tls, clock, random, log, metrics = new Metrics() } = options;
-  const { host, port, websitePort } = config;
+  const { host, port, websitePort, region, encryptsByDefault } = config;
   const buckets = new BucketNames(fs, clock);
   const uploads = new UploadRecords(fs);
   const honorsAcls = config.publicAcls === "honor";
   const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
   const parts = { fs, buckets, settings, uploads, clock, random, log };
   const kms = config.kms && withS3Errors(await openKeyService(config.kms, parts));
-  const context = { ...parts, kms, region: config.region, anonymousRefusals: new FailureLog(parts) };
+  const context = { ...parts, kms, encryptsByDefault, region, anonymousRefusals: new FailureLog(parts) };
   // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());

@@ -1,6 +1,5 @@
 /** The key service as operations see it: its failures are S3 errors that keep their reasons. */
-import { type ErrorCode, QuorumError } from "@quorumfs/core";
-import type { KeyService } from "@quorumfs/security";
+import { type ErrorCode, type KeyService, QuorumError } from "@quorumfs/core";
 import { S3Error, type S3ErrorCode } from "./s3-error.js";
 
 /** SDKs retry only the last. */

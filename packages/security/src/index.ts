@@ -86,5 +86,4 @@ export { ContentProof } from "./permissions/content-proof.js";
 export { type FailedCall, Guard, type OnRefused } from "./permissions/guard.js";
 export { attributeFilterFor, requireFileAccess, type TagCheck, tagCheckOfRead } from "./permissions/file-actions.js";
 export { openKeyService } from "./adapters/open-key-service.js";
-export { type KeyService, parseKeyName } from "./kms/key-service.js";
-export type { KmsSettings } from "./kms/kms-settings.js";
+export { parseLocalKeys } from "./kms/local-keys.js";

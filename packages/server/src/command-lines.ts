@@ -30,6 +30,12 @@ export function commandLine(role: Role, config: ServerConfig, context: LaunchCon
   return [...nonEmptySettings.map(([name, value]) => `--${name}=${value}`), ...config.passedOn[role]];
 }
 
+/** The settings that others must not see in the list of processes. */
+export function roleEnvironment(role: Role, { gatewaySecrets }: ServerConfig): Readonly<Record<string, string>> {
+  const secrets = role === "s3" ? Object.entries(gatewaySecrets) : [];
+  return Object.fromEntries(secrets.map(([name, secret]) => [name, secret.reveal()]));
+}
+
 function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile }: LaunchContext) {
   const { self, listen, tlsNames, minio } = config;
   const superNodes = endpointsOf(config).join(",");

@@ -3,8 +3,15 @@ import { join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { addressOf, checkBucketName, checkKeyPair, invalidArgument } from "@quorumfs/core";
 import { isContainerId, parseTlsNames } from "@quorumfs/security";
-import { type FlagValues, type LogConfig, logConfigOf, Secret } from "@quorumfs/service/flags";
-import type { Settings } from "@quorumfs/service/settings";
+import {
+  type FlagValues,
+  type KmsFlagValues,
+  kmsSettingsOf,
+  type LogConfig,
+  logConfigOf,
+  Secret,
+} from "@quorumfs/service/flags";
+import { environmentName, type Settings } from "@quorumfs/service/settings";
 import { type ownFlags, passedFlags, type Role } from "./flags.js";
 import type { RootUser } from "./minio/root-user.js";
 import { type MinioSettings, urlOf } from "./minio/settings.js";
@@ -62,6 +69,8 @@ export interface ServerConfig extends LogConfig {
   readonly reseeds: boolean;
   /** The arguments that are passed unchanged to each process. */
   readonly passedOn: Readonly<Record<Role, readonly string[]>>;
+  /** The variables of the gateway, for settings that must not be among its arguments. */
+  readonly gatewaySecrets: Readonly<Record<string, Secret>>;
   /** Set if the server was started with MinIO's command. */
   readonly minio: MinioSettings | undefined;
 }
@@ -72,7 +81,7 @@ export interface Machine {
   readonly addresses: readonly string[];
 }
 
-type Values = FlagValues<typeof ownFlags> & Readonly<Record<string, unknown>>;
+type Values = FlagValues<typeof ownFlags> & KmsFlagValues & Readonly<Record<string, unknown>>;
 
 /** @throws QuorumError `invalid_argument` */
 export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSettings): ServerConfig {
@@ -107,6 +116,8 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   if (minio && values["access-key"] === minio.root.accessKey) {
     throw invalidArgument("--access-key must differ from MINIO_ROOT_USER");
   }
+  // Refuses wrong flags before the cluster is founded.
+  kmsSettingsOf(values);
   const dataDirectory = resolve(values["data-dir"]);
   const areDisksDrives = minio?.workingDirectory !== undefined;
   const hasWorkingDirectory = dataDirectory === minio?.workingDirectory;
@@ -146,6 +157,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
       datanode: argumentsOf(passedFlags.datanode, values),
       s3: argumentsOf(passedFlags.s3, { ...values, "public-url": publicUrl }),
     },
+    gatewaySecrets: secretsOf(passedFlags.s3, values),
     minio,
     ...logConfigOf({ ...values, "log-dir": values["log-dir"] ?? join(dataDirectory, "logs") }),
   };
@@ -199,11 +211,16 @@ function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values
   return { accessKey, secretKey: new Secret(secretKey) };
 }
 
+function secretsOf(flags: Settings, values: Values): Readonly<Record<string, Secret>> {
+  const given = Object.entries(flags).filter(([name, { secret }]) => secret && values[name]);
+  return Object.fromEntries(given.map(([name]) => [environmentName(name), new Secret(String(values[name]))]));
+}
+
 /** Turns flags back into arguments, and leaves out those that have their default value. */
 function argumentsOf(flags: Settings, values: Values): readonly string[] {
   return Object.entries(flags).flatMap(([name, flag]) => {
     const value = values[name];
-    if (value === undefined || isDeepStrictEqual(value, flag.default)) return [];
+    if (value === undefined || flag.secret || isDeepStrictEqual(value, flag.default)) return [];
     return [value].flat().map((item: unknown) => `--${name}=${String(item)}`);
   });
 }

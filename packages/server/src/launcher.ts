@@ -5,7 +5,7 @@ import type { DataDirectory } from "./adapters/data-directory.js";
 import type { Launch } from "./adapters/role-process.js";
 import type { Changes } from "./changes.js";
 import type { ClusterAccess } from "./cluster-access.js";
-import { commandLine } from "./command-lines.js";
+import { commandLine, roleEnvironment } from "./command-lines.js";
 import { endpointsOf, type ServerConfig } from "./config.js";
 import type { Role } from "./flags.js";
 
@@ -33,7 +33,8 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
   if (role !== "supernode") {
     // Scripts send their first request as soon as the gateway passes a health check.
     const mayServe = Promise.race([options.bootstrapped, ...patience]);
-    return { args, join: joinWithToken(role, options, { stopping: signal, patience }), mayServe };
+    const environment = roleEnvironment(role, config);
+    return { args, environment, join: joinWithToken(role, options, { stopping: signal, patience }), mayServe };
   }
   const atOnce = (join: string) => ({ join: Promise.resolve(join), mayServe: Promise.resolve() });
   // A single machine has nobody to join. With its authority, the SuperNode says how to rebuild a store that is gone.

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "@jest/globals";
 import { parseSettings } from "@quorumfs/service/settings";
-import { commandLine } from "../src/command-lines.js";
+import { commandLine, roleEnvironment } from "../src/command-lines.js";
 import { serverConfigOf } from "../src/config.js";
 import { flags } from "../src/flags.js";
 import { systemFiles } from "../src/minio/adapters/system-files.js";
@@ -12,7 +12,9 @@ import { expandRanges, parseMinioCommand } from "../src/minio/command.js";
 import { translateMinio } from "../src/minio/settings.js";
 
 const root = mkdtempSync(join(tmpdir(), "quorumfs-minio-"));
+const namedKey = `main:${"Ab".repeat(21)}A=`;
 const contents = {
+  kms: `${namedKey}\n`,
   user: "ada\n",
   password: "from a file\n",
   env: '# comment\nexport MINIO_ROOT_USER="grace"\nMINIO_ROOT_PASSWORD=a=b=c=d=e\n',
@@ -147,6 +149,9 @@ test.each([
   ["server ~/data", "ROOT_USER=admin ROOT_PASSWORD_FILE=~/missing", "does not exist"],
   ["server ~/data", "API_ROOT_ACCESS=none", "MINIO_API_ROOT_ACCESS must be on or off"],
   ["server ~/data", "BROWSER=disable", "MINIO_BROWSER must be on or off"],
+  ["server ~/data", "KMS_SECRET_KEY=key:short", "MINIO_KMS_SECRET_KEY must be NAME:KEY"],
+  ["server ~/data", "KMS_AUTO_ENCRYPTION=on", "needs --kms-key-file or --kms-vault"],
+  ["server ~/data --kms-secret-key a:b", "", "set QUORUMFS_KMS_SECRET_KEY instead"],
   ["server ~/data", "DEFAULT_BUCKETS=site:open", "none, download, upload or public"],
   ["server ~/data", "NOTIFY_WEBHOOK_ENABLE_A=on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_A must be"],
   ["server ~/data", "IDENTITY_OPENID_CONFIG_URL=https://id.example.com", "must end with"],
@@ -156,8 +161,7 @@ test.each([
 });
 
 test.each([
-  "KMS_SECRET_KEY=key:hidden",
-  "KMS_SECRET_KEY_FILE=~/password",
+  "KMS_KES_ENDPOINT=https://hidden",
   "IDENTITY_LDAP_SERVER_ADDR=hidden:636",
   "POLICY_PLUGIN_URL=http://hidden",
   "WORM=on",
@@ -169,6 +173,17 @@ test.each([
   expect(message).toContain(`MINIO_${variables.split("=")[0]} asks for`);
   expect(message).not.toContain("hidden");
 });
+
+test.each([`KMS_SECRET_KEY=${namedKey}`, "KMS_SECRET_KEY_FILE=~/kms"])(
+  "%s reaches the gateway, but not its command line or the printed settings",
+  async (variable) => {
+    const config = await configOf("server ~/data", `${variable} KMS_AUTO_ENCRYPTION=on`);
+    expect(roleEnvironment("s3", config)).toEqual({ QUORUMFS_KMS_SECRET_KEY: namedKey });
+    expect(roleEnvironment("datanode", config)).toEqual({});
+    expect(config.passedOn.s3).toContain("--kms-auto-encryption=true");
+    expect(JSON.stringify(config)).not.toContain(namedKey);
+  },
+);
 
 test("other settings are named, unless they are turned off or mean nothing", async () => {
   const named = "COMPRESSION_ENABLE=on NEW=1 NOTIFY_KAFKA_BROKERS=a PROMETHEUS_URL=a WORM=off";

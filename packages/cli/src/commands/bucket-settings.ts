@@ -5,9 +5,9 @@ import {
   grantsOf,
   invalidArgument,
   isBasicPolicy,
+  isBucketEncryption,
   publicAccessBlock,
   publicAcls,
-  QuorumError,
   type SettingKind,
   withPublicAccess,
 } from "@quorumfs/core";
@@ -67,9 +67,8 @@ export const set = command({
       describe: "Origin of web pages that may use the bucket, or default; repeatable",
     },
     encryption: {
-      choices: ["AES256", "none"] as const,
-      describe: "AES256: writes through S3 fail unless all DataNodes encrypt",
-      requiresArg: true,
+      ...text,
+      describe: "For writes that ask for none: AES256, aws:kms, aws:kms:KEY, or none",
     },
     "leading-slash": {
       choices: ["drop", "keep"] as const,
@@ -100,6 +99,8 @@ export const set = command({
       acl,
       encryption,
     } = values;
+    if (encryption !== undefined && encryption !== "none" && !isBucketEncryption(encryption))
+      throw invalidArgument("--encryption takes AES256, aws:kms, aws:kms:KEY or none");
     if (prefixes && (access ?? "none") === "none")
       throw invalidArgument("--prefix needs --public read or --public list");
     if (prefixes?.some((prefix) => prefix.includes("*"))) throw invalidArgument("give --prefix without a *");
@@ -108,10 +109,6 @@ export const set = command({
     const cluster = await context.cluster();
     const currentInfo = await cluster.buckets.settings(name, operationOptions(context));
     const { revision, settings } = currentInfo;
-    if (encryption === "AES256" && !cluster.buckets.areEncrypted()) {
-      const message = "not all DataNodes encrypt their disks, so the bucket would refuse every write through S3";
-      throw new QuorumError({ code: "precondition_failed", message });
-    }
     const { versioning, objectLock, quotaBytes } = protectionOf(values);
     const change: FlagChanges = {
       versioning,
@@ -151,6 +148,8 @@ export const set = command({
       : currentInfo;
     if (access === "none") await cluster.keys.removeAnonymousRules(name, operationOptions(context));
     if (store) await cluster.buckets.setStore(name, store, operationOptions(context));
+    if (change.encryption && !(change.encryption === "AES256" && cluster.buckets.areEncrypted()))
+      context.printer.note(`${name} now takes new content only through S3 gateways that have the key`);
     await print(context, name, updatedInfo);
   },
 });

@@ -1,3 +1,4 @@
+import { kmsFlags } from "@quorumfs/service/flags";
 import { command } from "../command.js";
 
 const text = { type: "string", requiresArg: true } as const;
@@ -35,6 +36,7 @@ export const importCommand = command({
     "accept-source": { ...text, describe: "Go on although the MinIO at the URL has this other deployment id" },
     interval: { ...text, default: "10s", describe: "Time between status lines, and between the passes of --follow" },
     "s3-region": { ...text, describe: "The store's region", defaultDescription: "AWS_REGION or us-east-1" },
+    ...kmsFlags,
   },
   examples: [
     ["$0 import http://minio:9000 --dry-run", "Show what would be moved, and what would not"],
@@ -44,6 +46,8 @@ export const importCommand = command({
   async run({ operands: [url = "", ...buckets], values }, context) {
     // Loaded on demand, so that its libraries do not slow down the start of other commands.
     const { runImport } = await import("../import/run-import.js");
-    await runImport(context, { ...values, url, buckets });
+    const { openNamedKeys } = await import("../adapters/named-keys.js");
+    const kms = await openNamedKeys(values, context);
+    await runImport(context, { ...values, url, buckets, kms }).finally(() => kms?.close());
   },
 });

@@ -22,6 +22,7 @@ import { importCommand } from "./import.js";
 import { jobs } from "./jobs.js";
 import { key } from "./key.js";
 import { layout } from "./layout.js";
+import { kms } from "./kms.js";
 import { lifecycle } from "./lifecycle.js";
 import { lock } from "./lock.js";
 import { login, logout } from "./login.js";
@@ -91,6 +92,7 @@ export const commands: readonly Command[] = [
   role,
   access,
   session,
+  kms,
   apply,
   exportCommand,
   context,

@@ -1,6 +1,6 @@
 /** Turns the flags of `quorumfs import` into passes of the connector, and their results into output and exit codes. */
 import { Import, s3CredentialsOf, s3StoreOf } from "@quorumfs/connectors";
-import { countText, formatBytes, invalidArgument, pause, QuorumError } from "@quorumfs/core";
+import { countText, formatBytes, invalidArgument, type KeyService, pause, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { tuneHeap } from "../adapters/heap.js";
 import type { Context } from "../context.js";
@@ -18,6 +18,7 @@ type Arguments = Readonly<
   Record<"url" | "interval", string> &
     Record<"dry-run" | "follow" | "again" | "verify" | "content" | "skip-unreadable" | "accept-damaged", boolean> & {
       buckets: readonly string[];
+      kms: KeyService | undefined;
       accounts: boolean | undefined;
       "accept-losses": number;
       "accept-source": string | undefined;
@@ -56,6 +57,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
     accounts,
     again: values.again,
     consent,
+    kms: values.kms,
     skipsUnreadable: values["skip-unreadable"],
     acceptsDamage: values["accept-damaged"],
     parallel: config.parallel,

@@ -20,7 +20,9 @@ beforeAll(async () => {
   buildOnce();
   port = await freePorts({ host, count: 4, random: systemRandom() });
   const ports = ["--port", String(port), "--s3-port", String(port + 2), "--website-port", String(port + 3)];
-  local = new Program(binary("local"), ["--ephemeral", "--nodes", "1", "--encrypt", ...ports]);
+  const keys = { QUORUMFS_KMS_SECRET_KEY: `first:${"01".repeat(32)}\nsecond:${"02".repeat(32)}` };
+  const flags = ["--ephemeral", "--nodes", "1", "--encrypt", "--kms-default-key", "second"];
+  local = new Program(binary("local"), [...flags, ...ports], keys);
   await local.said(/^ready /m);
   const [, accessKeyId, secretAccessKey] = /access key (\S+) .*secret key (\S+)/.exec(local.stdout);
   endpoint = `http://${host}:${port + 2}`;
@@ -89,6 +91,19 @@ test("with --encrypt, an upload may demand server-side encryption", async () => 
   const object = { Bucket, Key: "state" };
   await send(s3, "PutObject", { ...object, Body: "x", ServerSideEncryption: "AES256" });
   expect(await send(s3, "HeadObject", object)).toMatchObject({ ServerSideEncryption: "AES256" });
+});
+
+test("the gateway of a local cluster gets the named keys and their flags", async () => {
+  const object = { Bucket, Key: "named", Body: "x", ServerSideEncryption: "aws:kms" };
+  expect(await send(s3, "PutObject", object)).toMatchObject({ SSEKMSKeyId: "second" });
+});
+
+test("SSE-S3 under a default of SSE-KMS gets a key of its own, although the disks are encrypted", async () => {
+  const Rules = [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "aws:kms" } }];
+  await send(s3, "PutBucketEncryption", { Bucket, ServerSideEncryptionConfiguration: { Rules } });
+  const encrypted = { ServerSideEncryption: "AES256" };
+  expect(await send(s3, "PutObject", { Bucket, Key: "named", Body: "x", ...encrypted })).toMatchObject(encrypted);
+  await send(s3, "DeleteBucketEncryption", { Bucket });
 });
 
 test("a bucket drops leading slashes only once it has no path that begins with one", async () => {

@@ -1,4 +1,10 @@
-import type { BucketSettings, BucketVersioning, ObjectLockSettings } from "@quorumfs/core";
+import {
+  type BucketEncryption,
+  type BucketSettings,
+  type BucketVersioning,
+  isBucketEncryption,
+  type ObjectLockSettings,
+} from "@quorumfs/core";
 import type { Bucket, StoredBucketSettings } from "@quorumfs/proto";
 import { versioningFromWire } from "@quorumfs/rpc";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
@@ -38,6 +44,8 @@ export interface BucketInfo {
   readonly quotaBytes?: number;
   /** With a quota: whether it has been reached, so that writes are refused. */
   readonly full?: boolean;
+  /** Its default encryption. One that 0.3.0 or earlier has saved is only in the settings. */
+  readonly encryption?: BucketEncryption;
   /** How it stores its large files. Absent if they have only ever been N copies. */
   readonly store?: BucketStoreInfo;
 }
@@ -107,6 +115,7 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     ...(bucket.policy && { policy: { revision: bucket.policy.revision, denies: bucket.policy.denies } }),
     ...versioningFromWire(bucket),
     ...(bucket.quotaBytes !== undefined && { quotaBytes: bucket.quotaBytes, full: bucket.full ?? false }),
+    ...(isBucketEncryption(bucket.encryption) && { encryption: bucket.encryption }),
     ...(bucket.store && { store: toBucketStoreInfo(bucket.store) }),
   };
 }

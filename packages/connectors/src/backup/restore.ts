@@ -139,6 +139,8 @@ export async function restoreSnapshot(
     await restoreProtection(run, cluster, { bucket, saved: settings, before, mayChangeSettings });
     await restoreRules(run, cluster, { from: name, bucket, mayChangeSettings, saved: documents });
     await finishDocuments?.();
+    // A bucket that is newer than the snapshot may be that of an interrupted restore.
+    await restorer.restoreEncryption(documents.encryption, mayChangeSettings || isNewerThanSnapshot);
   }
   if (path !== "" && options.files && run.progress.files === 0) {
     throw notFound(`snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`);
@@ -262,7 +264,7 @@ class BucketRestorer {
   ): Promise<(() => Promise<void>) | undefined> {
     const { run, cluster, options, bucket } = this.#deps;
     const { call, reporter } = run;
-    const saved = gatewaySettings(documents);
+    const { encryption: _last, ...saved } = gatewaySettings(documents);
     if (options.dryRun) return undefined;
     if (Object.keys(saved).length === 0) {
       if (from !== bucket && mayChangeSettings && !isInternalBucket(bucket)) await this.#ignorePublicAcls();
@@ -272,7 +274,7 @@ class BucketRestorer {
     const denies = denialsOf(policy, from).length > 0;
     const block = { ...(others.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
     const { revision, settings } = await cluster.buckets.settings(bucket, call);
-    const existing = gatewaySettings(settings);
+    const { encryption: _kept, ...existing } = gatewaySettings(settings);
     const isResumed = isInterimPolicy(existing.policy);
     const mayChange = isResumed || (mayChangeSettings && Object.keys(existing).length === 0);
     const denials = from !== bucket && mayChange && policyOfCopy(policy, { from, to: bucket });
@@ -287,9 +289,6 @@ class BucketRestorer {
     }
     if (denials) reporter.note(`${bucket} gets only the Deny statements from the policy of ${from}, and not its ACL`);
     else if (from !== bucket && (policy ?? acl)) reporter.note(`${bucket} does not get the policy and ACL of ${from}`);
-    if (saved.encryption && !cluster.buckets.areEncrypted()) {
-      reporter.note(`${bucket} asks for encryption, so it refuses writes through S3 until all DataNodes encrypt`);
-    }
     if (!denies || ownKey === undefined) {
       await this.#setDocuments(desired, { ifRevision: revision });
       return undefined;
@@ -297,6 +296,19 @@ class BucketRestorer {
     reporter.note(`only ${ownKey} can use ${bucket} until its restore is complete, because its policy has a Deny`);
     await this.#setDocuments({ ...desired, policy: interimPolicy(ownKey) }, { ifRevision: revision });
     return () => this.#setDocuments(desired);
+  }
+
+  /** Follows the files, because it would refuse those that are older than the setting, and so not encrypted. */
+  async restoreEncryption(encryption: SettingsDocuments["encryption"], mayChange: boolean): Promise<void> {
+    const { run, cluster, bucket } = this.#deps;
+    if (!encryption) return;
+    const present = (await cluster.buckets.settings(bucket, run.call)).settings.encryption;
+    if (present === encryption) return;
+    if (present || !mayChange)
+      return run.reporter.note(`${bucket} keeps its settings; the backup has encryption ${encryption}`);
+    await this.#setDocuments({ encryption });
+    if (encryption !== "AES256" || !cluster.buckets.areEncrypted())
+      run.reporter.note(`${bucket} asks for encryption, so it takes writes only through gateways that have its key`);
   }
 
   async #setDocuments(documents: SettingsDocuments, condition: { readonly ifRevision?: number } = {}): Promise<void> {

@@ -6,7 +6,6 @@ import {
   QuorumError,
   reservedIdsMax,
   s3ClassAttribute,
-  s3EncryptionAttribute,
   s3TagsAttribute,
 } from "@quorumfs/core";
 import { isOutage } from "../replicate/retries.js";
@@ -14,7 +13,7 @@ import { S3Refusal } from "../s3/adapters/s3-connection.js";
 import type { BucketPass } from "./bucket-pass.js";
 import { ContentCheck } from "./content-check.js";
 import { fateOf, isLoss, type Losses } from "./losses.js";
-import { clientKeyMessage, conflictMessage, passedMessage, unencryptedRemark } from "./messages.js";
+import { clientKeyMessage, conflictMessage, diskKeysRemark, passedMessage, unencryptedRemark } from "./messages.js";
 import { needsClientKey, withObject } from "./source-object.js";
 import { type Addition, describedAttributes, type Expected } from "./target-bucket.js";
 import {
@@ -42,6 +41,7 @@ export interface CopyCounts {
 export interface CopyPass extends BucketPass {
   readonly counts: CopyCounts;
   readonly isEncrypted: boolean;
+  readonly hasNamedKeys: boolean;
   /** Those that were counted and judged before this pass. It follows no others. */
   readonly losses: Losses;
   /** Whether to ask about each imported version whose tags and lock the listing does not show. */
@@ -223,7 +223,7 @@ function isSourceFailure(thrown: unknown): boolean {
 function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
   const { version } = addition;
   return withObject(pass.source, version, "GET", async (description, content) => {
-    const { attributes, lock, losses } = description;
+    const { attributes, lock, losses, encryption } = description;
     const check = new ContentCheck(version, description);
     // The SDK reports what its callbacks throw only as a cause, so the original is kept here.
     let failure: { readonly thrown: unknown } | undefined;
@@ -243,12 +243,13 @@ function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
     }
     const bytes = version.size <= inlineBytesMax ? await whole(counted()) : counted();
     const expected = await pass.target
-      .addVersion(addition, { bytes, attributes, lock, facts: () => check.facts() })
+      .addVersion(addition, { bytes, attributes, lock, encryption, facts: () => check.facts() })
       .catch((thrown: unknown) => Promise.reject(QuorumError.from(failure ? failure.thrown : thrown)));
     const verdict = check.verdict();
     if (verdict === "damaged") pass.remark("whose content does not match the source's ETag or checksum");
     if (verdict === "unchecked") pass.remark("with no MD5 or checksum to check the content against; --verify does");
-    if (s3EncryptionAttribute in attributes && !pass.isEncrypted && !version.extras) pass.remark(unencryptedRemark);
+    if (encryption && !pass.isEncrypted && !version.extras) pass.remark(unencryptedRemark);
+    if (encryption?.kind === "kms" && pass.isEncrypted && !pass.hasNamedKeys) pass.remark(diskKeysRemark);
     for (const loss of losses) pass.remark(loss);
     return expected;
   });

@@ -1,7 +1,16 @@
 /** Moves the buckets of an S3 store into the cluster. See docs/FROM-MINIO.md. */
 import { setMaxListeners } from "node:events";
 import type { QuorumFs } from "@quorumfs/client";
-import { assert, type Clock, countText, invalidArgument, noop, QuorumError, type Random } from "@quorumfs/core";
+import {
+  assert,
+  type Clock,
+  type KeyService,
+  countText,
+  invalidArgument,
+  noop,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import { obstacleToOrigins } from "../backup/restore-origins.js";
 import { Retries } from "../replicate/retries.js";
 import type { Reporter } from "../reporter.js";
@@ -40,6 +49,8 @@ export interface ImportOptions {
   /** Whether to go on with buckets whose import has ended. */
   readonly again: boolean;
   readonly consent: Consent;
+  /** The gateways' named keys. Without them, objects have only the encryption of the DataNodes. */
+  readonly kms?: KeyService | undefined;
   readonly skipsUnreadable: boolean;
   readonly acceptsDamage: boolean;
   readonly parallel: number;
@@ -131,7 +142,7 @@ export class Import {
   }
 
   async #copy(pass: "first" | "later" | "last"): Promise<void> {
-    const { accounts, again, cluster, skipsUnreadable, acceptsDamage } = this.#options;
+    const { accounts, again, kms, skipsUnreadable, acceptsDamage } = this.#options;
     const settings = this.#settings(accounts && pass !== "later");
     const selection = await this.#select(settings);
     const names = selection.plan.buckets.map(({ name }) => name);
@@ -142,7 +153,7 @@ export class Import {
       if (!this.#surveyed.has(name)) await this.#survey({ ...bucketPass, ...silent });
     });
     await this.#report("remark", [...selection.plan.remarks, ...(await settings.prepare(selection.names))]);
-    const [counts, isEncrypted, isThorough] = [this.copyCounts, cluster.buckets.areEncrypted(), pass === "last"];
+    const [counts, isEncrypted, isThorough] = [this.copyCounts, this.#canEncrypt(), pass === "last"];
     await this.#forEachBucket(selection, async (bucketPass, { name }) => {
       const checkTurn = () => this.#turns.check(name);
       const losses = this.#surveyed.get(name)?.losses;
@@ -152,6 +163,7 @@ export class Import {
         losses,
         counts,
         isEncrypted,
+        hasNamedKeys: kms !== undefined,
         isThorough,
         skipsUnreadable,
         acceptsDamage,
@@ -183,19 +195,23 @@ export class Import {
     await this.#report("problem", await settings.verify(selection.names));
   }
 
+  #canEncrypt(): boolean {
+    return this.#options.kms !== undefined || this.#options.cluster.buckets.areEncrypted();
+  }
+
   #settings(accounts: boolean): SettingsImport {
-    const { source, cluster, call, consent } = this.#options;
+    const { source, cluster, call, consent, kms } = this.#options;
     const versions = {
       tallies: () => [...this.#surveyed.values()].map(({ losses }) => losses.tally),
       hasWitness: () => this.#hasWitness(),
     };
-    return new SettingsImport({ source, cluster, call, accounts, consent, versions });
+    return new SettingsImport({ source, cluster, call, accounts, consent, versions, kms });
   }
 
   async #survey(pass: BucketPass): Promise<Survey> {
     const { facts } = pass.source;
     const losses = new Losses(facts.name);
-    const survey = await surveyBucket(pass, { isEncrypted: this.#options.cluster.buckets.areEncrypted(), losses });
+    const survey = await surveyBucket(pass, { isEncrypted: this.#canEncrypt(), losses });
     this.#surveyed.set(facts.name, { losses, facts });
     return survey;
   }
@@ -255,7 +271,16 @@ export class Import {
       const { name, versioning, objectLock: hasObjectLock } = bucket;
       const info = await unlessMissing(cluster.buckets.info(name, call));
       const state = info ? (info.versioning ? "versioned" : "unversioned") : "absent";
-      const target = new TargetBucket({ cluster, name, state, sourceUrl: store.endpoint.origin, random, call });
+      const keys = { kms: this.#options.kms, encryption: info?.encryption };
+      const target = new TargetBucket({
+        ...keys,
+        cluster,
+        name,
+        state,
+        sourceUrl: store.endpoint.origin,
+        random,
+        call,
+      });
       const createdMs = listed.find((other) => other.name === name)?.createdMs;
       const facts = { name, createdMs, isVersioned: versioning !== undefined, hasObjectLock };
       const source = new SourceBucket(store, facts, this.#retries);

@@ -16,4 +16,7 @@ export const newIdRemark = "with a new id, because the cluster cannot keep the s
 export const longRetentionRemark =
   "retained for 100 years from the import, which is the most here, and longer in the source";
 export const unencryptedRemark =
-  "encrypted in the source, but not in this cluster, whose DataNodes lack --encrypt-with";
+  "encrypted in the source, but not in this cluster, whose DataNodes lack --encrypt-with; to encrypt them, import with --kms-key-file or --kms-vault";
+
+export const diskKeysRemark =
+  "encrypted with the keys of the DataNodes and not with a named key, for lack of --kms-key-file or --kms-vault";

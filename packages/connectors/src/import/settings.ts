@@ -6,6 +6,7 @@ import {
   type BucketVersioning,
   checkBucketName,
   isInternalBucket,
+  type KeyService,
   type SettingKind,
   settingTable,
 } from "@quorumfs/core";
@@ -43,6 +44,7 @@ export interface SettingsImportOptions extends Destination {
   readonly source: StoreOptions;
   /** Whether to import MinIO's users, service accounts, groups and policies. */
   readonly accounts: boolean;
+  readonly kms?: KeyService | undefined;
   readonly consent: Consent;
   /** What the listings have shown of the buckets' versions. They are judged together with the settings and accounts. */
   readonly versions: {
@@ -228,6 +230,7 @@ export class SettingsImport {
     const store = await SettingsStore.open(source);
     const ledger = await Ledger.open(this.#options, source.endpoint);
     const ownKey = (await cluster.status(call)).key?.name;
+    const hasNamedKeys = this.#options.kms !== undefined;
     const isEncrypted = cluster.buckets.areEncrypted();
     const slots = names.map((name) => ({ name, remarks: new Array<Remark>(), read: new Array<SourceBucket>() }));
     await inParallel(slots, { parallel, call }, async ({ name: bucket, remarks, read }) => {
@@ -238,7 +241,7 @@ export class SettingsImport {
         return say(`it is not carried over: ${reasonOf(thrown)}`);
       }
       if (isInternalBucket(bucket)) return say("it is not carried over: names that begin with a dot are the cluster's");
-      const final = await readSourceSettings({ store, bucket, say, ownKey, isEncrypted });
+      const final = await readSourceSettings({ store, bucket, say, ownKey, isEncrypted, hasNamedKeys });
       if (!final) return say("the source has no such bucket");
       read.push({ name: bucket, final, interim: interimSettings(final, { bucket, ownKey, isMinio: store.isMinio }) });
     });

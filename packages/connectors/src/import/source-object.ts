@@ -12,12 +12,14 @@ import {
 import { type Checksum, checksumAlgorithms, parseObjectHeaders } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { childrenOf, S3Refusal, type S3Stream, textOf } from "../s3/adapters/s3-connection.js";
+import type { WantedEncryption } from "./encryption.js";
 import { longRetentionRemark } from "./messages.js";
 import type { SourceBucket } from "./source-bucket.js";
 import { lockOf, unquoted } from "./source-listing.js";
 import { isRetainedTooLong, sortedTags, type SourceVersion } from "./version.js";
 
 export interface Description {
+  readonly encryption?: WantedEncryption | undefined;
   /** All but the one with the ETag, which depends on the content. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly lock: VersionLock;
@@ -111,7 +113,15 @@ async function describe(source: SourceBucket, version: SourceVersion, headers: H
   if (partsCount > 1 && !partSizes) losses.push("without the sizes of the parts, which the source does not tell");
   const lock = await retentionAndHoldOf(source, version, headers);
   if (isRetainedTooLong(lock)) losses.push(longRetentionRemark);
-  return { attributes, lock, checksum: checksumOf(headers), partSizes, losses };
+  return { attributes, lock, checksum: checksumOf(headers), partSizes, losses, encryption: encryptionOf(headers) };
+}
+
+function encryptionOf(headers: Headers): WantedEncryption | undefined {
+  const header = (suffix: string) => headers[`x-amz-server-side-encryption${suffix}`] || undefined;
+  const algorithm = header("");
+  if (algorithm === undefined) return undefined;
+  if (algorithm === "AES256") return { kind: "s3" };
+  return { kind: "kms", keyId: header("-aws-kms-key-id"), context: header("-context") };
 }
 
 async function tagsOf(source: SourceBucket, version: SourceVersion, headers: Headers): Promise<string> {

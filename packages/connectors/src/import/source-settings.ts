@@ -24,6 +24,7 @@ import { childrenOf, textOf } from "../s3/adapters/s3-connection.js";
 import { bucketPolicyOf, minioBucketPolicyOf, policyAdmittingOnly } from "./policies.js";
 import { reasonOf, type Say } from "./remark.js";
 import type { SettingsStore, StoredDocument } from "./settings-store.js";
+import { keyNameOfSource } from "./encryption.js";
 
 /** A setting that the source refuses to show is absent. One that it does not have is undefined. */
 export type SourceSettings = { readonly [Name in SettingKind]?: BucketSettings[Name] | undefined };
@@ -36,6 +37,7 @@ export interface BucketReading {
   readonly ownKey: string | undefined;
   /** Whether all DataNodes encrypt. */
   readonly isEncrypted: boolean;
+  readonly hasNamedKeys?: boolean;
 }
 
 interface Translation<Setting> {
@@ -180,13 +182,16 @@ function aclOf({ document }: StoredDocument, { say }: BucketReading): PublicAcl 
   return acl;
 }
 
-function encryptionOf({ document }: StoredDocument, { say, isEncrypted }: BucketReading): "AES256" | undefined {
+function encryptionOf({ document }: StoredDocument, reading: BucketReading): BucketSettings["encryption"] {
+  const { say, isEncrypted, hasNamedKeys } = reading;
   const [rule] = childrenOf(document, "Rule");
-  const algorithm = textOf(childrenOf(rule, "ApplyServerSideEncryptionByDefault")[0], "SSEAlgorithm");
+  const [byDefault] = childrenOf(rule, "ApplyServerSideEncryptionByDefault");
+  const [algorithm, keyId] = [textOf(byDefault, "SSEAlgorithm"), textOf(byDefault, "KMSMasterKeyID")];
   if (algorithm === "") return undefined;
-  if (!isEncrypted) {
+  if (hasNamedKeys && algorithm !== "AES256") return keyId ? `aws:kms:${keyNameOfSource(keyId)}` : "aws:kms";
+  if (!isEncrypted && !hasNamedKeys) {
     // With the setting, the gateways would refuse every write.
-    say("it is encrypted in the source and will not be here, because not all DataNodes encrypt their disks");
+    say("it is encrypted in the source and will not be here, without --kms-key-file or encrypted DataNodes");
     return undefined;
   }
   if (algorithm !== "AES256") say("it is encrypted with the DataNodes' keys, not with its key in a KMS");

@@ -8,16 +8,31 @@
 import { createHash } from "node:crypto";
 import type { FileLock, FileRetention, QuorumFs, VersionInfo } from "@quorumfs/client";
 import {
+  type BucketEncryption,
+  hasEnvelope,
   invalidArgument,
+  keyNameOfDefault,
+  type KeyService,
+  plaintextSizeOf,
   type Random,
   type Retention,
   s3FactsAttribute,
   s3FactsOf,
+  s3EnvelopeAttribute,
+  s3SealedAttribute,
   type VersionLock,
   withStorageClass,
 } from "@quorumfs/core";
-import { attributeOfFacts, type ContentFacts } from "@quorumfs/platform";
+import {
+  attributeOfFacts,
+  type ContentFacts,
+  factsOf,
+  openChecksums,
+  openSealedAttribute,
+  unwrapWithNamedKey,
+} from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
+import { encrypted, type Stored, type WantedEncryption } from "./encryption.js";
 import { type History, historyOf } from "./history.js";
 import { type Copy, isSameRetention, keepsId, latestRetentionEndMs, type SourceVersion } from "./version.js";
 
@@ -29,6 +44,8 @@ export interface TargetOptions {
   /** `absent`: the bucket has not been created yet, and counts as empty. */
   readonly state: "absent" | "unversioned" | "versioned";
   readonly sourceUrl: string;
+  readonly encryption?: BucketEncryption | undefined;
+  readonly kms?: KeyService | undefined;
   readonly random: Random;
   readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
 }
@@ -49,6 +66,8 @@ export interface Content {
   readonly bytes: Uint8Array | AsyncIterable<Uint8Array>;
   readonly attributes: Readonly<Record<string, string>>;
   readonly lock: VersionLock;
+  /** How the source has encrypted it. */
+  readonly encryption?: WantedEncryption | undefined;
   /** Called once all content has been read. If it throws, nothing is stored. */
   readonly facts: () => ContentFacts;
 }
@@ -73,22 +92,54 @@ export class TargetBucket {
 
   async read(copy: Copy): Promise<AsyncIterable<Uint8Array>> {
     const { cluster, call } = this.#options;
-    return (await cluster.read(this.#nameOf(copy), { ...call, ...this.#idOf(copy) })).body;
+    const dataKey = () => this.#dataKeyOf(copy);
+    return (await cluster.read(this.#nameOf(copy), { ...call, ...this.#idOf(copy), dataKey })).body;
+  }
+
+  async factsOf(copy: Copy): Promise<ContentFacts> {
+    const { attributes, hash, storedBytes } = copy;
+    const facts = factsOf({ etag: hash, attributes });
+    if (!hasEnvelope(copy)) return facts;
+    const [name, dataKey] = [this.#nameOf(copy), await this.#dataKeyOf(copy)];
+    const { sums } = openSealedAttribute({ name, size: storedBytes, attributes }, dataKey);
+    return sums
+      ? { ...facts, ...(JSON.parse(openChecksums(sums, { name, dataKey })) as Partial<ContentFacts>) }
+      : facts;
+  }
+
+  async #dataKeyOf(copy: Copy): Promise<Uint8Array> {
+    const { kms } = this.#options;
+    if (!kms) throw invalidArgument("the copy is encrypted; add --kms-key-file or --kms-vault");
+    return unwrapWithNamedKey(copy, kms);
+  }
+
+  async #storedOf(content: Content, size: number): Promise<Stored> {
+    const { cluster, encryption, kms, random } = this.#options;
+    const plain = { bytes: content.bytes, size, attributesOf: attributeOfFacts };
+    const byDefault =
+      encryption && ({ kind: encryption === "AES256" ? "s3" : "kms", keyId: keyNameOfDefault(encryption) } as const);
+    const wanted = content.encryption ?? byDefault;
+    // As in a gateway, encrypted disks provide SSE-S3.
+    const disksSuffice = wanted?.kind === "s3" && byDefault?.kind !== "kms" && cluster.buckets.areEncrypted();
+    return kms && wanted && !disksSuffice ? encrypted(plain, wanted, { kms, random }) : plain;
   }
 
   /** @returns what the next write has to expect */
-  async addVersion(addition: Addition, { bytes, attributes, lock, facts }: Content): Promise<Expected> {
+  async addVersion(addition: Addition, content: Content): Promise<Expected> {
     const { cluster, random, call } = this.#options;
     const { version, expected } = addition;
-    const { storageClass, size } = version;
+    const { attributes, lock, facts } = content;
+    const { storageClass } = version;
+    const { bytes, size, attributesOf } = await this.#storedOf(content, version.size);
     const { file } = await cluster.put(this.#nameOf(version), bytes, {
       size,
+      ciphertext: bytes !== content.bytes,
       keepOnFailure: false,
       origin: this.#originOf(addition),
       attributes: ({ etag }) => ({
         [markAttribute]: this.#markOf(version),
         ...attributes,
-        ...attributeOfFacts(etag, facts()),
+        ...attributesOf(etag, facts()),
       }),
       ...call,
       ...expected,
@@ -174,7 +225,8 @@ export class TargetBucket {
       isLatest: file.isLatest,
       isMarker,
       modifiedMs,
-      size: file.size,
+      size: plaintextSizeOf(file),
+      storedBytes: file.size,
       etag: isMarker ? "" : s3FactsOf(file).etag,
       // A marker has no attributes, but one that an application has made has its sequence number as its id.
       isImported: isMarker
@@ -198,7 +250,7 @@ export function describedAttributes({ attributes }: Copy): Record<string, string
 }
 
 function isBookkeeping(name: string): boolean {
-  return name === markAttribute || name === s3FactsAttribute;
+  return [markAttribute, s3FactsAttribute, s3EnvelopeAttribute, s3SealedAttribute].includes(name);
 }
 
 function isGoverned({ lock }: Copy): boolean {

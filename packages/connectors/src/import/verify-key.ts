@@ -2,7 +2,6 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { QuorumError } from "@quorumfs/core";
-import { factsOf } from "@quorumfs/platform";
 import type { BucketPass } from "./bucket-pass.js";
 import { ContentCheck } from "./content-check.js";
 import { newIdRemark } from "./messages.js";
@@ -61,7 +60,7 @@ function differencesOf(pass: VerifyPass, version: SourceVersion, copy: Copy): Pr
       if (ofSource !== (await sha256Of(await pass.target.read(copy)))) differences.push("content");
       if (check.verdict() === "damaged") pass.remark("whose content in the source does not match its ETag or checksum");
     }
-    const [wanted, facts] = [check.facts(), factsOf({ etag: copy.hash, attributes: copy.attributes })];
+    const [wanted, facts] = [check.facts(), await pass.target.factsOf(copy)];
     if (!isDeepStrictEqual(wanted.checksum, facts.checksum)) differences.push("checksum");
     if (!isDeepStrictEqual(wanted.parts, facts.parts)) differences.push("part sizes");
     if (pass.readsContent && wanted.partSums !== facts.partSums) differences.push("part checksums");

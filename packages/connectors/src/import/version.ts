@@ -41,6 +41,8 @@ export interface Copy extends Version {
   readonly sequence: number;
   readonly revision: number;
   readonly hash: string;
+  /** More than `size` if it is encrypted. */
+  readonly storedBytes: number;
   readonly attributes: Readonly<Record<string, string>>;
   readonly lock: VersionLock;
 }

@@ -78,7 +78,7 @@ const recipes = {
   }),
 };
 
-export async function startOtherStore(name: StoreName): Promise<OtherStore> {
+export async function startOtherStore(name: StoreName, variables = {}): Promise<OtherStore> {
   const directory = await temporaryDirectory(`quorumfs-${name}-`);
   const port = await freePorts({ host, count: 8, random: systemRandom() });
   const url = `http://${host}:${port}`;
@@ -100,6 +100,7 @@ export async function startOtherStore(name: StoreName): Promise<OtherStore> {
     MINIO_ROOT_PASSWORD: credentials.secretAccessKey,
     MINIO_UPDATE: "off",
     MINIO_BROWSER: "off",
+    ...variables,
   };
   const options = { cwd: directory.path, env };
   let server = spawn(name, args, { ...options, stdio: "ignore" });

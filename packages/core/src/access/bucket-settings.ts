@@ -25,6 +25,7 @@ import {
   type PolicyAction,
 } from "./bucket-policy.js";
 import { checkTags, ensure, hasOnly, isListOf } from "./document-checks.js";
+import { type BucketEncryption, isBucketEncryption } from "./named-keys.js";
 
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
 export const publicAcls = ["public-read", "public-read-write", "authenticated-read"] as const;
@@ -71,8 +72,11 @@ export interface BucketSettings {
   readonly publicAccessBlock?: PublicAccessBlock;
   /** 1 to 100 rules, of which the first match applies. If absent, the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
-  /** Every write through a gateway counts as asking for encryption, and so fails unless all DataNodes encrypt. */
-  readonly encryption?: "AES256";
+  /**
+   * For writes through a gateway that ask for none. Other clients cannot encrypt, so their writes are refused, except
+   * with `AES256` if all DataNodes encrypt.
+   */
+  readonly encryption?: BucketEncryption;
   /** At most 50; keys have 1 to 128 characters, and values up to 256. */
   readonly tags?: Readonly<Record<string, string>>;
   /** 1 to 1,000 rules, which the cluster applies about once an hour. */
@@ -177,7 +181,8 @@ const rows = {
     title: "default encryption",
     group: "requests",
     actions: { read: "s3:GetEncryptionConfiguration", change: "s3:PutEncryptionConfiguration" },
-    check: (algorithm) => ensure(algorithm === "AES256", "the default encryption must be AES256"),
+    check: (value) =>
+      ensure(isBucketEncryption(value), "the default encryption must be AES256, aws:kms or aws:kms:KEY"),
   },
   tags: {
     title: "tags",

@@ -2,6 +2,7 @@
  * The attributes of a file whose content is encrypted under a data key of its own (PROTOCOL.md, "Encrypted objects").
  * They belong to the content: without them it is lost, so they go wherever it goes, and nowhere else.
  */
+import { isListOf } from "../access/document-checks.js";
 import { QuorumError } from "../errors.js";
 import { invalidArgument } from "../errors/invalid-argument.js";
 import { jsonFieldsOf } from "./s3-facts.js";
@@ -20,7 +21,12 @@ export interface Envelope {
   readonly context?: string | undefined;
   /** The wrapped data key. */
   readonly wrapped: string;
+  /** What `wrapped` was before each rewrap under a lock, newest first. */
+  readonly former?: readonly string[] | undefined;
 }
+
+/** A read may have to try them all. This many take half of the room for attributes. */
+const formerMax = 64;
 
 interface HasAttributes {
   readonly attributes: Readonly<Record<string, string>>;
@@ -34,19 +40,35 @@ export function hasEnvelope({ attributes }: HasAttributes): boolean {
 export function envelopeOf({ attributes }: HasAttributes): Envelope | undefined {
   const text = attributes[s3EnvelopeAttribute];
   if (text === undefined) return undefined;
-  const { kind, key, context, wrapped } = jsonFieldsOf(text);
+  const { kind, key, context, wrapped, former } = jsonFieldsOf(text);
   if (typeof wrapped !== "string") return undefined;
   if (kind === "customer") return { kind, wrapped };
   if ((kind !== "kms" && kind !== "s3") || !fitsHeader(key)) return undefined;
-  return { kind, key, wrapped, ...(fitsHeader(context) && { context }) };
+  const hasFormer = isListOf(former, () => true) && former.length <= formerMax;
+  return { kind, key, wrapped, ...(fitsHeader(context) && { context }), ...(hasFormer && { former }) };
 }
 
 function fitsHeader(value: unknown): value is string {
   return typeof value === "string" && /^[ -~]+$/.test(value);
 }
 
-export function attributeOfEnvelope({ kind, key, context, wrapped }: Envelope): Record<string, string> {
-  return { [s3EnvelopeAttribute]: JSON.stringify({ kind, key, context, wrapped }) };
+export function attributeOfEnvelope({ kind, key, context, wrapped, former }: Envelope): Record<string, string> {
+  return { [s3EnvelopeAttribute]: JSON.stringify({ kind, key, context, wrapped, former }) };
+}
+
+/** The only rewrap that a lock allows. No DataNode can check the new wrapping, so all earlier ones stay. */
+export function withAddedWrapping(envelope: Envelope, wrapped: string): Envelope {
+  return { ...envelope, wrapped, former: [envelope.wrapped, ...(envelope.former ?? [])] };
+}
+
+/** Whether a change of attributes has made the envelope by {@link withAddedWrapping}. */
+export function addsWrapping(change: Readonly<Record<"before" | "after", ReadonlyMap<string, string>>>): boolean {
+  const [before, after] = [change.before, change.after].map((all) =>
+    envelopeOf({ attributes: Object.fromEntries(all) }),
+  );
+  if (!before || !after?.former) return false;
+  const expected = attributeOfEnvelope(withAddedWrapping(before, after.wrapped));
+  return change.after.get(s3EnvelopeAttribute) === expected[s3EnvelopeAttribute];
 }
 
 /** The size that a reader with the key gets. `size` counts the stored bytes. */

@@ -1,4 +1,5 @@
 /** The keys that conditions and variables can name. */
+import { withoutKeyPrefix } from "../access/named-keys.js";
 import { parseS3Tags } from "../content/s3-facts.js";
 import { existingTagPrefix, hasExistingTags } from "./existing-tags.js";
 import { isLocalAddress } from "./ip-range.js";
@@ -23,6 +24,9 @@ const callerKeys = new Map<string, (identity: Identity) => string | undefined>([
   ["aws:PrincipalArn", (identity) => principalsOf(identity).map(principalArn)[0]],
   ...jwtClaims.map((claim) => [`jwt:${claim}`, ({ session }: Identity) => session?.claims?.[`jwt:${claim}`]] as const),
 ]);
+
+/** Its values are compared without their optional prefix, or the other spelling would get around a Deny. */
+export const kmsKeyIdName = "s3:x-amz-server-side-encryption-aws-kms-key-id";
 
 const dayMs = 24 * 60 * 60 * 1000;
 const tagFamilies = [
@@ -57,6 +61,8 @@ const keys: readonly (readonly [ConditionKey["name"], ConditionKey["type"], Cond
   ["s3:x-amz-copy-source", "string", fact("copySource")],
   ["s3:x-amz-metadata-directive", "string", fact("metadataDirective")],
   ["s3:x-amz-server-side-encryption", "string", fact("encryption")],
+  [kmsKeyIdName, "string", ({ request: { facts } }) => facts?.kmsKeyId && withoutKeyPrefix(facts.kmsKeyId)],
+  ["s3:x-amz-server-side-encryption-customer-algorithm", "string", fact("customerAlgorithm")],
   ["s3:x-amz-storage-class", "string", fact("storageClass")],
   ["s3:RequestObjectTagKeys", "string", (question) => requestTagsOf(question)?.map(([key]) => key)],
   ["s3:object-lock-mode", "string", fact("lockMode")],

@@ -1,6 +1,14 @@
 /** The Condition of a statement. All of its operators and keys must hold; of the values for one key, any may match. */
+import { withoutKeyPrefix } from "../access/named-keys.js";
 import { parseIsoTime } from "./adapters/iso-time.js";
-import { type ConditionKey, conditionKeyNamed, keyInMinio, variableNames, variableOf } from "./condition-keys.js";
+import {
+  type ConditionKey,
+  conditionKeyNamed,
+  keyInMinio,
+  kmsKeyIdName,
+  variableNames,
+  variableOf,
+} from "./condition-keys.js";
 import { existingTagPrefix, hasExistingTags } from "./existing-tags.js";
 import { isInRange, parseIpRange } from "./ip-range.js";
 import { Pattern, type Variables } from "./pattern.js";
@@ -137,7 +145,9 @@ interface Written {
 }
 
 function conditionOf(operatorName: string, key: ConditionKey, { place, isOfMinio }: Written): Condition {
-  const values = place.items().map(asText);
+  const written = place.items().map(asText);
+  const values =
+    key.name === kmsKeyIdName ? written.map(({ text, path }) => new Place(withoutKeyPrefix(text), path)) : written;
   const holdsFor =
     operatorName === "Null" ? nullTest(values) : valueTest(operatorName, key, { place, values, isOfMinio });
   const isAboutExistingTags = key.name.startsWith(existingTagPrefix);

@@ -77,6 +77,8 @@ export interface RequestFacts {
   readonly copySource?: string | undefined;
   readonly metadataDirective?: string | undefined;
   readonly encryption?: string | undefined;
+  readonly kmsKeyId?: string | undefined;
+  readonly customerAlgorithm?: string | undefined;
   readonly storageClass?: string | undefined;
   /** In the format of the header `x-amz-tagging`. */
   readonly tags?: string | undefined;

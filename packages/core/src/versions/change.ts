@@ -3,7 +3,7 @@
  * register that holds its current version, and whether that version has to be copied to its entry first.
  */
 import { assert, AssertionError } from "../assert.js";
-import { keepingEnvelope } from "../content/envelope.js";
+import { addsWrapping, keepingEnvelope, s3EnvelopeAttribute } from "../content/envelope.js";
 import type { QuorumError } from "../errors.js";
 import type { Ballot } from "../register/ballot.js";
 import type { Update } from "../register/update.js";
@@ -241,14 +241,21 @@ function promoteToHead(version: Value, ballot: Ballot, changed: Partial<VersionB
   return { ...body, attributes: withBlock(version.attributes, block) };
 }
 
+/** A rewrap changes nothing but the envelope, so it cannot undo a concurrent change of tags. */
+function amendedAttributes(target: Value, { attributes, rewrap }: Amendment): ReadonlyMap<string, string> | undefined {
+  const wanted = attributes && keepingEnvelope(attributes, { stored: target.attributes, rewrap });
+  if (!wanted || !rewrap) return wanted;
+  return new Map([...withoutBlock(target.attributes), ...[...wanted].filter(([name]) => name === s3EnvelopeAttribute)]);
+}
+
 function amend(history: History, target: Value, change: Amendment): ChangePlan {
   const { head, certainMs } = history;
   const { id, lock: oldLock = {} } = blockOf(target);
   const retention = change.retention === "none" ? undefined : (change.retention ?? oldLock.retention);
   const isUnderRetention = isRetained(oldLock.retention, { certainMs, bypass: change.bypass });
-  const wanted =
-    change.attributes && keepingEnvelope(change.attributes, { stored: target.attributes, rewrap: change.rewrap });
-  const changesMetadata = wanted && !changesOnlyTagsAndAcl(target, wanted);
+  const wanted = amendedAttributes(target, change);
+  const isSafeRewrap = change.rewrap && wanted && addsWrapping({ before: target.attributes, after: wanted });
+  const changesMetadata = wanted && !isSafeRewrap && !changesOnlyTagsAndAcl(target, wanted);
   if (changesMetadata && (isUnderRetention || oldLock.legalHold)) {
     return refusalPlan(history, { kind: "locked", lock: oldLock });
   }

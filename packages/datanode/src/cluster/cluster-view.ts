@@ -57,6 +57,8 @@ export interface BucketView {
   readonly full?: boolean | undefined;
   /** Gateways take the key `/a` for `a`. */
   readonly dropsLeadingSlash?: boolean | undefined;
+  /** Its default encryption. */
+  readonly encryption?: string | undefined;
   /** Which operations the audit log records. Refusals are always recorded. */
   readonly audit: "off" | "writes" | "all";
   /** Undefined if the bucket has never been versioned. */
@@ -131,6 +133,8 @@ export class ClusterView {
   readonly earlierNodes: readonly number[];
   /** The lowest feature level among the DataNodes that are not lost. */
   readonly fileRules: number;
+  /** Whether all DataNodes encrypt what they store. */
+  readonly areStoresEncrypted: boolean;
   /** Includes twins (the hidden buckets of older versions), which cannot be found by name. */
   readonly buckets: ReadonlyMap<BucketId, BucketView>;
   readonly tlsMode: "off" | "optional" | "required";
@@ -163,6 +167,7 @@ export class ClusterView {
     this.earlierNodes = members.filter((node) => !hasFeature(node, "anyPath")).map(({ id }) => id);
     this.fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
     this.#nodeIds = new Set(this.nodes.keys());
+    this.areStoresEncrypted = members.every(({ encrypts }) => encrypts);
     this.jobBytesPerSecond = cluster.jobBytesPerSecond ?? 0;
     this.tlsMode = tlsModes[cluster.tls];
     this.#nodeIdsByCertificate = new Map(
@@ -356,6 +361,7 @@ export function bucketView(bucket: Bucket, replicas: number): BucketView {
     deleting: bucket.deleting,
     full: bucket.full,
     dropsLeadingSlash: bucket.dropsLeadingSlash,
+    encryption: bucket.encryption,
     store: bucket.store,
     policyRevision: bucket.policy?.revision,
     audit: auditOf(bucket.audit),

@@ -1,6 +1,13 @@
 /** What an object's data key protects besides the content, and how a customer's key wraps it. */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { invalidArgument, jsonFieldsOf, type Random, s3SealedAttribute } from "@quorumfs/core";
+import {
+  envelopeOf,
+  invalidArgument,
+  jsonFieldsOf,
+  type KeyService,
+  type Random,
+  s3SealedAttribute,
+} from "@quorumfs/core";
 import { deriveKey, openValue, sealValue } from "./aead.js";
 import { alteredError, ciphertextSizeOf, type EncryptedPart } from "./segments.js";
 
@@ -21,6 +28,23 @@ export function wrapForCustomer(dataKey: Uint8Array, options: { key: Uint8Array;
 /** @returns undefined if the customer's key is another */
 export function unwrapForCustomer(wrapped: string, key: Uint8Array): Uint8Array | undefined {
   return openValue(wrapped, { key, purpose: "data key" });
+}
+
+/** Falls back on the former wrappings of a locked version. @throws the failure of the newest wrapping */
+export async function unwrapWithNamedKey(
+  object: Pick<EncryptedFile, "attributes">,
+  kms: KeyService,
+): Promise<Uint8Array> {
+  const envelope = envelopeOf(object);
+  if (envelope?.key === undefined) throw alteredError("an object's envelope");
+  const use = { keyName: envelope.key, context: envelope.context ?? "" };
+  if (!envelope.former) return kms.unwrap(envelope.wrapped, use);
+  const failures: unknown[] = [];
+  for (const wrapped of [envelope.wrapped, ...envelope.former]) {
+    const dataKey = await kms.unwrap(wrapped, use).catch((thrown: unknown) => void failures.push(thrown));
+    if (dataKey && isSignedBy(dataKey, jsonFieldsOf(object.attributes[s3SealedAttribute]))) return dataKey;
+  }
+  throw failures.length > 0 ? failures[0] : alteredError("an object's envelope");
 }
 
 /** As long as an MD5, but tells nothing about the content to anyone without the key. */
@@ -62,19 +86,23 @@ export function openSealedAttribute(
   dataKey: Uint8Array,
 ): { readonly parts: readonly EncryptedPart[]; readonly sums: string | undefined } {
   const fields = jsonFieldsOf(file.attributes[s3SealedAttribute]);
-  const { mac, parts: text, sums } = fields;
-  const [given, expected] = [
-    Buffer.from(typeof mac === "string" ? mac : ""),
-    Buffer.from(macOf(partsKeyOf(dataKey), fields)),
-  ];
-  const isSigned = given.length === expected.length && timingSafeEqual(given, expected);
-  const parts = isSigned && typeof text === "string" ? partsOfText(text) : undefined;
+  const { parts: text, sums } = fields;
+  const parts = isSignedBy(dataKey, fields) && typeof text === "string" ? partsOfText(text) : undefined;
   if (
     parts?.reduce((sum, { size }) => sum + ciphertextSizeOf(size), 0) !== file.size ||
     parts.reduce((sum, { size }) => sum + size, 0) !== fields["size"]
   )
     throw alteredError(file.name);
   return { parts, sums: typeof sums === "string" ? sums : undefined };
+}
+
+function isSignedBy(dataKey: Uint8Array, fields: Readonly<Record<string, unknown>>): boolean {
+  const { mac } = fields;
+  const [given, expected] = [
+    Buffer.from(typeof mac === "string" ? mac : ""),
+    Buffer.from(macOf(partsKeyOf(dataKey), fields)),
+  ];
+  return given.length === expected.length && timingSafeEqual(given, expected);
 }
 
 function macOf(partsKey: string, { size, parts, sums }: Readonly<Record<string, unknown>>): string {

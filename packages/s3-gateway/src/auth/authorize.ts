@@ -84,6 +84,8 @@ export function factsOfHeaders(headers: RequestHead["headers"]): RequestFacts {
     copySource: copySource && plainSource(copySource),
     metadataDirective: headers["x-amz-metadata-directive"],
     encryption: headers["x-amz-server-side-encryption"],
+    kmsKeyId: headers["x-amz-server-side-encryption-aws-kms-key-id"],
+    customerAlgorithm: headers["x-amz-server-side-encryption-customer-algorithm"],
     storageClass: headers["x-amz-storage-class"],
     tags: headers["x-amz-tagging"],
     lockMode: headers["x-amz-object-lock-mode"],

@@ -1,7 +1,4 @@
-/**
- * A bucket's policy, public access block, CORS rules, tags and encryption, translated between S3's documents and the
- * cluster's.
- */
+/** A bucket's policy, public access block, CORS rules and tags, translated between S3's documents and the cluster's. */
 import {
   actionsToChange,
   auditNameOf,
@@ -17,7 +14,6 @@ import {
   QuorumError,
   uncappedBucketPolicy,
 } from "@quorumfs/core";
-import { requireEncryption } from "../encryption/requested.js";
 import { type Answer, noContent } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
@@ -28,7 +24,7 @@ import { S3Error, type S3ErrorCode } from "../s3-error.js";
 export const documentBytesMax = 64 * 1024;
 
 interface Translation<Document> {
-  readonly parse: (body: Uint8Array, call: Call) => Document;
+  readonly parse: (body: Uint8Array, call: Call) => Document | Promise<Document>;
   readonly answer: (document: Document, call: Call) => Answer;
   /** The error for a document that the cluster does not accept. */
   readonly invalid: S3ErrorCode;
@@ -54,7 +50,7 @@ export function operationsFor<Kind extends keyof BucketSettings>(
     },
     put: async (call: Call): Promise<Answer> => {
       await call.bucketInfo();
-      const change = { [kind]: parse(await call.readDocument({ bytesMax: documentBytesMax }), call) };
+      const change = { [kind]: await parse(await call.readDocument({ bytesMax: documentBytesMax }), call) };
       checkChange(call, change, invalid);
       await changeSettings(call, change);
       return { status: putStatus };
@@ -159,30 +155,6 @@ export const bucketTagging = operationsFor("tags", {
   invalid: "InvalidTag",
   missing: ["NoSuchTagSet", "The TagSet does not exist"],
   putStatus: 204,
-});
-
-export const bucketEncryption = operationsFor("encryption", {
-  parse: (body, call) => {
-    const [rule, second] = requireOnlyChildren(parseXml(body, "ServerSideEncryptionConfiguration"), ["Rule"]).all(
-      "Rule",
-    );
-    const byDefault = rule?.first("ApplyServerSideEncryptionByDefault");
-    if (!rule || !byDefault || second) throw malformed();
-    // `BucketKeyEnabled` only applies to KMS, so it is accepted and ignored.
-    requireOnlyChildren(rule, ["ApplyServerSideEncryptionByDefault", "BucketKeyEnabled"]);
-    if (requireOnlyChildren(byDefault, ["SSEAlgorithm"]).text("SSEAlgorithm")?.trim() !== "AES256") {
-      throw new S3Error("NotImplemented", "The only supported SSEAlgorithm is AES256.");
-    }
-    requireEncryption(call);
-    return "AES256";
-  },
-  answer: (algorithm) =>
-    xmlAnswer("ServerSideEncryptionConfiguration", [
-      element("Rule", element("ApplyServerSideEncryptionByDefault", text("SSEAlgorithm", algorithm))),
-    ]),
-  invalid: "MalformedXML",
-  missing: ["ServerSideEncryptionConfigurationNotFoundError", "The server side encryption configuration was not found"],
-  putStatus: 200,
 });
 
 const blockElements = {

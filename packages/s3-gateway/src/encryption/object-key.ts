@@ -17,6 +17,7 @@ import {
   sealChecksums,
   sealedAttributeOf,
   unwrapForCustomer,
+  unwrapWithNamedKey,
   wrapForCustomer,
 } from "@quorumfs/platform";
 import type { RequestBody } from "../body/request-body.js";
@@ -67,11 +68,7 @@ export class ObjectKey {
     const envelope = envelopeOf(object);
     if (!envelope) throw alteredError("an object's envelope");
     const dataKey =
-      checkCustomerKey(object, customerKey) ??
-      (await requireKeyService(context).unwrap(envelope.wrapped, {
-        keyName: envelope.key ?? "",
-        context: envelope.context ?? "",
-      }));
+      checkCustomerKey(object, customerKey) ?? (await unwrapWithNamedKey(object, requireKeyService(context)));
     return new ObjectKey(envelope, dataKey, context.random);
   }
 

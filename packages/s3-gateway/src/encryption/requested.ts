@@ -1,6 +1,5 @@
 /** The encryption that a write asks for, by its headers or by its bucket's default. */
-import { jsonFieldsOf } from "@quorumfs/core";
-import { parseKeyName } from "@quorumfs/security";
+import { type BucketEncryption, jsonFieldsOf, keyNameOfDefault, parseKeyName } from "@quorumfs/core";
 import type { RequestHead } from "../http/request-head.js";
 import { requireKeyService } from "../named-keys.js";
 import type { Call } from "../operations/call.js";
@@ -29,23 +28,34 @@ export function requestedEncryption(call: Call, headers: RequestHead["headers"])
   const customerKey = customerKeyOf(call, headers);
   if (customerKey && given !== undefined) throw invalidHeader(encryptionHeader, "cannot be used with a customer's key");
   if (customerKey) return { kind: "customer", customerKey };
-  // Use only cached settings, so that writes continue while the SuperNode is down.
-  switch (given ?? call.context.settings.peek(call.knownBucket).settings.encryption) {
+  const ofBucket = defaultOfBucket(call);
+  const needsNamedKey = ofBucket !== undefined && ofBucket !== "AES256";
+  switch (given ?? (needsNamedKey || (!ofBucket && call.context.encryptsByDefault) ? "aws:kms" : ofBucket)) {
     case undefined:
       return undefined;
     case "AES256":
-      return requireEncryption(call);
+      return needsNamedKey
+        ? { kind: "s3", key: requireKeyService(call.context).defaultKeyName }
+        : requireEncryption(call);
     case "aws:kms": {
       const { defaultKeyName } = requireKeyService(call.context);
       return {
         kind: "kms",
-        key: keyId === undefined ? defaultKeyName : parseKeyName(keyId),
+        key: keyId === undefined ? (keyNameOfDefault(ofBucket ?? "") ?? defaultKeyName) : parseKeyName(keyId),
         context: context && checkContext(context),
       };
     }
     default:
       throw invalidHeader(encryptionHeader, "must be AES256 or aws:kms");
   }
+}
+
+/** From the newer of the cached settings and the cluster view, so that writes continue while the SuperNode is down. */
+function defaultOfBucket({ knownBucket: bucket, context }: Call): BucketEncryption | undefined {
+  const { revision, settings } = context.settings.peek(bucket);
+  return revision >= (bucket?.settingsRevision ?? 0)
+    ? settings.encryption
+    : (bucket?.encryption ?? settings.encryption);
 }
 
 /** Like {@link requestedEncryption}. @returns undefined unless the object gets a data key */

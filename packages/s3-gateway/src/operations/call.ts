@@ -1,8 +1,7 @@
 /** One request, as operations see it: the caller, the target, and the means to answer. */
 import { hash } from "node:crypto";
-import type { Log, Random } from "@quorumfs/core";
+import type { KeyService, Log, Random } from "@quorumfs/core";
 import type { BucketInfo, FileInfo, QuorumFs } from "@quorumfs/client";
-import type { KeyService } from "@quorumfs/security";
 import type { AccessContext, RequestAccess } from "../auth/authorize.js";
 import type { Identity } from "../auth/identity.js";
 import type { Address } from "../http/address.js";
@@ -19,6 +18,7 @@ export interface GatewayContext extends AccessContext {
   readonly uploads: UploadRecords;
   /** The named keys, if the gateway has any. Its calls throw S3 errors. */
   readonly kms?: KeyService | undefined;
+  readonly encryptsByDefault?: boolean | undefined;
   readonly random: Random;
   readonly log: Log;
 }

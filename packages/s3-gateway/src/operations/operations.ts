@@ -10,12 +10,12 @@ import {
   headBucket,
   listBuckets,
 } from "../buckets/bucket-operations.js";
+import { bucketEncryption } from "../buckets/encryption-operations.js";
 import { bucketLifecycle } from "../buckets/lifecycle-operations.js";
 import { listenToBucket } from "../buckets/listen.js";
 import { getBucketNotification, putBucketNotification } from "../buckets/notification-operations.js";
 import {
   bucketCors,
-  bucketEncryption,
   bucketPolicy,
   bucketPublicAccessBlock,
   bucketTagging,

@@ -1,7 +1,14 @@
-import { type Clock, invalidArgument, type Log, QuorumError, type Random } from "@quorumfs/core";
+import {
+  type Clock,
+  invalidArgument,
+  type KeyService,
+  type KmsSettings,
+  type Log,
+  QuorumError,
+  type Random,
+  type SecretSource,
+} from "@quorumfs/core";
 import { readKeyFile, readSmallFile } from "@quorumfs/platform";
-import type { KeyService } from "../kms/key-service.js";
-import type { KmsSettings, SecretSource } from "../kms/kms-settings.js";
 import { localKeys, parseLocalKeys } from "../kms/local-keys.js";
 
 interface Ports {
@@ -62,7 +69,7 @@ async function follow<Value>(
   }
   const { file } = source;
   const load = async (): Promise<Value> => parse((await read(file)).toString(), file);
-  let value = Promise.resolve<Value>(await load());
+  let value: Promise<Value> = Promise.resolve(await load());
   let dueMs = clock.nowMs() + rereadMs;
   let lastError: string | undefined;
   const reload = async (last: Promise<Value>): Promise<Value> => {

@@ -1,16 +1,17 @@
 /** Named keys in the transit engine of Vault or OpenBao. No data key is cached, so a revocation takes effect at once. */
 import http from "node:http";
 import https from "node:https";
-import { type ErrorCode, isRecord, QuorumError } from "@quorumfs/core";
-import { isNodeError, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
 import {
-  differentKey,
+  type ErrorCode,
+  isRecord,
   type KeyService,
-  keyVersionOf,
   type KeyUse,
-  noSuchKey,
+  keyVersionOf,
   parseKeyName,
-} from "../kms/key-service.js";
+  QuorumError,
+} from "@quorumfs/core";
+import { isNodeError, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
+import { differentKey, noSuchKey } from "../kms/key-errors.js";
 
 interface VaultOptions {
   /** Of the engine, such as `https://vault:8200/v1/transit`. */

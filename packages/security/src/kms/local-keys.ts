@@ -5,9 +5,9 @@
  * wrap derives a key of its own with HKDF, since random nonces would limit a named key to 2^32 objects.
  */
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync } from "node:crypto";
-import { invalidArgument, QuorumError, type Random } from "@quorumfs/core";
+import { invalidArgument, isKmsKeyName, type KeyService, QuorumError, type Random } from "@quorumfs/core";
 import { parseKeyText } from "@quorumfs/platform";
-import { differentKey, isKeyName, type KeyService, noSuchKey } from "./key-service.js";
+import { differentKey, noSuchKey } from "./key-errors.js";
 
 export interface LocalKey {
   readonly name: string;
@@ -26,7 +26,7 @@ export function parseLocalKeys(text: string, source: string): readonly [LocalKey
     if (/^\s*(#|$)/.test(line)) return [];
     const [, name = "", encoded = ""] = /^([^:]*):(.*)$/.exec(line.trim()) ?? [];
     const secret = parseKeyText(encoded);
-    if (!secret || !isKeyName(name)) {
+    if (!secret || !isKmsKeyName(name)) {
       throw invalidArgument(
         `line ${index + 1} of ${source} must be NAME:KEY, with a KEY from: openssl rand -base64 32`,
       );

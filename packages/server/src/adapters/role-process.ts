@@ -9,6 +9,7 @@ export const stopGraceMs = 16_000;
 
 export interface Launch {
   readonly args: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
   /** The value of `--join`, which may contain a token. Empty: none. Never rejects. */
   readonly join: Promise<string>;
   /** A gateway opens its port only after this. Never rejects. */
@@ -19,9 +20,10 @@ export interface Launch {
 export function spawnRole(role: Role, prepare: (signal: AbortSignal) => Promise<Launch>): Supervised {
   const stopping = new AbortController();
   let child: Child | undefined;
-  const spawned = prepare(stopping.signal).then(({ args, join, mayServe }) => {
+  const spawned = prepare(stopping.signal).then(({ args, environment = {}, join, mayServe }) => {
     stopping.signal.throwIfAborted();
     child = startChild(commandScript(`quorumfs-${role}`), args, {
+      environment,
       later: join.then((value) => ({ environment: { QUORUMFS_JOIN: value }, mayServe })),
       onLine: (line) => process.stderr.write(`${line}\n`),
     });

@@ -1,6 +1,7 @@
 /** Turns MinIO's command and its `MINIO_*` variables into the server's settings, and into what has no flag here. */
 import { join } from "node:path";
 import { addressOf, invalidArgument, isLoopback } from "@quorumfs/core";
+import { parseLocalKeys } from "@quorumfs/security";
 import { environmentName } from "@quorumfs/service/settings";
 import type { MinioCommand } from "./command.js";
 import { type DefaultBucket, parseDefaultBuckets } from "./default-buckets.js";
@@ -77,6 +78,7 @@ export function translateMinio(
   if (metricsAuth !== undefined && metricsAuth !== "jwt" && metricsAuth !== "public") {
     throw invalidArgument("MINIO_PROMETHEUS_AUTH_TYPE must be jwt or public");
   }
+  const encryptsByDefault = variables.peek("KMS_AUTO_ENCRYPTION") && variables.takeSwitch("KMS_AUTO_ENCRYPTION");
   const ours = {
     "data-dir": drives.dataDirectory,
     disks: drives.disks.join(","),
@@ -94,6 +96,8 @@ export function translateMinio(
     region: variables.take("SITE_REGION", "REGION_NAME", "REGION"),
     "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
     "minio-metrics": metricsAuth === "jwt" ? "token" : metricsAuth,
+    "kms-secret-key": secretKeyOf(variables),
+    "kms-auto-encryption": encryptsByDefault ? "true" : undefined,
     "log-level": flags.quiet === "true" ? "warn" : undefined,
     "log-format": flags.json === "true" ? "json" : undefined,
   };
@@ -104,6 +108,7 @@ export function translateMinio(
   const notices = [
     ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
     ...(metricsAuth === "jwt" && consolePort !== "off" ? [ownMetricsNotice] : []),
+    ...(encryptsByDefault ? [autoEncryptionNotice] : []),
     ...drives.notices,
     ...certificates.notices,
     ...origins.flatMap((one) => (one.includes("?") ? `the CORS origin ${one} matches no page` : [])),
@@ -137,6 +142,17 @@ const defaultUserNotice =
 
 const ownMetricsNotice =
   "MINIO_PROMETHEUS_AUTH_TYPE protects only the S3 port; /metrics on the console's port needs no token";
+
+const autoEncryptionNotice =
+  "MINIO_KMS_AUTO_ENCRYPTION covers only writes through S3, not the console; see `quorumfs bucket set --encryption`";
+
+function secretKeyOf(variables: Variables): string | undefined {
+  const [given, inFile] = [variables.take("KMS_SECRET_KEY"), variables.takeFile("KMS_SECRET_KEY_FILE")];
+  if (given && inFile) throw invalidArgument("set MINIO_KMS_SECRET_KEY or MINIO_KMS_SECRET_KEY_FILE, not both");
+  const keys = given ?? inFile;
+  if (keys !== undefined) parseLocalKeys(keys, `MINIO_KMS_SECRET_KEY${given ? "" : "_FILE"}`);
+  return keys;
+}
 
 /** The URL of a service that listens on `host`, for clients that reach this machine as `machine`. */
 export function urlOf({ scheme }: MinioSettings, at: { host: string; port: number; machine: string }): string {

@@ -9,7 +9,7 @@ import { isOff, type Variables } from "./variables.js";
 type Advice = readonly (readonly [names: RegExp, advice: string])[];
 
 const protections: Advice = [
-  [/^(KMS|SSE)_/, "encryption with a key service; --encrypt-with encrypts all that a machine stores"],
+  [/^(KMS|SSE)_/, "a key service of a kind that QuorumFS lacks; use MINIO_KMS_SECRET_KEY or --kms-vault"],
   [/^IDENTITY_LDAP_/, "logins by LDAP; connect it through an OpenID provider, with `quorumfs role create --login`"],
   [/^(IDENTITY_(TLS|PLUGIN)_|IAM_JWKS_)/, "logins of a kind that QuorumFS lacks; see `quorumfs role create`"],
   [/^(POLICY_(PLUGIN|OPA)|IAM_OPA)_/, "access decisions by another service; write them with `quorumfs policy set`"],
@@ -56,7 +56,6 @@ export function checkUnsupported(variables: Variables, { flags }: MinioCommand):
   const notices: string[] = [];
   for (const name of variables.untaken) {
     if (harmless.test(name) || variables.isTurnedOff(name)) continue;
-    if (name === "KMS_SECRET_KEY_FILE" && variables.takeFile(name) === undefined) continue;
     const value = variables.peek(name);
     const protection = isOff(value) || value === unprotected[name] ? undefined : adviceFor(protections, name);
     const hint = adviceFor(hints, name);

@@ -31,6 +31,7 @@ const script = `${clone}packages/server/bin/quorumfs-server.js`;
 const directory = mkdtempSync(join(tmpdir(), "quorumfs-flags-"));
 const at = (name: string) => join(directory, name);
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
+const namedKey = randomBytes(32).toString("base64");
 const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
 /** A request to this machine's own outer address is treated like one from another machine. */
 const outerHost =
@@ -181,6 +182,11 @@ const oneMachine: Cases = {
     },
   ],
   "abandon-uploads": ["2d", () => expectSettings("s3", { gateway: { uploadsAbandonedAfterMs: 2 * dayMs } })],
+  "kms-key-file": [
+    at("kms.keys"),
+    async () =>
+      expect(await put("named", "x", { ServerSideEncryption: "aws:kms" })).toMatchObject({ SSEKMSKeyId: "in-file" }),
+  ],
   "max-transfers": ["50", () => expectSettings("s3", { gateway: { transfersMax: 50 } })],
   "pin-writes": ["false", () => expectSettings("s3", { pinWrites: false })],
   "cache-size": ["1GiB", () => expectSettings("s3", { chunkCache: { bytesMax: 2 ** 30 } })],
@@ -216,6 +222,15 @@ const twoMachines: Cases = {
         return !change && shares.some(({ node, partitions }) => node === 3 && partitions > 0);
       }),
   ],
+  // The console stands in for a Vault with a wrong certificate. The gateway's own tests use a real Vault.
+  "kms-vault": [
+    () => `https://127.0.0.1:${consolePort()}`,
+    () => expect(put("named", "x", { ServerSideEncryption: "aws:kms" })).rejects.toThrow("key service is unavailable"),
+  ],
+  "kms-vault-token-file": [at("token"), () => expectKms({ token: { file: at("token") } })],
+  "kms-vault-ca": [at("s3/public.crt"), () => expectKms({ caFile: at("s3/public.crt") })],
+  "kms-vault-timeout": ["2s", () => expectKms({ timeoutMs: 2000 })],
+  "kms-default-key": ["main", () => expectKms({ defaultKeyName: "main" })],
   zone: ["rack-1", () => expectNodes({ zone: "rack-1" })],
   "old-key": [at("key"), async () => expect(await read("small")).toBe("Bring milk.")],
   "tls-cert": [at("s3/public.crt"), () => expectCertificate(s3Port(), "s3")],
@@ -240,11 +255,27 @@ const likeMinio: Cases = {
   "console-address": [() => `127.0.0.1:${port + 182}`, () => expectStatus(200, { port: port + 182 })],
   "certs-dir": [at("s3"), () => expectCertificate(s3Port(), "s3")],
   json: [true, () => expect(server.stderr).toMatch(/^\{.*server\.minio-setting/m)],
+  "kms-auto-encryption": [
+    true,
+    async () => {
+      await s3.send(new aws.CreateBucketCommand({ Bucket: "uploads" }));
+      expect(await put("auto", "x")).toMatchObject({ SSEKMSKeyId: "of-minio" });
+      expect(server.stdout + server.stderr).not.toContain(namedKey);
+    },
+  ],
   quiet: [true, () => expect(server.stderr).not.toContain('"level":"info"')],
 };
 
 const withoutAStart: Cases = {
   help: [true, () => expect(output("--help")).toContain("Options:")],
+  "kms-secret-key": [
+    "a",
+    () => expect(() => output("--print-config", "--kms-secret-key=a")).toThrow("QUORUMFS_KMS_SECRET_KEY"),
+  ],
+  "kms-vault-token": [
+    "a",
+    () => expect(() => output("--print-config", "--kms-vault-token=a")).toThrow("QUORUMFS_KMS_VAULT_TOKEN"),
+  ],
   version: [true, () => expect(output("--version")).toContain(installedVersion())],
   "print-config": [
     true,
@@ -260,6 +291,8 @@ beforeAll(async () => {
   for (const name of ["metadata", "disk", "s3", "console"]) mkdirSync(at(name));
   for (const name of ["key", "new-key"]) writeFileSync(at(name), randomBytes(32).toString("hex"), { mode: 0o600 });
   writeFileSync(at("secret"), ClusterSecret.generate(systemRandom()), { mode: 0o600 });
+  writeFileSync(at("kms.keys"), `in-file:${namedKey}`, { mode: 0o600 });
+  writeFileSync(at("token"), "token");
   // Marks a plain directory as a disk.
   writeFileSync(at("disk/join"), "");
   writeFileSync(at("settings.json"), JSON.stringify({ zone: "from-the-file" }));
@@ -329,7 +362,12 @@ describe("without a start", () => testEach(withoutAStart));
   });
 
   describeStart("with MinIO's command", likeMinio, () =>
-    launch(["server", at("drive"), ...argumentsOf(likeMinio), ...argumentsOf(oneMachine, ["port", "secret-file"])]),
+    launch([
+      "server",
+      at("drive"),
+      ...argumentsOf(likeMinio),
+      ...argumentsOf(oneMachine, ["port", "secret-file", "access-key", "secret-key"]),
+    ]),
   );
 });
 
@@ -361,7 +399,7 @@ function argumentsOf(cases: Cases, names = Object.keys(cases)): readonly string[
 }
 
 async function launch(args: readonly string[], started = /^ready /m): Promise<void> {
-  server = new Program(script, args);
+  server = new Program(script, args, args[0] === "server" ? { MINIO_KMS_SECRET_KEY: `of-minio:${namedKey}` } : {});
   await Promise.race([
     server.said(started),
     server.said(/(process-exited[^]*?){6}/).then(() => Promise.reject(new Error(server.stderr))),
@@ -387,6 +425,10 @@ function expectSettings(role: "supernode" | "datanode" | "s3", expected: Record<
     printedSettings.set(commandLine, JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" })));
   }
   expect(printedSettings.get(commandLine)).toMatchObject(expected);
+}
+
+function expectKms(kms: Record<string, unknown>) {
+  return expectSettings("s3", { gateway: { kms } });
 }
 
 async function expectNodes(expected: Record<string, unknown>): Promise<void> {

@@ -2,3 +2,4 @@
 export { type LogConfig, logConfigOf, logFlags } from "../log/log-flags.js";
 export { Secret } from "../settings/secret.js";
 export type { FlagValues } from "../settings/settings.js";
+export { gatewayKmsFlags, type KmsFlagValues, kmsFlags, kmsSecretFlags, kmsSettingsOf } from "../settings/kms-flags.js";

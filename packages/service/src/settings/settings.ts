@@ -1,7 +1,7 @@
 import type { InferredOptionTypes, Options } from "yargs";
 
-/** A binary's flags, keyed by their command-line names, such as `data-dir`. */
-export type Settings = Readonly<Record<string, Options>>;
+/** A binary's flags by name, such as `data-dir`. A `secret` is refused on the command line. */
+export type Settings = Readonly<Record<string, Options & { readonly secret?: true }>>;
 
 /** The parsed values of these flags. */
 export type FlagValues<S extends Settings> = InferredOptionTypes<S>;

@@ -62,6 +62,8 @@ const factByKey = {
   "s3:x-amz-copy-source": "copySource",
   "s3:x-amz-metadata-directive": "metadataDirective",
   "s3:x-amz-server-side-encryption": "encryption",
+  "s3:x-amz-server-side-encryption-aws-kms-key-id": "kmsKeyId",
+  "s3:x-amz-server-side-encryption-customer-algorithm": "customerAlgorithm",
   "s3:x-amz-storage-class": "storageClass",
   "s3:object-lock-mode": "lockMode",
   "s3:object-lock-legal-hold": "legalHold",

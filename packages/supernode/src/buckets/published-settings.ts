@@ -1,8 +1,8 @@
 /**
- * Versioning, Object Lock, the quota and `leadingSlash` are fields of `Bucket`, because DataNodes need them. The other
- * settings are stored apart from the bucket, as JSON in `documents`.
+ * Versioning, Object Lock, the quota, encryption and `leadingSlash` are fields of `Bucket`, because DataNodes need
+ * them. The other settings are stored apart from the bucket, as JSON in `documents`.
  */
-import { type BucketSettings, invalidArgument } from "@quorumfs/core";
+import { type BucketSettings, invalidArgument, isBucketEncryption } from "@quorumfs/core";
 import { type Bucket, Durability, RetentionMode, type StoredBucketSettings, Versioning } from "@quorumfs/proto";
 import { versioningFromWire } from "@quorumfs/rpc";
 
@@ -31,17 +31,19 @@ export function withSettings(
     quotaBytes,
     full: quotaBytes === undefined ? undefined : before.full,
     dropsLeadingSlash: documents.leadingSlash && true,
+    encryption: documents.encryption,
   };
   const stored = { bucketId: bucket.id, revision, documents: JSON.stringify(documents) };
   return { buckets: [bucket], settings: { ...stored, notificationCursors: new Map() } };
 }
 
 export function publishedSettings(bucket: Bucket): BucketSettings {
-  const { quotaBytes, dropsLeadingSlash } = bucket;
+  const { quotaBytes, dropsLeadingSlash, encryption } = bucket;
   return {
     ...versioningFromWire(bucket),
     ...(quotaBytes !== undefined && { quotaBytes }),
     ...(dropsLeadingSlash && { leadingSlash: "drop" }),
+    ...(isBucketEncryption(encryption) && { encryption }),
   };
 }
 

@@ -33,7 +33,7 @@ import {
   type StoredBucketSettings,
 } from "@quorumfs/proto";
 import { checkCallersCluster, describeCaller } from "../caller.js";
-import { minioFormat, policiesFormat } from "../cluster/identity.js";
+import { envelopesFormat, minioFormat, policiesFormat } from "../cluster/identity.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import { parseSettings, requireChangeable } from "./buckets.js";
 import type { NotificationTargets } from "./notification-targets.js";
@@ -128,8 +128,8 @@ export async function setSettings(
   for (const action of needed.length > 0 ? needed : (["quorumfs:ConfigureBucket"] as const)) {
     requireAction(principal, { action, bucket: name });
   }
-  const format = change.lifecycle?.some(removesAllVersions) ? minioFormat : undefined;
-  const requireUpgraded = await prepareUpgradeCheck(options, format && "rules cannot remove all versions", format);
+  const { format, refusal } = formatFor(change);
+  const requireUpgraded = await prepareUpgradeCheck(options, refusal, format);
   const isEnforcedByAll = change.policy ? await preparePolicy(change.policy, name, options) : undefined;
   let hadPolicy = false;
   const settings = await changes.run(async () => {
@@ -165,7 +165,7 @@ export async function setSettings(
   const touchesPolicy =
     (change.policy !== undefined || change.publicAccessBlock !== undefined) &&
     (hadPolicy || state.bucket(name)?.policy);
-  const limitsWrites = change.quotaBytes !== undefined || change.leadingSlash !== undefined;
+  const limitsWrites = [change.quotaBytes, change.leadingSlash, change.encryption].some((one) => one !== undefined);
   if (change.versioning || change.objectLock || limitsWrites || (touchesPolicy && options.hasTls)) {
     await awaitDataNodes(name, options);
   }
@@ -187,6 +187,15 @@ async function preparePolicy(policy: string, bucket: string, options: SettingsOp
       throw refusal;
     }
   };
+}
+
+/** The store format that keeps out the releases that would get this change wrong. */
+function formatFor({ encryption, lifecycle }: BucketSettingsChange): { format?: number; refusal?: string } {
+  if (encryption && encryption !== "AES256")
+    return { format: envelopesFormat, refusal: "buckets cannot have named keys" };
+  return lifecycle?.some(removesAllVersions)
+    ? { format: minioFormat, refusal: "rules cannot remove all versions" }
+    : {};
 }
 
 function hasDeny(policy: string, bucket: string): boolean {
@@ -222,6 +231,7 @@ function recordChange(
   const details: Readonly<Record<string, string | null | undefined>> = {
     policy: policy && (isPolicyPublic(policy, bucket) ? "public" : "for named keys"),
     acl,
+    encryption: change.encryption,
     versioning,
     objectLock: retention
       ? `${retention.mode}, ${retention.years ? `${retention.years}y` : `${retention.days}d`}`

@@ -105,6 +105,7 @@ function withSettingsOf(view: Cluster, bucket: Bucket): Bucket {
       full: other.full,
       policy: other.policy,
       dropsLeadingSlash: other.dropsLeadingSlash,
+      encryption: other.encryption,
     }),
     objectLock,
     versioning: objectLock ? Versioning.VERSIONING_ENABLED : (later.versioning ?? earlier.versioning),

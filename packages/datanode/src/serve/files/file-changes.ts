@@ -27,6 +27,8 @@ export type ChangeRequest = MutateRequest & {
   readonly manifest?: Manifest | undefined;
   readonly receipts?: Uint8Array | undefined;
   readonly checkBase?: TagCheck | undefined;
+  /** The put fails with this, unless an earlier attempt has taken effect. */
+  readonly refusal?: QuorumError | undefined;
 };
 
 /** The result of the mutation, and all chunks that the new version references, if known. */
@@ -68,6 +70,7 @@ export class FileChanges {
       );
     };
     if (intent.kind === "delete") return mutate(request, finish);
+    if (request.refusal) return largePuts.refuseUnlessApplied(request, request.refusal, finish);
     if (bucket.full) return largePuts.refuseUnlessApplied(request, quotaError(bucket.name), finish);
     if (bucket.dropsLeadingSlash && isSlashDropped(path)) {
       return largePuts.refuseUnlessApplied(request, leadingSlashError(bucket.name), finish);

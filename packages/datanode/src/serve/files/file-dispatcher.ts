@@ -22,6 +22,7 @@ import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkFileRules, checkOriginFits } from "../../cluster/file-rules.js";
+import { plaintextRefusal } from "../../cluster/default-encryption.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -126,6 +127,8 @@ export class FileDispatcher {
       if (origin) checkOriginFits(this.#options.store.view, bucket, { needsVersions });
       const keepsModifiedAt =
         request.keepModifiedAt && (!manifest || hasFeature(this.#options.store.view, "keptManifestTime"));
+      // An empty file hides nothing, and a change of attributes in place stores no new content.
+      const isPlaintext = intent.size > 0 && !request.keepModifiedAt && !intent.attributes.has(s3EnvelopeAttribute);
       const change = {
         bucket,
         path,
@@ -135,6 +138,7 @@ export class FileDispatcher {
         manifest,
         receipts: request.receipts,
         checkBase: call.checkTags,
+        refusal: isPlaintext ? plaintextRefusal(bucket, this.#options.store.view) : undefined,
         condition,
         requestId,
         mayHaveRun,

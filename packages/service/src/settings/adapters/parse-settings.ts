@@ -33,6 +33,8 @@ export async function parseSettings<S extends Settings>(
   // The first pass finds `--help`, `--version` and the name of the file. The second adds the file and the environment.
   const { text, values } = await parse(parserFor(options, environment), settings, args);
   if (text !== "") return { kind: "text", text };
+  const exposed = Object.keys(settings).find((flag) => settings[flag]?.secret && values[flag] !== undefined);
+  if (exposed) throw invalidArgument(`others can see a command line; set ${environmentName(exposed)} instead`);
   const fromFile = typeof values.config === "string" ? readConfigFile(values.config, settings) : {};
   // yargs uses these only for settings without a flag, so explicit flags take precedence.
   const parser = parserFor(options, environment).config({

@@ -6,7 +6,7 @@ export function describeServerFlags(installation): void {
   describeHosts("flags of the server", { installation, numbers: [11, 12] }, (host, step) => {
     const login = (dataDir) => `quorumfs login 127.0.0.1 --secret-file ${dataDir}/secret >&2`;
 
-    step("docs/ENCRYPTION.md", "openssl rand", "turn on encryption", async (block) => {
+    step("docs/ENCRYPTION.md", "openssl rand -hex", "turn on encryption", async (block) => {
       await host(11).run("mkdir /etc/quorumfs");
       const server = await host(11).serve(block);
       await host(11).run(`${login("/data")}; echo "Bring milk." | quorumfs put - files/a`);
@@ -27,6 +27,21 @@ export function describeServerFlags(installation): void {
       await server.said(/encryption\.completed/);
       expect(await host(11).run("quorumfs cat files/a")).toBe("Bring milk.\n");
       await server.stop();
+    });
+
+    let withNamedKeys;
+    step("docs/ENCRYPTION.md", "openssl rand -base64", "give the gateway a named key", async (block) => {
+      withNamedKeys = await host(11).serve(block, { env: { QUORUMFS_ENCRYPT_WITH: "new.key" } });
+    });
+
+    step("docs/ENCRYPTION.md", "--encryption aws:kms", "set a bucket's default encryption", async (block) => {
+      await host(11).run(block);
+      expect(await host(11).run("echo a | quorumfs put - files/a 2>&1 || true")).toContain("only encrypted content");
+    });
+
+    step("docs/ENCRYPTION.md", "kms rewrap", "rewrap the data keys", async (block) => {
+      expect(await host(11).run(block)).toContain("nothing in the cluster needs an old key");
+      await withNamedKeys.stop();
     });
 
     step("docs/MACHINES.md", "--processes auto", "use all cores", async ({ text }) => {

@@ -15,11 +15,21 @@ const blockFlags = [
   ["restrictPublicBuckets", "Ignore a public policy"],
 ] as const;
 
+const encryptionKinds = [
+  ["", "Not demanded"],
+  ["AES256", "SSE-S3"],
+  ["aws:kms", "SSE-KMS"],
+] as const;
+
 export const requestSettingRows = {
-  encryption: choiceRow("encryption", "Encryption", [
-    ["", "Not demanded"],
-    ["AES256", "S3 writes fail unless all DataNodes encrypt"],
-  ]),
+  encryption: {
+    title: "Encryption",
+    text: ({ settings }) => {
+      const [kind, key] = splitEncryption(settings.encryption);
+      return `${new Map<string, string>(encryptionKinds).get(kind)}${key && `, with the key ${key}`}.`;
+    },
+    change: changeEncryption,
+  },
   acl: {
     ...choiceRow("acl", "ACL", [
       ["", "None"],
@@ -54,7 +64,7 @@ export const requestSettingRows = {
 
 /** A setting that is one of a few words. The empty word stands for its absence. */
 function choiceRow(
-  kind: "acl" | "encryption" | "leadingSlash",
+  kind: "acl" | "leadingSlash",
   title: string,
   choices: readonly (readonly [value: string, text: string])[],
 ): SettingRow {
@@ -70,6 +80,34 @@ function choiceRow(
       });
     },
   };
+}
+
+function splitEncryption(encryption = ""): readonly [kind: string, key: string] {
+  return encryption.startsWith("aws:kms:") ? ["aws:kms", encryption.slice("aws:kms:".length)] : [encryption, ""];
+}
+
+function changeEncryption(bucket: EditedBucket): Promise<void> {
+  const before = splitEncryption(bucket.details().settings.encryption);
+  const [kind, key] = [signal(before[0]), signal(before[1])];
+  const withKey = () => (key().trim() === "" ? ("aws:kms" as const) : (`aws:kms:${key().trim()}` as const));
+  const warning =
+    "Only S3 gateways that have the key can then write and read new files; the console cannot. " +
+    "SSE-S3 needs no key if all DataNodes encrypt their disks.";
+  return settingsDialog(bucket, {
+    title: "Encryption",
+    build: () => [
+      selectField({ label: "Setting", value: kind, choices: encryptionKinds }),
+      keyed(
+        () => kind(),
+        (chosen) =>
+          h("div", { class: "stack" }, [
+            ...(chosen === "aws:kms" ? [textField({ label: "Key, or empty for the default key", value: key })] : []),
+            h("p", { class: "muted" }, chosen === "" ? "Encrypted files stay encrypted." : warning),
+          ]),
+      ),
+    ],
+    request: () => ({ change: { encryption: kind() === "" ? null : kind() === "AES256" ? "AES256" : withKey() } }),
+  });
 }
 
 function changeBlock(bucket: EditedBucket): Promise<void> {

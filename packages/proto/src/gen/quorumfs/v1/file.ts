@@ -404,7 +404,7 @@ export interface AmendVersion {
   legalHold?:
     | boolean
     | undefined;
-  /** Lets `attributes` replace `s3:envelope`, which is otherwise kept. Needs the `purge` right. */
+  /** Lets `attributes` replace `s3:envelope`, which is otherwise kept, and nothing else. Needs the `purge` right. */
   rewrap?: boolean | undefined;
 }
 

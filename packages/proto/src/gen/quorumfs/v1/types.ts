@@ -280,7 +280,14 @@ export interface Bucket {
     | BucketPolicyState
     | undefined;
   /** Gateways take the key `/a` for `a`, so DataNodes refuse to put a file at such a path. */
-  dropsLeadingSlash?: boolean | undefined;
+  dropsLeadingSlash?:
+    | boolean
+    | undefined;
+  /**
+   * The default encryption: `AES256`, `aws:kms` or `aws:kms:KEY`. DataNodes refuse new content that would not have it.
+   * Absent if the bucket has none, or if 0.3.0 or earlier has last saved its settings.
+   */
+  encryption?: string | undefined;
 }
 
 export interface BucketPolicyState {
@@ -1022,6 +1029,7 @@ function createBaseBucket(): Bucket {
     store: undefined,
     policy: undefined,
     dropsLeadingSlash: undefined,
+    encryption: undefined,
   };
 }
 
@@ -1080,6 +1088,9 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.dropsLeadingSlash !== undefined) {
       writer.uint32(144).bool(message.dropsLeadingSlash);
+    }
+    if (message.encryption !== undefined) {
+      writer.uint32(154).string(message.encryption);
     }
     return writer;
   },
@@ -1241,6 +1252,14 @@ export const Bucket: MessageFns<Bucket> = {
             message.dropsLeadingSlash = reader.bool();
             continue;
           }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.encryption = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1286,6 +1305,7 @@ export const Bucket: MessageFns<Bucket> = {
       ? BucketPolicyState.fromPartial(object.policy)
       : undefined;
     message.dropsLeadingSlash = object.dropsLeadingSlash ?? undefined;
+    message.encryption = object.encryption ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,205 @@
+/** Named keys from a file: a bucket's default, policies, backups and rotation, with gateways in this process. */
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { AccessKeys, attributeOfEnvelope, envelopeOf, silentLog, withAddedWrapping } from "@quorumfs/core";
+import { startCluster } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { S3 } from "@aws-sdk/client-s3";
+import { CliBench } from "../fakes/cli.js";
+
+const lineOf = (name: string) => `${name}:${randomBytes(32).toString("base64")}`;
+const [main, newMain, other] = [lineOf("main"), lineOf("main"), lineOf("other")];
+const kms = { ServerSideEncryption: "aws:kms" } as const;
+const credentials = new AccessKeys();
+const closers: (() => unknown)[] = [];
+let cluster, fs, pair;
+let bench: CliBench;
+let s3: S3;
+
+function keyFile(...lines: string[]): string {
+  const file = bench.path(randomBytes(4).toString("hex"));
+  writeFileSync(file, lines.join("\n"), { mode: 0o600 });
+  return file;
+}
+
+async function gatewayWith(lines: string[], more = {}): Promise<S3> {
+  const config = s3GatewayConfig({ kms: { kind: "local", keys: { file: keyFile(...lines) } }, ...more });
+  const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
+  const gateway = await startS3Gateway({ config, fs, credentials, ...ports });
+  const own = { credentials: { accessKeyId: pair.accessKey, secretAccessKey: pair.secretKey }, maxAttempts: 1 };
+  const client = new S3({ endpoint: `http://${gateway.address}`, region: "us-east-1", forcePathStyle: true, ...own });
+  closers.push(
+    () => client.destroy(),
+    () => gateway.close(),
+  );
+  return client;
+}
+
+const run = (line: string) => bench.run(line.split(" "), { connectTo: () => cluster.client() });
+const read = async (object, client = s3) => (await client.getObject(object)).Body.transformToString();
+const defaultOf = (SSEAlgorithm, KMSMasterKeyID?) => ({
+  ServerSideEncryptionConfiguration: {
+    Rules: [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm, KMSMasterKeyID } }],
+  },
+});
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
+  fs = await cluster.client();
+  bench = new CliBench(fs);
+  pair = await fs.keys.create("app", { allow: ["all:*"] });
+  for await (const keys of fs.keys.watch()) {
+    credentials.install(keys);
+    break;
+  }
+  s3 = await gatewayWith([main, other]);
+});
+
+afterAll(async () => {
+  for (const close of closers) await close();
+  await cluster.close();
+  bench.close();
+});
+
+test("a bucket's default encrypts writes through S3, refuses other plaintext, and survives a backup", async () => {
+  const Bucket = "secret";
+  await s3.createBucket({ Bucket });
+  await fs.put("secret/earlier", "plain");
+  await expect(s3.putBucketEncryption({ Bucket, ...defaultOf("aws:kms", "typo") })).rejects.toThrow(
+    "no key named typo",
+  );
+  await s3.putBucketEncryption({ Bucket, ...defaultOf("aws:kms", "arn:aws:kms:other") });
+  expect(await s3.putObject({ Bucket, Key: "a", Body: "hidden" })).toMatchObject({ ...kms, SSEKMSKeyId: "other" });
+  expect(await s3.putObject({ Bucket, Key: "b", Body: "b", ...kms })).toMatchObject({ SSEKMSKeyId: "other" });
+  expect(await s3.getBucketEncryption({ Bucket })).toMatchObject(defaultOf("aws:kms", "other"));
+
+  for (const content of ["small", randomBytes(200_000)])
+    await expect(fs.put("secret/native", content)).rejects.toThrow("takes only encrypted content");
+  await expect(fs.append("secret/earlier", "more")).rejects.toThrow("takes only encrypted content");
+  await s3.putObjectTagging({ Bucket, Key: "earlier", Tagging: { TagSet: [{ Key: "a", Value: "b" }] } });
+
+  await run(`backup create ${bench.path("backup")} secret`);
+  expect(await run(`backup restore ${bench.path("backup")} secret --to restored`)).toMatchObject({ code: 0 });
+  expect((await run("bucket settings restored")).out).toMatch(/encryption +aws:kms:other/);
+  expect(await read({ Bucket: "restored", Key: "a" })).toBe("hidden");
+  expect(await read({ Bucket: "restored", Key: "earlier" })).toBe("plain");
+
+  await s3.copyObject({ Bucket, Key: "earlier", CopySource: "secret/earlier", MetadataDirective: "REPLACE" });
+  expect(envelopeOf((await fs.stat("secret/earlier")).file)).toMatchObject({ key: "other" });
+  await s3.deleteBucketEncryption({ Bucket });
+  await fs.put("secret/native", "plain");
+});
+
+test("bucket set and apply set the default, and SSE-S3 refuses plaintext too unless the disks are encrypted", async () => {
+  await fs.buckets.create("declared");
+  expect(await run("bucket set declared --encryption aws:kms:a/b")).toMatchObject({ code: 2 });
+  expect((await run("bucket set declared --encryption AES256")).err).toContain("only through S3 gateways");
+  await expect(fs.put("declared/a", "plain")).rejects.toThrow("takes only encrypted content");
+  await bench.write({ "state.json": JSON.stringify({ buckets: [{ name: "declared", encryption: "aws:kms:other" }] }) });
+  expect(await run(`apply ${bench.path("state.json")}`)).toMatchObject({ code: 0 });
+  expect(await fs.buckets.info("declared")).toMatchObject({ encryption: "aws:kms:other" });
+});
+
+test("auto-encryption uses the default key, and a gateway with a different key of that name says so", async () => {
+  const object = { Bucket: "files", Key: "auto" };
+  const stranger = await gatewayWith([lineOf("main")], { encryptsByDefault: true });
+  expect(await stranger.putObject({ ...object, Body: "a" })).toMatchObject({ ...kms, SSEKMSKeyId: "main" });
+  await expect(read(object)).rejects.toThrow(/key main .* a different key has that name here/);
+  const { code, out, err } = await run(`kms rewrap files --kms-key-file ${keyFile(main)}`);
+  expect([code > 0, out, err]).toEqual([
+    true,
+    expect.stringContaining("1 left"),
+    expect.stringContaining("files/auto"),
+  ]);
+  expect(await read(object, stranger)).toBe("a");
+  await s3.deleteObject(object);
+});
+
+test("a policy tells keys apart, however the request or the policy spells them", async () => {
+  const Bucket = "guarded";
+  await s3.createBucket({ Bucket });
+  const deny = (Condition) => {
+    const Statement = [
+      { Effect: "Deny", Principal: "*", Action: "s3:PutObject", Resource: "arn:aws:s3:::guarded/*", Condition },
+    ];
+    return s3.putBucketPolicy({ Bucket, Policy: JSON.stringify({ Version: "2012-10-17", Statement }) });
+  };
+  const put = (SSEKMSKeyId) => s3.putObject({ Bucket, Key: "a", Body: "a", ...kms, SSEKMSKeyId });
+  const spellings = ["other", "arn:aws:kms:other"];
+  for (const written of spellings) {
+    await deny({ StringEquals: { "s3:x-amz-server-side-encryption-aws-kms-key-id": written } });
+    for (const sent of spellings) await expect(put(sent)).rejects.toMatchObject({ name: "AccessDenied" });
+    await put("main");
+  }
+  await deny({ Null: { "s3:x-amz-server-side-encryption-customer-algorithm": "true" } });
+  await expect(put("main")).rejects.toMatchObject({ name: "AccessDenied" });
+});
+
+test("after a rewrap, objects, older and locked versions and open uploads need only the new key", async () => {
+  await fs.buckets.create("locked", { objectLock: {} });
+  const large = { Bucket: "files", Key: "large" };
+  const [versioned, Body] = [{ Bucket: "locked", Key: "a" }, "x".repeat(300_000)];
+  await s3.putObject({ ...large, Body, ...kms, SSEKMSEncryptionContext: btoa('{"a":"b"}'), Metadata: { a: "b" } });
+  const lock = { ObjectLockMode: "COMPLIANCE", ObjectLockRetainUntilDate: new Date(Date.now() + 3_600_000) } as const;
+  const versions = [];
+  for (const more of [{ ...kms, ...lock }, { ServerSideEncryption: "AES256" } as const, kms])
+    versions.push((await s3.putObject({ ...versioned, Body: "version", ...more })).VersionId);
+  const open = { Bucket: "files", Key: "open" };
+  const { UploadId } = await s3.createMultipartUpload({ ...open, ...kms });
+  const { ETag } = await s3.uploadPart({ ...open, UploadId, PartNumber: 1, Body: "part" });
+  const { etag, modifiedAt } = (await fs.stat("files/large")).file;
+  const listed = (await s3.listObjectVersions({ Bucket: "locked" })).Versions;
+
+  const command = `kms rewrap --kms-key-file ${keyFile(newMain, main, other)}`;
+  const result = async (flags: string) => JSON.parse((await run(`${command} ${flags} -o json`)).out);
+  expect(await result("files locked --dry-run")).toMatchObject({ rewrapped: 0, left: 5 });
+  expect(await result("files locked")).toMatchObject({
+    ...{ rewrapped: 5, failed: 0, left: 0 },
+    keys: [
+      { isCurrent: true, neededBy: 5 },
+      { isCurrent: false, neededBy: 0, alsoOpens: 1 },
+    ],
+  });
+  expect(await result("files locked")).toMatchObject({ rewrapped: 0, left: 0 });
+  expect(await run(command)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining("nothing in the cluster needs an old key"),
+  });
+
+  const rotated = await gatewayWith([newMain]);
+  await rotated.completeMultipartUpload({ ...open, UploadId, MultipartUpload: { Parts: [{ PartNumber: 1, ETag }] } });
+  expect([await read(large, rotated), await read(open, rotated)]).toEqual([Body, "part"]);
+  for (const VersionId of versions) expect(await read({ ...versioned, VersionId }, rotated)).toBe("version");
+  expect((await fs.stat("files/large")).file).toMatchObject({ etag, modifiedAt, attributes: { a: "b" } });
+  expect((await s3.listObjectVersions({ Bucket: "locked" })).Versions).toEqual(listed);
+  await expect(read(large)).rejects.toThrow("different key");
+});
+
+test("a wrong rewrap cannot make a locked version unreadable", async () => {
+  await fs.buckets.create("held", { objectLock: {} });
+  for (const Key of ["a", "b"])
+    await s3.putObject({ Bucket: "held", Key, Body: Key, ...kms, ObjectLockLegalHoldStatus: "ON" });
+  const envelope = async () => envelopeOf((await fs.stat("held/a")).file);
+  const { attributes } = (await fs.stat("held/a")).file;
+  const store = (next) =>
+    fs.setAttributes(
+      "held/a",
+      { ...attributes, ...attributeOfEnvelope(next), added: "x" },
+      { rewrap: true, inPlace: true },
+    );
+  for (const wrapped of ["nonsense", envelopeOf((await fs.stat("held/b")).file).wrapped]) {
+    const added = withAddedWrapping(await envelope(), wrapped);
+    for (const harm of [{ former: undefined }, { former: added.former.slice(0, -1) }, { key: "other" }])
+      await expect(store({ ...added, ...harm })).rejects.toMatchObject({ code: "permission_denied" });
+    await store(added);
+    expect(await read({ Bucket: "held", Key: "a" })).toBe("a");
+  }
+  expect((await fs.stat("held/a")).file.attributes).not.toHaveProperty("added");
+
+  await fs.lock("held/a", { legalHold: false });
+  await run(`kms rewrap held --kms-key-file ${keyFile(main)}`);
+  expect(await envelope()).not.toHaveProperty("former");
+  expect(await read({ Bucket: "held", Key: "a" })).toBe("a");
+});

@@ -1,0 +1,146 @@
+/**
+ * Wraps every object's data key with the current version of its named key. It keeps no state: the envelopes in the
+ * listings tell what is left, so a run can be stopped and repeated.
+ */
+import type { QuorumFs, VersionInfo } from "@quorumfs/client";
+import {
+  attributeOfEnvelope,
+  type Envelope,
+  envelopeOf,
+  type KeyService,
+  keyVersionOf,
+  QuorumError,
+  s3UploadRecords,
+  withAddedWrapping,
+} from "@quorumfs/core";
+import { unwrapWithNamedKey } from "@quorumfs/platform";
+import { inParallel } from "./backup/run.js";
+
+export interface RewrapOptions {
+  readonly cluster: QuorumFs;
+  readonly kms: KeyService;
+  /** Empty for all. */
+  readonly buckets: readonly string[];
+  readonly dryRun: boolean;
+  readonly parallel: number;
+  readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
+  readonly onFailure: (error: QuorumError) => void;
+  /** Updated as the work goes on. */
+  readonly progress: { listed: number; rewrapped: number; failed: number };
+}
+
+export interface KeyVersionUse {
+  readonly key: string;
+  readonly version: string;
+  readonly isCurrent: boolean;
+  /** The versions of objects and the open uploads that cannot be read without it. */
+  neededBy: number;
+  /** Those that were rewrapped under a lock, and that it can still open. */
+  alsoOpens: number;
+}
+
+interface Wrapped {
+  readonly file: VersionInfo;
+  readonly isVersioned: boolean;
+  readonly envelope: Envelope;
+  readonly keyName: string;
+}
+
+const batchSize = 1000;
+
+/** @returns the versions of named keys that a listing after the work has found in use */
+export async function rewrapObjects(options: RewrapOptions): Promise<readonly KeyVersionUse[]> {
+  const currentVersions = new Map<string, string | undefined>();
+  const currentOf = async (keyName: string): Promise<string | undefined> => {
+    if (!currentVersions.has(keyName)) {
+      const version = await options.kms.currentVersion(keyName).catch((thrown: unknown) => fail(options, "", thrown));
+      currentVersions.set(keyName, version);
+    }
+    return currentVersions.get(keyName);
+  };
+  if (!options.dryRun) {
+    const batch: Wrapped[] = [];
+    const flush = () => inParallel(batch.splice(0), options, (object) => rewrap(object, options));
+    for await (const object of wrappedObjects(options)) {
+      const current = await currentOf(object.keyName);
+      const { wrapped, former } = object.envelope;
+      if (current !== undefined && (former || keyVersionOf(wrapped) !== current)) batch.push(object);
+      if (batch.length === batchSize) await flush();
+    }
+    await flush();
+  }
+  // Counting apart from the work also finds what was copied or completed with an old envelope meanwhile.
+  const uses = new Map<string, KeyVersionUse>();
+  for await (const { envelope, keyName: key } of wrappedObjects(options)) {
+    const current = await currentOf(key);
+    for (const [index, version] of [envelope.wrapped, ...(envelope.former ?? [])].map(keyVersionOf).entries()) {
+      const id = `${key} ${version}`;
+      const use = uses.get(id) ?? { key, version, isCurrent: version === current, neededBy: 0, alsoOpens: 0 };
+      use[index === 0 ? "neededBy" : "alsoOpens"] += 1;
+      uses.set(id, use);
+    }
+  }
+  return [...uses.values()].sort((a, b) => a.key.localeCompare(b.key) || Number(b.isCurrent) - Number(a.isCurrent));
+}
+
+async function* wrappedObjects({ cluster, buckets, call, progress }: RewrapOptions): AsyncGenerator<Wrapped> {
+  const all = await cluster.buckets.list({ ...call, internal: true });
+  const isUploads = ({ name }: { readonly name: string }) => name === s3UploadRecords.bucket;
+  const named = await Promise.all([...new Set(buckets)].map((name) => cluster.buckets.info(name, call)));
+  const chosen = (named.length > 0 ? named : all).filter((bucket) => !isUploads(bucket));
+  // Uploads come first: one that is completed meanwhile then shows up as an object.
+  for (const bucket of [...all.filter(isUploads), ...chosen]) {
+    const prefix = isUploads(bucket) ? s3UploadRecords.uploadsFolder : "";
+    for await (const file of cluster.versions(bucket.name, { ...call, prefix })) {
+      progress.listed += 1;
+      if (file.kind !== "version") continue;
+      const envelope = envelopeOf(file);
+      if (envelope?.key === undefined) continue;
+      const bucketId = isUploads(bucket) && s3UploadRecords.parse(file).bucketId;
+      if (bucketId !== false && !chosen.some(({ id }) => id === bucketId)) continue;
+      yield { file, envelope, keyName: envelope.key, isVersioned: bucket.versioning !== undefined };
+    }
+  }
+}
+
+async function rewrap(object: Wrapped, options: RewrapOptions): Promise<void> {
+  const { file, isVersioned, envelope, keyName } = object;
+  const { kms } = options;
+  try {
+    const wrapped = await kms.wrap(await unwrapWithNamedKey(file, kms), { keyName, context: envelope.context ?? "" });
+    // Only the cluster can tell whether a lock still holds.
+    await store(object, { ...envelope, wrapped, former: undefined }, options).catch(async (thrown: unknown) => {
+      if (!QuorumError.from(thrown).details.locked) throw thrown;
+      if (keyVersionOf(wrapped) === keyVersionOf(envelope.wrapped)) return;
+      await store(object, withAddedWrapping(envelope, wrapped), options);
+    });
+  } catch (thrown) {
+    fail(options, isVersioned ? `${file.name}, version ${file.versionId}: ` : `${file.name}: `, thrown);
+  }
+}
+
+async function store({ file, isVersioned }: Wrapped, envelope: Envelope, options: RewrapOptions): Promise<void> {
+  const attributes = { ...file.attributes, ...attributeOfEnvelope(envelope) };
+  const only = isVersioned ? { versionId: file.versionId } : { ifVersion: file.version };
+  try {
+    await options.cluster.setAttributes(file.name, attributes, {
+      ...options.call,
+      ...only,
+      rewrap: true,
+      inPlace: true,
+    });
+    options.progress.rewrapped += 1;
+  } catch (thrown) {
+    // It was deleted or changed since the listing. The count shows whether anything is left of it.
+    if (!["not_found", "precondition_failed"].includes(QuorumError.from(thrown).code)) throw thrown;
+  }
+}
+
+/** An outage ends the run, since it would fail every other object too. */
+function fail({ progress, onFailure }: RewrapOptions, subject: string, cause: unknown): undefined {
+  const { code, message } = QuorumError.from(cause);
+  const error = new QuorumError({ code, message: subject + message, cause });
+  if (code === "unavailable" || code === "cancelled") throw error;
+  progress.failed += 1;
+  onFailure(error);
+}

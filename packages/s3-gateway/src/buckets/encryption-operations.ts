@@ -1,0 +1,47 @@
+/** A bucket's default encryption. */
+import { type BucketEncryption, keyNameOfDefault, parseKeyName } from "@quorumfs/core";
+import { requireEncryption } from "../encryption/requested.js";
+import { element, text } from "../http/xml.js";
+import { malformed, parseXml } from "../http/xml-request.js";
+import { requireKeyService } from "../named-keys.js";
+import type { Call } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
+import { operationsFor, requireOnlyChildren, xmlAnswer } from "./settings-operations.js";
+
+export const bucketEncryption = operationsFor("encryption", {
+  parse: async (body, call) => {
+    const encryption = encryptionOfXml(body);
+    await requireUsable(encryption, call);
+    return encryption;
+  },
+  answer: (encryption) => {
+    const algorithm = text("SSEAlgorithm", encryption === "AES256" ? encryption : "aws:kms");
+    const key = text("KMSMasterKeyID", keyNameOfDefault(encryption));
+    const rule = element("Rule", element("ApplyServerSideEncryptionByDefault", algorithm, key));
+    return xmlAnswer("ServerSideEncryptionConfiguration", [rule]);
+  },
+  invalid: "MalformedXML",
+  missing: ["ServerSideEncryptionConfigurationNotFoundError", "The server side encryption configuration was not found"],
+  putStatus: 200,
+});
+
+function encryptionOfXml(body: Uint8Array): BucketEncryption {
+  const [rule, second] = requireOnlyChildren(parseXml(body, "ServerSideEncryptionConfiguration"), ["Rule"]).all("Rule");
+  const byDefault = rule?.first("ApplyServerSideEncryptionByDefault");
+  if (!rule || !byDefault || second) throw malformed();
+  // `BucketKeyEnabled` only lowers the bill at AWS, so it is accepted and ignored.
+  requireOnlyChildren(rule, ["ApplyServerSideEncryptionByDefault", "BucketKeyEnabled"]);
+  requireOnlyChildren(byDefault, ["SSEAlgorithm", "KMSMasterKeyID"]);
+  const [algorithm, keyId] = [byDefault.text("SSEAlgorithm")?.trim(), byDefault.text("KMSMasterKeyID")?.trim()];
+  if (algorithm === "aws:kms") return keyId ? `aws:kms:${parseKeyName(keyId)}` : algorithm;
+  if (algorithm !== "AES256") throw new S3Error("NotImplemented", "SSEAlgorithm must be AES256 or aws:kms.");
+  if (keyId) throw new S3Error("InvalidArgument", "KMSMasterKeyID needs the SSEAlgorithm aws:kms.");
+  return algorithm;
+}
+
+/** Refuses a default with which every write would fail. */
+async function requireUsable(encryption: BucketEncryption, call: Call): Promise<void> {
+  if (encryption === "AES256" && requireEncryption(call) === "stores") return;
+  const kms = requireKeyService(call.context);
+  await kms.currentVersion(keyNameOfDefault(encryption) ?? kms.defaultKeyName);
+}

@@ -1,0 +1,241 @@
+/** Server-side encryption with other people's programs: S3 clients, Vault, and MinIO as the source of an import. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Agent, request } from "node:https";
+import { text } from "node:stream/consumers";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { envelopeOf } from "@quorumfs/core";
+import { systemRandom } from "@quorumfs/platform";
+import { startOtherStore } from "../../../connectors/test/support/other-stores.js";
+import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
+import { binary, clone } from "../../../local-cluster/test/support/built.js";
+import { Program } from "../../../local-cluster/test/support/program.js";
+import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { describeProgram, S3Program } from "../support/s3-program.js";
+import { send } from "../support/sdk-model.js";
+
+jest.setTimeout(120_000);
+
+const keyLine = `main:${randomBytes(32).toString("base64")}`;
+const customerKey = randomBytes(32);
+/** Two parts, for the clients that are told to use the smallest. */
+const content = randomBytes(6 * 2 ** 20);
+const kms = { ServerSideEncryption: "aws:kms" };
+let cluster: S3Cluster;
+let url: string;
+const at = (name: string) => join(cluster.directory, name);
+const secureUrl = () => url.replace("http:", "https:");
+
+beforeAll(async () => {
+  cluster = await S3Cluster.start({ nodes: 1 });
+  writeFileSync(at("keys"), keyLine, { mode: 0o600 });
+  writeFileSync(at("content"), content);
+  await new S3Program(cluster, "openssl").run(
+    ..."req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=s3".split(" "),
+    ...["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", at("key.pem"), "-out", at("cert.pem")],
+  );
+  const tls = ["--tls-cert", at("cert.pem"), "--tls-key", at("key.pem")];
+  ({ url } = await cluster.startGateway("with-file", "--kms-key-file", at("keys"), ...tls));
+}, startTimeoutMs);
+
+afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+async function quorumfs(args: readonly string[], environment = {}): Promise<string> {
+  const program = new Program(binary("client"), [...args, "-e", cluster.processes.endpoints.join()], environment);
+  if ((await program.ended).code !== 0) throw new Error(program.stdout + program.stderr);
+  return program.stdout;
+}
+
+/** @param roundTrip uploads the file `content` as `files/NAME`, and downloads it as the file `NAME` */
+function testClient(client: string, roundTrip: (kind: "kms" | "customer", name: string) => Promise<unknown>): void {
+  describeProgram(client)(client, () => {
+    test.each(["kms", "customer"] as const)("uploads and downloads with a %s key", async (kind) => {
+      const name = `${client}-${kind}`;
+      await roundTrip(kind, name);
+      expect(readFileSync(at(name)).equals(content)).toBe(true);
+      expect(envelopeOf((await cluster.fs.stat(`files/${name}`)).file)).toMatchObject({ kind });
+    });
+  });
+}
+
+testClient("rclone", async (kind, name) => {
+  const encryption = {
+    kms: ["--s3-server-side-encryption=aws:kms", "--s3-sse-kms-key-id=main"],
+    customer: ["--s3-sse-customer-algorithm=AES256", `--s3-sse-customer-key-base64=${customerKey.toString("base64")}`],
+  }[kind];
+  const key = [`--s3-access-key-id=${cluster.key.accessKey}`, `--s3-secret-access-key=${cluster.key.secretKey}`];
+  const args = [
+    "--s3-provider=Minio",
+    `--s3-endpoint=${secureUrl()}`,
+    `--ca-cert=${at("cert.pem")}`,
+    ...key,
+    ...encryption,
+  ];
+  const rclone = new S3Program(cluster, "rclone", { args });
+  await rclone.run("copyto", "--s3-upload-cutoff=5M", at("content"), `:s3:files/${name}`);
+  await rclone.run("copyto", `:s3:files/${name}`, at(name));
+});
+
+testClient("mc", async (kind, name) => {
+  const host = secureUrl().replace("//", `//${cluster.key.accessKey}:${cluster.key.secretKey}@`);
+  const mc = new S3Program(cluster, "mc", { environment: { MC_HOST_q: host, SSL_CERT_FILE: at("cert.pem") } });
+  const flags = kind === "kms" ? ["--enc-kms", "q/files=main"] : ["--enc-c", `q/files=${customerKey.toString("hex")}`];
+  await mc.run("cp", ...flags, at("content"), `q/files/${name}`);
+  await mc.run("cp", ...flags, `q/files/${name}`, at(name));
+  if (kind === "customer") return;
+  await cluster.fs.buckets.create("by-mc");
+  await mc.run("encrypt", "set", "sse-kms", "main", "q/by-mc");
+  expect(await mc.run("encrypt", "info", "q/by-mc")).toContain("main");
+});
+
+testClient("python@boto3", (kind, name) => {
+  const script = `import boto3, boto3.s3.transfer, os
+s3 = boto3.client("s3", endpoint_url="${secureUrl()}", verify="${at("cert.pem")}")
+parts = boto3.s3.transfer.TransferConfig(multipart_threshold=5 << 20, multipart_chunksize=5 << 20)
+key = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": os.urandom(32)} if "${kind}" == "customer" else {}
+s3.upload_file("${at("content")}", "files", "${name}", dict(key) or {"ServerSideEncryption": "aws:kms"}, Config=parts)
+s3.download_file("files", "${name}", "${at(name)}", key, Config=parts)`;
+  return new S3Program(cluster, "python@boto3").run("-c", script);
+});
+
+describeProgram("minio")("an import from MinIO", () => {
+  test("encrypts again what was encrypted, keeps the bucket's default, and verifies", async () => {
+    await using minio = await startOtherStore("minio", { MINIO_KMS_SECRET_KEY: keyLine });
+    const Bucket = minio.bucket;
+    const objects = [
+      { Key: "kms", Body: content, ...kms, SSEKMSKeyId: "main", ChecksumAlgorithm: "CRC32" },
+      { Key: "s3", Body: Buffer.from("small"), ServerSideEncryption: "AES256" },
+      { Key: "earlier", Body: Buffer.from("plain") },
+    ];
+    for (const object of objects) await send(minio.s3, "PutObject", { Bucket, ...object });
+    const inParts = { Bucket, Key: "parts" };
+    const { UploadId } = await send(minio.s3, "CreateMultipartUpload", { ...inParts, ...kms });
+    const Parts = [];
+    for (const [index, Body] of [content, "last"].entries()) {
+      const { ETag } = await send(minio.s3, "UploadPart", { ...inParts, UploadId, PartNumber: index + 1, Body });
+      Parts.push({ PartNumber: index + 1, ETag });
+    }
+    await send(minio.s3, "CompleteMultipartUpload", { ...inParts, UploadId, MultipartUpload: { Parts } });
+    const Rules = [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "aws:kms", KMSMasterKeyID: "main" } }];
+    await send(minio.s3, "PutBucketEncryption", { Bucket, ServerSideEncryptionConfiguration: { Rules } });
+
+    const run = (...flags: string[]) => quorumfs(["import", minio.url, Bucket, ...flags], minio.environment);
+    expect(await run("--dry-run")).toContain("import with --kms-key-file");
+    await run("--kms-key-file", at("keys"));
+    await run("--kms-key-file", at("keys"), "--verify");
+    expect(await cluster.fs.buckets.info(Bucket)).toMatchObject({ encryption: "aws:kms:main" });
+    const s3 = cluster.client({ endpoint: url });
+    for (const { Key, Body, ServerSideEncryption = "aws:kms" } of objects) {
+      const copy = await send(s3, "GetObject", { Bucket, Key });
+      expect(Body.equals(await copy.Body.transformToByteArray())).toBe(true);
+      expect(copy.ServerSideEncryption).toBe(ServerSideEncryption);
+    }
+    expect(await (await send(s3, "GetObject", { ...inParts, PartNumber: 2 })).Body.transformToString()).toBe("last");
+  });
+});
+
+describeProgram("vault")("Vault", () => {
+  const rootToken = randomBytes(16).toString("hex");
+  const object = { Bucket: "in-vault", Key: "a" };
+  let vault: ChildProcess, gateway: Program, address: string, flags: string[], s3, token: string;
+  let output = "";
+
+  async function post(path: string, body = {}) {
+    const agent = new Agent({ ca: readFileSync(at("vault-ca.pem")) });
+    const sent = request(`https://${address}/v1/${path}`, {
+      method: "POST",
+      headers: { "X-Vault-Token": rootToken },
+      agent,
+    });
+    const [response] = await once(sent.end(JSON.stringify(body)), "response");
+    const answer = await text(response);
+    if (response.statusCode >= 300) throw new Error(answer);
+    return JSON.parse(answer || "{}");
+  }
+
+  async function renewToken(): Promise<void> {
+    token = (await post("auth/token/create", { policies: ["gateway"] })).auth.client_token;
+    writeFileSync(at("token"), `${token}\n`);
+  }
+
+  const read = async () => (await send(s3, "GetObject", object)).Body.transformToString();
+  const untilReadable = () =>
+    cluster.until("the object is readable", async () => (await read().catch(String)) === "hidden");
+
+  beforeAll(async () => {
+    address = `127.0.0.1:${await freePorts({ host: "127.0.0.1", count: 2, random: systemRandom() })}`;
+    const args = ["server", "-dev-tls", `-dev-tls-cert-dir=${cluster.directory}`, `-dev-listen-address=${address}`];
+    const env = { PATH: process.env["PATH"], HOME: cluster.directory, VAULT_DEV_ROOT_TOKEN_ID: rootToken };
+    vault = spawn("vault", args, { env, stdio: ["ignore", "pipe", "ignore"] });
+    vault.stdout.on("data", (piece) => (output += piece));
+    await cluster.until("Vault has started", () => output.includes("Root Token"), 60_000);
+    await post("sys/mounts/transit", { type: "transit" });
+    await post("transit/keys/main");
+    const manual = readFileSync(`${clone}docs/ENCRYPTION.md`, "utf8");
+    await post("sys/policies/acl/gateway", { policy: /```hcl\n([^`]*)/.exec(manual)[1] });
+    await renewToken();
+    flags = [`--kms-vault=https://${address}`, `--kms-vault-ca=${at("vault-ca.pem")}`, "--kms-default-key=main"];
+    const started = await cluster.startGateway(
+      "with-vault",
+      ...flags,
+      `--kms-vault-token-file=${at("token")}`,
+      "--kms-vault-timeout=3s",
+    );
+    gateway = started.program;
+    s3 = cluster.client({ endpoint: started.url, maxAttempts: 1 });
+    await send(s3, "CreateBucket", object);
+    await send(s3, "PutObject", { ...object, Body: "hidden", ...kms, SSEKMSEncryptionContext: btoa('{"a":"b"}') });
+  });
+
+  afterAll(async () => {
+    if (vault?.kill("SIGKILL")) await once(vault, "exit");
+  });
+
+  test("a key that is missing, unfit or from elsewhere is refused with the reason", async () => {
+    await post("transit/keys/signing", { type: "ed25519" });
+    const put = (SSEKMSKeyId: string) => send(s3, "PutObject", { ...object, Body: "x", ...kms, SSEKMSKeyId });
+    await expect(put("typo")).rejects.toMatchObject({ name: "KMS.NotFoundException" });
+    await expect(put("signing")).rejects.toThrow("aes256-gcm96");
+    await expect(send(cluster.client({ endpoint: url }), "GetObject", object)).rejects.toThrow(
+      "from Vault, but a different key",
+    );
+  });
+
+  test("while it hangs or is sealed, requests for a key get 503, others work, and nothing is lost", async () => {
+    const expectOutage = (reason: string) => {
+      const error = { name: "ServiceUnavailable", message: expect.stringContaining(reason) };
+      const requests = [read(), send(s3, "PutObject", { ...object, Body: "lost", ...kms })];
+      return Promise.all(requests.map((one) => expect(one).rejects.toMatchObject(error)));
+    };
+    vault.kill("SIGSTOP");
+    await expectOutage("key service is unavailable (no answer in 3000 ms)").finally(() => vault.kill("SIGCONT"));
+    await post("sys/seal");
+    await expectOutage("sealed");
+    await send(s3, "PutObject", { ...object, Key: "plain", Body: "x" });
+    await post("sys/unseal", { key: /Unseal Key: (\S+)/.exec(output)[1] });
+    await untilReadable();
+  });
+
+  test("a revoked token is named as the reason, and a new one in the file takes effect", async () => {
+    await post("auth/token/revoke", { token });
+    await expect(read()).rejects.toThrow("its token has expired");
+    expect(gateway.stdout + gateway.stderr).not.toContain(token);
+    await renewToken();
+    await untilReadable();
+  });
+
+  test("an old version of a key is needed until the rewrap, and not after it", async () => {
+    const retireBelow = (version: number) => post("transit/keys/main/config", { min_decryption_version: version });
+    await post("transit/keys/main/rotate");
+    await retireBelow(2);
+    await expect(read()).rejects.toThrow("version v1 of the key main");
+    await retireBelow(1);
+    const said = await quorumfs(["kms", "rewrap", object.Bucket, ...flags], { QUORUMFS_KMS_VAULT_TOKEN: token });
+    expect(said).toContain("1 rewrapped; nothing in in-vault needs an old key");
+    await retireBelow(2);
+    expect(await read()).toBe("hidden");
+  });
+});

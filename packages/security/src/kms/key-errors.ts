@@ -1,0 +1,15 @@
+import { keyVersionOf, QuorumError } from "@quorumfs/core";
+
+export function noSuchKey(keyName: string): QuorumError {
+  return new QuorumError({ code: "not_found", message: `the key service has no key named ${keyName}` });
+}
+
+export function differentKey(keyName: string, wrapped: string): QuorumError {
+  const source = wrapped.startsWith("vault:") ? "Vault" : "a key file";
+  return new QuorumError({
+    code: "precondition_failed",
+    message:
+      `the object needs version ${keyVersionOf(wrapped)} of the key ${keyName} from ${source}, but a different key ` +
+      "has that name here; give all gateways the same keys, including the old versions",
+  });
+}
