@@ -13,6 +13,7 @@ import { openLocalState } from "./cluster/local-state.js";
 import { clockPrecisionMs } from "./cluster/time/clock-round.js";
 import { Timekeeper } from "./cluster/time/timekeeper.js";
 import { createContent } from "./content/content.js";
+import { holdsShard } from "./content/pieces/chunk-targets.js";
 import type { DataNodeOptions } from "./datanode-options.js";
 import { jobsRoute } from "./jobs/jobs-route.js";
 import { Jobs } from "./jobs/jobs.js";
@@ -171,6 +172,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     belongsHere: (upload, index) => holdsChunk(context, upload, index),
     partitionOf: (upload, index) => chunkPartition(local.store.view.layout, upload, index),
     hasStore: (bucket) => local.store.view.buckets.get(bucket)?.store !== undefined,
+    holdsShard: (key, bytes) => holdsShard(local.store.view, local.self.id, key, bytes),
     isPinned: (ownerKey) => conflicts.needsChunksOf(ownerKey),
     jobs,
     leaseMs: config.uploadLeaseMs,

@@ -163,6 +163,20 @@ export const scenarios = {
       return questions;
     }),
 
+  /** Counts the chunks that holders ask each other about after a put with receipts. */
+  reviews: () =>
+    onCluster({}, async ({ world, cluster, client }) => {
+      for (let put = 0; put < 3; put += 1) await client.put("box/a", content);
+      await world.sleep(1_000);
+      let questions = 0;
+      cluster.network.observe = (_route, { chunks, withBlocks }) => {
+        if (withBlocks !== undefined) questions += chunks.length;
+      };
+      await client.put("box/a", content);
+      await world.sleep(5_000);
+      return questions;
+    }),
+
   plainPut: () =>
     onCluster({ nodes: 5 }, async ({ world, client, stored, written, readsBack }) => {
       await client.put("box/a", content);

@@ -43,6 +43,7 @@ const expectations = {
   ],
   receipts: ["receipts count only if there is one for every shard", [true, false]],
   busyPuts: ["receipts for shards save the coordinator its questions", 0],
+  reviews: ["shards that have all arrived are not reviewed", 0],
   whenAtOnce: ["shards replace copies only if all understand them and they survive as much", ["spread"]],
 };
 
@@ -72,6 +73,13 @@ const mutants = [
     routes,
     "isGatewayCall(call) ? undefined",
     "false ? undefined",
+  ],
+  [
+    "a new shard in its place owes no review",
+    "reviews",
+    "datanode/src/store/chunks/retention/chunk-keeper.ts",
+    "isFresh &&",
+    "false &&",
   ],
   ["a key puts no copy beside open shards", "copyBesideShards", routes, ": shards[0]", ": undefined"],
   ["a version's chunk takes no new shards", "forgedShards", routes, "kept || !sameScheme(shard, key.shard)", "false"],

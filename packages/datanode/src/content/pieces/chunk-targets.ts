@@ -1,6 +1,7 @@
 /** Where the copies and shards of a chunk should be, under one view of the cluster. */
 import {
   chunkAssignmentOf,
+  includesPiece,
   membersOf,
   type NodeId,
   type PiecePlace,
@@ -39,6 +40,10 @@ export function targetsOf(view: ClusterView, chunk: ChunkKey, bytes: number): Ch
   const table = scheme && tableOf(view.shardTables, scheme);
   const shards = scheme && table && placesIn(table, scheme, chunk);
   return { copies, replicas: assignment?.nodes.length ?? 0, shards, isCrowded: table?.crowded ?? false };
+}
+
+export function holdsShard(view: ClusterView, node: NodeId, key: ChunkKey, chunkBytes: number): boolean {
+  return includesPiece(targetsOf(view, key, chunkBytes).shards ?? [], { node, shard: key.shard });
 }
 
 /** The chunk's shard placements under all schemes, since it may still be stored under its bucket's previous one. */

@@ -35,7 +35,7 @@ import type {
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
 import type { SummaryRuns } from "./chunk-summary.js";
-import { OwedChunks } from "./debts/owed-chunks.js";
+import { OwedChunks, type OwedChunksOptions } from "./debts/owed-chunks.js";
 import type { KeptDigests } from "./kept-digests.js";
 import { LocalPieces } from "./local-pieces.js";
 import { ChunkWriter } from "./chunk-writer.js";
@@ -92,6 +92,7 @@ export interface ChunkStoreOptions {
   readonly partitionOf?: (upload: Uint8Array, index: number) => number;
   /** Whether the bucket may have shards. By default, no bucket does. */
   readonly hasStore?: (bucket: BucketId) => boolean;
+  readonly holdsShard?: OwedChunksOptions["holdsShard"];
   readonly isPinned?: ReaperOptions["isPinned"];
   /** Undefined for a store without a node. */
   readonly jobs?: Jobs;
@@ -131,7 +132,7 @@ export class ChunkStore {
 
   private constructor(options: ChunkStoreOptions) {
     const { disk, files, clock, random, log, fullBelow, leaseMs, retireAfterMs, belongsHere } = options;
-    const { opened, self = () => 0, hasStore = () => false } = options;
+    const { opened, holdsShard, self = () => 0, hasStore = () => false } = options;
     const partitionOf = options.partitionOf ?? partitionOfChunk;
     const index: ChunkIndex = new ChunkIndex({
       disk,
@@ -145,7 +146,7 @@ export class ChunkStore {
       onLateChunk: (ownerKey) => this.#keeper.onLateChunk(ownerKey),
       onFailure: (error) => this.#fail(error),
     });
-    const owed = (this.owed = new OwedChunks({ index, clock, partitionOf, belongsHere, hasStore }));
+    const owed = (this.owed = new OwedChunks({ index, clock, partitionOf, belongsHere, hasStore, holdsShard }));
     const damage = new ChunkDamage(index, log);
     const onUse = (uploadKey: Buffer): void => reaper.recordUse(uploadKey);
     const reader: ChunkReader = new ChunkReader({ index, files, damage, onUse, adopt: (chunk) => writer.adopt(chunk) });

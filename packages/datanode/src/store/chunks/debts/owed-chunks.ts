@@ -11,6 +11,7 @@ import { Buffer } from "node:buffer";
 import { type BucketId, type Clock, comparePaths, noop } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf, indexedPartOf, ownerKeyBytes, uploadPartOf } from "../chunk-key.js";
+import type { ChunkContent } from "../chunk.js";
 import type { IndexChange } from "../index-change.js";
 import { pageOf, prefixRange, type RowEntry } from "../row-range.js";
 import { isValidOwner } from "./debt-row.js";
@@ -130,6 +131,8 @@ export interface OwedChunksOptions {
   readonly partitionOf: (upload: Uint8Array, index: number) => number;
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
   readonly hasStore: (bucket: BucketId) => boolean;
+  /** Whether this shard of a chunk of that size belongs on this node. */
+  readonly holdsShard?: ((shard: ChunkKey, chunkBytes: number) => boolean) | undefined;
 }
 
 export class OwedChunks {
@@ -185,6 +188,13 @@ export class OwedChunks {
     if (!isCoded && !isForeign) return this.forgive(change, chunkKey);
     const cause = isForeign ? "foreign" : undefined;
     this.#add(change, chunkKey, { cause, ends: ["missing", "listed"], ...(isCoded && { convertingBytes: bytes }) });
+  }
+
+  /** Whether a piece is a shard in its place, whose chunk has no debt. */
+  isSettledShard(change: IndexChange, pieceKey: Buffer, { whole }: ChunkContent): boolean {
+    const piece = chunkKeyOf(pieceKey);
+    if (!piece || !whole || !this.#options.holdsShard?.(piece, whole.size)) return false;
+    return !this.#find(change, indexedPartOf(pieceKey));
   }
 
   /** Ends a debt, unless a piece that is here still needs work. */

@@ -294,11 +294,15 @@ export class ChunkKeeper {
       }
     }
     if (localIndices.size === 0 && !isAnyMissing) return false;
+    // All of such an upload has come from a client within the last minute, and no other node has asked about it.
+    const isFresh = hasStore && index.newUploads.has(uploadKey.toString("latin1"));
     change.updateUpload(uploadKey, () => keptStanding);
     for (const key of keys) {
       const row = change.chunk(key);
       if (row !== undefined && row !== "damaged" && row.retiredAtMs > 0) change.revive(key, row);
       else change.updateDigests(key);
+      // The vote has counted either all shards, or copies, whose holders will complete them.
+      if (isFresh && typeof row === "object" && owed.isSettledShard(change, key, row)) continue;
       const isForeign = !isShardKey(key) && !belongsHere(upload, indexOf(key));
       if (isForeign || (isNew && hasStore)) owed.onPiece(change, key, typeof row === "object" ? row.size : 0);
     }
