@@ -2,12 +2,14 @@ import { createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { expect, test } from "@jest/globals";
 import {
   ciphertextSizeOf,
+  openChecksums,
   openSealedAttribute,
   PartEncryption,
   partsKeyOf,
   RangeDecryption,
   sealedAttributeOf,
   systemRandom,
+  unwrapForCustomer,
 } from "../src/index.js";
 
 const segment = 256 * 1024;
@@ -94,4 +96,23 @@ test("the last part cannot be dropped", () => {
   const forged = { "s3:sealed": JSON.stringify({ ...JSON.parse(cut.attributes["s3:sealed"]), mac }) };
   for (const attributes of [whole.attributes, forged])
     expect(() => openSealedAttribute({ ...cut, attributes }, dataKey)).toThrow("damaged or altered");
+});
+
+test("an object in the format of 0.4.0 stays readable", () => {
+  const { wrapped, sealed, content } = {
+    wrapped: "L0ESiIQbkw+LY3vXRo865/OwvRyQnnb2/0hUgqMYhOAVo80O8ve0J/FOHDZFB/khebLrcJ9srqtTGlXxPxOtvhJSeKEo3kEKSaAA6A==",
+    sealed: {
+      size: 2,
+      parts: "1*2+2",
+      sums: "G/K59Ti7B47FJHcFey2MEtqh+KnzKk2f/gmFiDdi8x+OenZ3xS+8apgT6RYW+nbk",
+      mac: "maJ96A0W9NsWci5tB8BiYm1ZERXLfT/sZ75BMFfg3z8=",
+    },
+    content: "ElofHfPOkSgyn0MJ06nCY5UaIoASf6frPZ6bGoEsAoP7EQOiUYTnaaYgoZsFl9SifCRm4DceaJOKB/7qPefxYyEG",
+  };
+  const object = { name: "a/b", dataKey: unwrapForCustomer(wrapped, Buffer.alloc(32, 1)) };
+  const stored = Buffer.from(content, "base64");
+  const file = { name: "a/b", size: stored.length, attributes: { "s3:sealed": JSON.stringify(sealed) } };
+  const { parts, sums } = openSealedAttribute(file, object.dataKey);
+  expect(openChecksums(sums, object)).toBe("sums");
+  expect([...new RangeDecryption({ ...object, parts }, { offset: 0, length: 2 }).push(stored)].join("")).toBe("ok");
 });
