@@ -327,6 +327,16 @@ test("a user with a password and a ready-made policy looks after itself", async 
   expect((await again("GET /api/account")).json.serviceAccounts).toEqual([]);
 });
 
+test("during a rotation's grace period, the old secret gets no new password and no service account", async () => {
+  const rita = await newUser("rita", { policies: ["readonly"] });
+  const { accessKey } = await cluster.admin.keys.rotate("rita");
+  const change = { current: "rita's password", password: "here to stay" };
+  expect((await rita("POST /api/account/password", change)).status).toBe(403);
+  expect((await rita("POST /api/account/keys", { label: "here to stay" })).status).toBe(403);
+  const { pairs } = (await cluster.admin.keys.list()).find(({ name }) => name === "rita");
+  expect(pairs.map((pair) => pair.accessKey)).toEqual([accessKey, "rita"]);
+});
+
 test("nobody gains rights through service accounts or groups", async () => {
   const deny = policyOf({ Effect: "Deny", Action: "admin:CreateServiceAccount" });
   await operator("PUT /api/access/policy", { name: "no-accounts", policy: deny });

@@ -61,11 +61,16 @@ export function requireMaySwitch(call: AdminCall, kind: "User" | "Group"): void 
   requireAdmin(call, call.request.enabled === false && isNamed ? disable : `admin:Enable${kind}`);
 }
 
-/** Only a user as MinIO has them. Other keys get no right that their operator has not given them. */
+/**
+ * Only a user as MinIO has them. Other keys get no right that their operator has not given them. A rotation adds a
+ * random pair and so ends this at once: the old secret must not outlast its grace through a password or an account.
+ */
 function looksAfterItself({ caller }: AdminCall, owner: AccessKey): boolean {
-  const isNamedByAccessKey = owner.pairs.some(
-    ({ accessKey }) => owner.name.startsWith(accessKey) || isStandIn({ name: owner.name, accessKey }),
-  );
+  const isNamedByAccessKey =
+    owner.pairs.length > 0 &&
+    owner.pairs.every(
+      ({ accessKey }) => owner.name.startsWith(accessKey) || isStandIn({ name: owner.name, accessKey }),
+    );
   return caller.name === owner.name && !caller.session && owner.rules.length === 0 && isNamedByAccessKey;
 }
 
