@@ -15,8 +15,8 @@ import { isPeer, peers, startStore } from "./stores.js";
 
 const usage = `npm run bench -- consistency [options]
 
-Runs quorumfs-workload --s3 --verify on QuorumFS, MinIO, Garage and SeaweedFS, with plain and with conditional writes:
-once undisturbed, and once while a storage server is killed.
+Runs quorumfs-workload --s3 --verify on QuorumFS, MinIO, Garage and SeaweedFS, with plain writes, with conditional
+ones, and with those but no deletes: once undisturbed, and once while a storage server is killed.
 It needs Linux, unshare and ip. A peer that is not on the PATH (minio, garage, weed) is left out.
 
   --ops N       operations of each run (default 4000)
@@ -25,6 +25,9 @@ It needs Linux, unshare and ip. A peer that is not on the PATH (minio, garage, w
 
 /** Where each store's last storage server is among its processes. */
 const victims = { QuorumFS: -1, MinIO: -1, Garage: -1, SeaweedFS: -2 } as const;
+
+/** Without deletes, no condition meets a missing file. That tells a race from another reading of `If-Match`. */
+const mixes = { plain: "--no-conditions", conditional: "--conditions", "conditional, no deletes": "--no-deletes" };
 
 const workload = fileURLToPath(
   new URL("../../../packages/workload-generator/bin/quorumfs-workload.js", import.meta.url),
@@ -51,13 +54,13 @@ export async function benchConsistency(args: readonly string[]): Promise<void> {
   for (const name of ["QuorumFS", "MinIO", "Garage", "SeaweedFS"] as const) {
     const version = isPeer(name) ? versionOf(peers[name].program, peers[name].versionArgument) : "";
     if (version === undefined) continue;
-    for (const hasConditions of [false, true]) {
+    for (const [mix, mixFlag] of Object.entries(mixes)) {
       await using store = await startStore(name, { directory: tmpdir(), profile: undefined });
       for (const victim of [undefined, store.pids.at(victims[name])]) {
-        const { groups, verification } = await verify(store, { operations, hasConditions, victim });
+        const { groups, verification } = await verify(store, { operations, mixFlag, victim });
         const failed = groups.at(-1)?.failed;
-        runs.push({ store: name, version, hasConditions, isKilled: victim !== undefined, failed, ...verification });
-        const run = `${name}, ${hasConditions ? "conditional" : "plain"}, ${victim ? "one killed" : "undisturbed"}`;
+        runs.push({ store: name, version, mix, isKilled: victim !== undefined, failed, ...verification });
+        const run = `${name}, ${mix}, ${victim ? "one killed" : "undisturbed"}`;
         process.stdout.write(`${run}: ${verification.linearizable ? "" : "NOT "}linearizable; ${failed} failed\n`);
       }
     }
@@ -67,18 +70,18 @@ export async function benchConsistency(args: readonly string[]): Promise<void> {
 
 interface Run {
   readonly operations: number;
-  readonly hasConditions: boolean;
+  readonly mixFlag: string;
   /** A process that is killed after a third of the operations. */
   readonly victim: number | undefined;
 }
 
 async function verify(
   { endpoints, credentials }: Store,
-  { operations, hasConditions, victim }: Run,
+  { operations, mixFlag, victim }: Run,
 ): Promise<WorkloadReport> {
   const urls = endpoints.map(({ address }) => `http://${address}`).join();
   const flags = `--s3 ${urls} --bucket ${bucket} --verify --files 16 --concurrency 16 --ops ${operations} --timeout 10s`;
-  const args = `${flags} --${hasConditions ? "" : "no-"}conditions --keep -o json --progress json`.split(" ");
+  const args = `${flags} ${mixFlag} --keep -o json --progress json`.split(" ");
   const { accessKey, secretKey } = credentials;
   const child = spawn(process.execPath, [workload, ...args], {
     env: { ...process.env, AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey, AWS_REGION: region },

@@ -44,6 +44,8 @@ export interface WorkloadConfig {
   readonly verify: boolean;
   /** Set if a verified run has no conditional writes. */
   readonly unconditional?: true;
+  /** Set if a verified run has no deletes. */
+  readonly withoutDeletes?: true;
   readonly keep: boolean;
   readonly output: Output;
   readonly progress: ProgressForm;
@@ -115,6 +117,11 @@ export const settings = {
     default: true,
     describe: "With --s3 and --verify, make conditional writes; turn off for a store that has none",
   },
+  deletes: {
+    type: "boolean",
+    default: true,
+    describe: "With --s3 and --verify, delete files too; turn off to see whether a violation needs a missing file",
+  },
   keep: {
     type: "boolean",
     default: false,
@@ -152,6 +159,7 @@ export interface SettingValues {
   readonly endpoint: readonly string[];
   readonly s3?: string | undefined;
   readonly conditions?: boolean | undefined;
+  readonly deletes?: boolean | undefined;
   readonly timeout: string;
   readonly "stop-grace": string;
   readonly "pin-writes": boolean;
@@ -192,8 +200,10 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
   const processes = requireInteger("--processes", values.processes, processesMax);
   const concurrency = requireInteger("--concurrency", values.concurrency, concurrencyMax);
   if (concurrency < processes) throw invalidArgument("--concurrency must be at least --processes");
-  if (values.conditions === false && !(verify && values.s3 !== undefined))
-    throw invalidArgument("--no-conditions needs --s3 and --verify");
+  for (const flag of ["conditions", "deletes"] as const) {
+    if (values[flag] === false && !(verify && values.s3 !== undefined))
+      throw invalidArgument(`--no-${flag} needs --s3 and --verify`);
+  }
   // With --verify, even a timed run has a limit on operations, because its history must fit in memory.
   const operations =
     values.ops ?? (values.duration === undefined ? operationsDefault : verify ? verifiedOperationsMax : undefined);
@@ -221,6 +231,7 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
     pinWrites: values["pin-writes"],
     verify,
     ...(values.conditions === false && { unconditional: true }),
+    ...(values.deletes === false && { withoutDeletes: true }),
     keep: values.keep,
     output: values.output,
     progress: values.progress,

@@ -42,8 +42,9 @@ test(
   async () => {
     buildOnce();
     await using garage = await startOtherStore("garage");
-    const result = await verify(garage.url, garage.bucket, garage.environment);
+    const result = await verify(garage.url, garage.bucket, garage.environment, "--no-deletes");
     expect(result).toMatchObject({ code: 1, verification: { linearizable: false } });
+    expect(result.kinds.map(({ name }) => name)).toEqual(["get", "put", "put if absent", "put if match"]);
     const { kinds } = await verify(garage.url, garage.bucket, garage.environment, "--no-conditions");
     expect(kinds.map(({ name }) => name)).toEqual(["get", "put", "delete"]);
   },

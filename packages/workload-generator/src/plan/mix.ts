@@ -66,15 +66,17 @@ export function fileMix(options: { readRatio: number; conditional: boolean }): M
 }
 
 /** For verifying an S3 store. Its conditional writes are the point, and it has no version numbers. */
-export function s3Mix({ readRatio, conditional }: { readRatio: number; conditional: boolean }): Mix {
+export function s3Mix(options: { readRatio: number; conditional: boolean; hasDeletes: boolean }): Mix {
+  const { readRatio, conditional, hasDeletes } = options;
   const writes = 1 - readRatio;
+  const deletes = hasDeletes ? writes * 0.15 : 0;
   const conditionalWrites = conditional ? writes * 0.5 : 0;
   return [
     ...mixEntry("get", readRatio),
-    ...mixEntry("put", writes * 0.85 - conditionalWrites),
+    ...mixEntry("put", writes - deletes - conditionalWrites),
     ...mixEntry("put if absent", conditionalWrites * 0.4),
     ...mixEntry("put if match", conditionalWrites * 0.6),
-    ...mixEntry("delete", writes * 0.15),
+    ...mixEntry("delete", deletes),
   ];
 }
 

@@ -164,7 +164,9 @@ export class LocalSession implements Session {
   }
 }
 
-function mixOf({ mode, readRatio, verify, s3, unconditional }: WorkloadConfig): Mix {
+function mixOf({ mode, readRatio, verify, s3, unconditional, withoutDeletes }: WorkloadConfig): Mix {
   if (mode === "state-query") return stateQueryMix;
-  return s3 && verify ? s3Mix({ readRatio, conditional: !unconditional }) : fileMix({ readRatio, conditional: verify });
+  return s3 && verify
+    ? s3Mix({ readRatio, conditional: !unconditional, hasDeletes: !withoutDeletes })
+    : fileMix({ readRatio, conditional: verify });
 }
