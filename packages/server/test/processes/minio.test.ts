@@ -169,6 +169,8 @@ test("the health checks with mc pass, and what it lacks fails with nothing done"
   };
   const { stdout } = await inImage("mc ready local --insecure && mc ping local --count 1 && mc ls local", local);
   expect(stdout).toMatch(/^The cluster 'local' is ready\n.*status=ok\n.* closed\/$/m);
+  const withoutNode = await inImage("mc ready local", { ...local, NODE_OPTIONS: "--does-not-start" });
+  expect(withoutNode.stdout).toBe("The cluster 'local' is ready\n");
   await expect(inImage("mc ready other")).rejects.toThrow("no alias other");
   await expect(inImage("mc admin heal local")).rejects.toThrow("lacks this form of `admin heal`");
   await expect(inImage("mc rm -r --force --older-than 7d local/site", local)).rejects.toThrow("lacks --older-than");
