@@ -32,6 +32,13 @@ jobs:
       - name: Check that the tag is the package's version
         if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
+      - name: Point the chart at the image that is published
+        if: contains(matrix.parts, 'chart') && vars.REGISTRY != ''
+        env:
+          REGISTRY: ${{ vars.REGISTRY }}
+        run: |
+          sed -i "s|^  repository: quorumfs$|  repository: $REGISTRY/quorumfs|" deploy/helm/quorumfs/values.yaml
+          grep -F "$REGISTRY/quorumfs" deploy/helm/quorumfs/values.yaml
       - run: npm run release -- --only ${{ matrix.parts }}
       - run: scripts/smoke-test.sh release
       - name: Try the npm package
