@@ -55,6 +55,10 @@ else
     mount -t cgroup -o "${name/systemd/none,name=systemd}" cgroup "/sys/fs/cgroup/$name"
     [[ $name != *,* ]] || for one in ${name//,/ }; do ln -s "$name" "/sys/fs/cgroup/$one"; done
   done
+  # Otherwise all containers together weigh as much as one thread of their engine, and starve on a small machine.
+  [ ! -e /sys/fs/cgroup/cpu/cpu.shares ] || for parent in /sys/fs/cgroup/cpu/{docker,k8s.io,libpod_parent}; do
+    mkdir "$parent" && echo 8192 > "$parent/cpu.shares"
+  done
   [ "$HAS_UNIFIED" = 0 ] || { mkdir /sys/fs/cgroup/unified && mount -t cgroup2 none /sys/fs/cgroup/unified; }
 fi
 resolver=$(readlink -m /etc/resolv.conf)
