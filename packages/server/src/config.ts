@@ -22,13 +22,21 @@ export interface Peer {
   readonly host: string;
   /** Its first port. */
   readonly port: number;
+  /**
+   * Set in a container that has no other name. The id changes when the container is recreated, so `host` is 127.0.0.1.
+   * Only the DataNodes advertise the id, since clients in other containers must reach them.
+   */
+  readonly containerId?: string;
 }
 
 /** Where each service listens, relative to a machine's first port. Further DataNodes use the next ports. */
 export const portOffsets = { supernode: 0, datanode: 1, console: 80, server: 90, dataNodeMetrics: 101, s3Metrics: 180 };
 
-export function addressAt({ host, port }: Peer, service: keyof typeof portOffsets = "supernode"): string {
-  return addressOf(host, port + portOffsets[service]);
+export function addressAt(
+  { host, port, containerId = host }: Peer,
+  service: keyof typeof portOffsets = "supernode",
+): string {
+  return addressOf(service === "datanode" ? containerId : host, port + portOffsets[service]);
 }
 
 /** HOST:PORT of the SuperNodes. */
@@ -93,10 +101,12 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   if (explicitHost !== undefined && isIP(explicitHost) === 0 && !/^[\w.-]+$/.test(explicitHost)) {
     throw invalidArgument(`--host takes a name or an address without a port, got ${JSON.stringify(explicitHost)}`);
   }
-  const ownName = isContainerId(machine.name) ? "127.0.0.1" : machine.name.toLowerCase();
+  const name = machine.name.toLowerCase();
+  const ownName = isContainerId(name) ? { host: "127.0.0.1", containerId: name } : { host: name };
+  const usesOwnName = explicitHost === undefined && isWildcard(listen);
   const self =
     listedPeers.length === 0
-      ? { host: explicitHost ?? (isWildcard(listen) ? ownName : (listen ?? "127.0.0.1")), port }
+      ? { ...(usesOwnName ? ownName : { host: explicitHost ?? listen ?? "127.0.0.1" }), port }
       : findSelf(listedPeers, { host: explicitHost, port }, machine);
   const peers = listedPeers.length === 0 ? [self] : listedPeers;
   const disks = listOf(values["disks"]).map((path) => resolve(path));
@@ -119,7 +129,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   // Refuses wrong flags before the cluster is founded.
   kmsSettingsOf(values);
   const dataDirectory = resolve(values["data-dir"]);
-  const areDisksDrives = minio?.workingDirectory !== undefined;
+  const areDisksDrives = minio?.usesSeveralDrives === true;
   const hasWorkingDirectory = dataDirectory === minio?.workingDirectory;
   if (hasWorkingDirectory && !isAlone) {
     // Only a SuperNode that is alone copies its store to the disks.

@@ -2,6 +2,7 @@
 import type { ClusterStatus, NodeInfo, QuorumFs } from "@quorumfs/client";
 import { isDisplaced } from "@quorumfs/core";
 import { emptyDownNodes, lacksOnlyCopies, obstacleOf } from "@quorumfs/diagnostics";
+import { isContainerId } from "@quorumfs/security";
 import { addressAt, type Peer, portOffsets } from "./config.js";
 
 /** Long enough for a busy SuperNode, and short enough to notice a new leader quickly. */
@@ -87,5 +88,7 @@ function shardObstacle({ coding, nodes }: ClusterStatus): string | undefined {
 export function runsOnMachine(peer: Peer, { address }: NodeInfo): boolean {
   const offset = Number(address.slice(address.lastIndexOf(":") + 1)) - peer.port;
   const isDataNodePort = offset >= portOffsets.datanode && offset < portOffsets.console;
-  return isDataNodePort && address === addressAt({ ...peer, port: peer.port + offset });
+  // The node of a dead disk still has the id of an earlier container.
+  const isInContainer = peer.containerId !== undefined && isContainerId(address.replace(/:\d+$/, ""));
+  return isDataNodePort && (isInContainer || address === addressAt({ ...peer, port: peer.port + offset }));
 }

@@ -4,13 +4,14 @@ import { commandLine } from "../src/command-lines.js";
 import { serverConfigOf } from "../src/config.js";
 import { flags } from "../src/flags.js";
 import { prepareLaunch } from "../src/launcher.js";
+import { runsOnMachine } from "../src/readiness.js";
 
 const machine = { name: "n2", addresses: ["127.0.0.1", "10.0.0.12"] };
 
-async function configOf(line: string, environment = {}) {
+async function configOf(line: string, environment = {}, name = machine.name) {
   const binary = { name: "server", description: "", version: "", settings: flags, examples: [] };
   const parsed = await parseSettings(binary, line.split(" ").filter(Boolean), environment);
-  return serverConfigOf(parsed.values, machine);
+  return serverConfigOf(parsed.values, { ...machine, name });
 }
 
 test.each([
@@ -42,6 +43,15 @@ test.each([
     code: "invalid_argument",
     message: expect.stringContaining(message),
   });
+});
+
+test("in a container without a name, only the DataNodes use its id, and those with a former id are still its own", async () => {
+  const config = await configOf("--listen 0.0.0.0", {}, "0123456789ab");
+  const roles = ["supernode", "datanode", "s3"] as const;
+  const args = roles.flatMap((role) => commandLine(role, config, { isFounding: false, secretFile: "s" }));
+  expect(args.filter((arg) => arg.includes("0123456789ab"))).toEqual(["--advertise=0123456789ab:7001"]);
+  const isOwn = (address: string) => runsOnMachine(config.self, { address });
+  expect(["0123456789ab:7001", "ba9876543210:7002", "n3:7001"].map(isOwn)).toEqual([true, true, false]);
 });
 
 test("each process gets the settings that are meant for it, and no secret is printed", async () => {

@@ -27,6 +27,9 @@ const contents = {
   "folders/in-git/.gitkeep": "",
   "ours/cluster-id": "1",
   "several/_server/files": "",
+  "swapped/disk2/_server/files": "",
+  "refilled/disk1/_server/files": "",
+  "refilled/disk2/_server/data/cluster-id": "1",
   "before1/_quorumfs/cluster-id": "1",
 };
 for (const [name, text] of Object.entries(contents)) {
@@ -84,6 +87,19 @@ test.each(["", "--host server", "--data-dir server --config file"])("%j is not M
   expect(parseMinioCommand(line.match(/\S+/g) ?? [])).toBeUndefined();
 });
 
+test.each([
+  ["new", "disk1"],
+  ["swapped", "disk2"],
+  ["refilled", "disk2"],
+])("one of several machines, whose first disk is %s, has its data directory on %s", async (state, disk) => {
+  expect(await configOf(`server http://minio{1...4}~/${state}/disk{1...2}`)).toMatchObject({
+    dataDirectory: `${root}/${state}/${disk}/_server/data`,
+    disks: [`${root}/${state}/disk1`, `${root}/${state}/disk2`],
+    hasWorkingDirectory: false,
+    keepsCopiesOnDisks: true,
+  });
+});
+
 test("with certificates, other machines must use HTTPS", async () => {
   const { s3, supernode, minio } = await configOf("server ~/data -S ~/certs");
   expect(s3).toContain(`--tls-cert=${root}/certs/public.crt`);
@@ -127,7 +143,7 @@ test.each([
   ["server", user, "name a directory"],
   ["gateway nas ~/data", user, "no gateway"],
   ["server ~/old{1...2}", user, "quorumfs import URL"],
-  ["server http://minio{1...3}~/disk{1...2} --secret-file s", user, "each needs --data-dir"],
+  ["server ~/disk{1...2} --peers minio1,minio2,minio3", user, "each needs --data-dir"],
   ["server ~/disk{1...2} --replicas 3", user, "number of disks, 2"],
   ["server ~/several", user, "one of several drives"],
   ["server ~/data{1..4}", user, "like {1...4}"],

@@ -67,7 +67,8 @@ export function parseDisks(text: string, offDiskDirectories: Readonly<Record<str
     if (other === path) throw invalidArgument(`--disks lists ${path} twice`);
     if (other !== undefined) throw invalidArgument(`--disks lists ${other}, which is inside ${path}`);
     for (const [flag, directory] of Object.entries(offDiskDirectories)) {
-      if (!contains(path, directory)) continue;
+      // What `quorumfs-server` keeps in `_server`, it can rebuild from the other disks.
+      if (!contains(path, directory) || contains(resolve(path, "_server"), directory)) continue;
       throw invalidArgument(`${flag} is on the disk ${path}, so all disks would fail with that one; move it elsewhere`);
     }
   }

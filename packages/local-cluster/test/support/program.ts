@@ -14,9 +14,15 @@ export class Program implements AsyncDisposable {
   #running = true;
   readonly #waiting: (() => void)[] = [];
 
-  constructor(script: string, args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
+  constructor(
+    script: string,
+    args: readonly string[],
+    environment: Readonly<Record<string, string>> = {},
+    cwd?: string,
+  ) {
     const inherited = Object.entries(process.env).filter(([name]) => !/^(QUORUMFS_|JEST)/.test(name));
     this.#child = spawn(process.execPath, [script, ...args], {
+      cwd,
       env: { ...Object.fromEntries(inherited), ...environment },
       stdio: ["ignore", "pipe", "pipe"],
     });

@@ -2,7 +2,8 @@
  * MinIO's drives, as a data directory, disks and peers.
  *
  * A single drive holds the data directory. Several are disks, none of which may be needed more than the others, so the
- * server works in a directory beside them that it can rebuild from any one.
+ * server works in a directory beside them that it can rebuild from any one. With several machines, that directory
+ * has the votes of a SuperNode, and must outlast the recreation of all containers. So it is on one of the drives.
  */
 import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
@@ -15,7 +16,6 @@ import type { LocalFiles } from "./local-files.js";
 export const storeName = "_quorumfs";
 
 export interface Drives {
-  /** With `disks`, the working directory. */
   readonly dataDirectory: string;
   /** Empty if only one drive is used. */
   readonly disks: readonly string[];
@@ -74,14 +74,14 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   const drive = single ?? first;
   const folders = hasOwnFiles ? [] : foldersIn(drive, files);
   const unserved = folders.filter(({ isEmpty }) => !isEmpty);
-  const workingName = `quorumfs-server-${hash("sha256", first).slice(0, 12)}`;
+  const homeOn = (path: string) => join(path, copyDirectoryName, "data");
+  // If its drive is gone, it is rebuilt on one that is in use, since an empty path may lack its mount.
+  const directoryForDisks =
+    peers.length > 0
+      ? homeOn(paths.find((path) => has(homeOn(path), "cluster-id")) ?? used ?? first)
+      : join(files.stateDirectory(homeDirectory), `quorumfs-server-${hash("sha256", first).slice(0, 12)}`);
   return {
-    dataDirectory:
-      single === undefined
-        ? join(files.stateDirectory(homeDirectory), workingName)
-        : isDataDirectory
-          ? single
-          : join(single, storeName),
+    dataDirectory: single === undefined ? directoryForDisks : isDataDirectory ? single : join(single, storeName),
     disks: single === undefined ? paths : [],
     peers,
     port: drives[0]?.port || undefined,

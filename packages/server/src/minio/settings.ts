@@ -27,7 +27,8 @@ export interface MinioSettings {
   readonly roles: readonly OpenIdRole[];
   /** One machine of several that lacks the variables must not end the logins of the whole cluster. */
   readonly keepsRoles: boolean;
-  /** Set if several drives are used: the data directory unless `--data-dir` names one. */
+  readonly usesSeveralDrives: boolean;
+  /** Set if a single machine uses several drives: the data directory unless `--data-dir` names one. */
   readonly workingDirectory: string | undefined;
   /** Warnings for the start. */
   readonly notices: readonly string[];
@@ -131,7 +132,8 @@ export function translateMinio(
       webhooks,
       roles,
       keepsRoles: drives.peers.length > 0 && !mentionsOpenId(variables),
-      workingDirectory: drives.disks.length > 0 ? drives.dataDirectory : undefined,
+      usesSeveralDrives: drives.disks.length > 0,
+      workingDirectory: drives.disks.length > 0 && drives.peers.length === 0 ? drives.dataDirectory : undefined,
       notices,
     },
   };

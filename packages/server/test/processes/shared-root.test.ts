@@ -1,5 +1,8 @@
-/** Three servers that share only MinIO's root user, as in MinIO's own Compose file and chart. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+/**
+ * Three servers that share only MinIO's root user, as in MinIO's own Compose file and chart. Each has two drives, and
+ * those of the first are on different file systems.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
@@ -19,19 +22,27 @@ const [first, second] = ["minioadmin", "a better password"];
 const machines = new Map<number, Program>();
 const object = { Bucket: "notes", Key: "a" };
 let directory: string;
+let otherDisk: string;
 let port: number;
 
 const hostOf = (number: number) => `127.0.0.${number}`;
-const secretOf = (number: number) => readFileSync(join(directory, `${number}/secret`), "utf8").trim();
+const secretOf = (number: number) =>
+  readFileSync(join(directory, `${number}/data1/${number === 1 ? "_server/data" : "_quorumfs"}/secret`), "utf8").trim();
+
+function emptyDrive(path: string): void {
+  rmSync(path, { recursive: true, force: true });
+  mkdirSync(path, { recursive: true });
+}
 
 function start(number: number, password: string): Program {
-  const drives = `http://127.0.0.{1...3}:${port + 181}${directory}/data{1...2}`;
-  // These stand in for the container's own name and volume.
+  const drives = `http://127.0.0.{1...3}:${port + 181}/proc/self/cwd/data{1...2}`;
+  // These and the working directory stand in for the container's own name and volumes.
   const own = ["--host", hostOf(number), "--address", `${hostOf(number)}:${port + 181}`];
   const program = new Program(
     `${clone}packages/server/bin/quorumfs-server.js`,
-    ["server", drives, ...own, "--data-dir", join(directory, String(number)), "--port", String(port)],
+    ["server", drives, ...own, "--port", String(port)],
     { HOME: directory, MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD: password, MINIO_BROWSER: "off" },
+    join(directory, String(number)),
   );
   machines.set(number, program);
   return program;
@@ -63,12 +74,15 @@ async function refusalOf(number: number, password: string): Promise<string> {
 beforeAll(async () => {
   buildOnce();
   directory = mkdtempSync(join(tmpdir(), "quorumfs-shared-root-"));
+  otherDisk = mkdtempSync("/dev/shm/quorumfs-shared-root-");
+  for (const number of [1, 2, 3]) emptyDrive(join(directory, `${number}/data1`));
+  symlinkSync(otherDisk, join(directory, "1/data2"));
   port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
 }, buildTimeoutMs);
 
 afterAll(async () => {
   await Promise.all([...machines.keys()].map(stop));
-  rmSync(directory, { recursive: true, force: true });
+  for (const path of [directory, otherDisk]) rmSync(path, { recursive: true, force: true });
 });
 
 test("they found one cluster with a random secret, and warn that the default password admits machines", async () => {
@@ -92,9 +106,20 @@ test("a new password on one machine splits nothing, and the old one no longer ge
   expect(await refusalOf(3, first)).toContain("password replaced");
 });
 
-test("the first machine, once it has lost its volume, joins with the new password and founds nothing", async () => {
+test("a machine whose first drive was swapped rebuilds its data directory on the other, and gets ready", async () => {
   await stop(1);
-  rmSync(join(directory, "1"), { recursive: true });
+  emptyDrive(join(directory, "1/data1"));
+  await start(1, second).said(/^ready /m);
+  expect(existsSync(join(otherDisk, "_server/data/supernode/control"))).toBe(true);
+  await machines.get(1).said("server.disk-filling");
+  expect(await withS3(1, second, async (s3) => (await s3.getObject(object)).Body.transformToString())).toBe(
+    "Bring milk.",
+  );
+});
+
+test("the first machine, once it has lost its volumes, joins with the new password and founds nothing", async () => {
+  await stop(1);
+  for (const drive of [join(directory, "1/data1"), otherDisk]) emptyDrive(drive);
   await start(1, second).said("server.joining");
   expect(secretOf(1)).toBe(secretOf(2));
 });

@@ -15,6 +15,7 @@ import {
   type StoreFault,
 } from "@quorumfs/core";
 import type { JoinRequest } from "@quorumfs/proto";
+import { isContainerId } from "@quorumfs/security";
 import { nodesMax } from "../config.js";
 import type { Claim } from "../membership/copies.js";
 import type { Health } from "../membership/membership.js";
@@ -66,7 +67,7 @@ export function admit(view: JoinView, request: JoinRequest, certificateId = ""):
   if (existing) checkSameNode(view, existing, request);
   const predecessor = checkCertificate(view, id, certificateId);
   const member = memberOf({ ...request, nodeId: id }, { role: existing?.role ?? "active", certificateId });
-  const membersAtAddress = view.members.filter((other) => other.id !== id && other.address === request.address);
+  const membersAtAddress = view.members.filter((other) => other.id !== id && isAtAddressOf(member, other));
   const runningMember = membersAtAddress.find((other) => view.healthOf(other.id) === "up");
   if (runningMember) {
     // This refusal is temporary: a replacement may try to join before the old node is known to be down.
@@ -80,6 +81,13 @@ export function admit(view: JoinView, request: JoinRequest, certificateId = ""):
       ...(other === predecessor && { certificateId: "" }),
     }));
   return { member, displaced };
+}
+
+/** A container gets a new id when it is recreated, as it is for the swap of a disk. It stays the same machine. */
+function isAtAddressOf(member: Member, other: Member): boolean {
+  const withoutId = ({ address }: Member) => address.replace(/^\w+(?=:)/, (host) => (isContainerId(host) ? "" : host));
+  const isSameDisk = Boolean(member.disk) && member.disk === other.disk && member.machine === other.machine;
+  return isSameDisk ? withoutId(member) === withoutId(other) : member.address === other.address;
 }
 
 /**

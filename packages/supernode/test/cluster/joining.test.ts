@@ -102,6 +102,15 @@ describe("join", () => {
     expect(displaced).toEqual([member(1, { address: "node-1.invalid:1", displacedBy: 2 })]);
   });
 
+  test("a swapped disk takes over the address that the old one had in the machine's former container", () => {
+    const old = member(1, { address: "0123456789ab:7001", machine: "a", disk: "/data" });
+    const displacedFrom = (machine: string) =>
+      admit(view([old], { health: "down" }), request({ address: "ba9876543210:7001", machine, disk: "/data" }))
+        .displaced;
+    expect(displacedFrom("a")).toMatchObject([{ id: 1, displacedBy: 2 }]);
+    expect(displacedFrom("b")).toEqual([]);
+  });
+
   test("never reuses the number of a node that has left", () => {
     const formers = [{ id: nodeId(2), storeId: store(2), leftAtMs: 1 }];
     expect(admit(view([member(1)], { formers }), request({})).member.id).toBe(3);

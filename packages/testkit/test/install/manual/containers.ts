@@ -35,7 +35,9 @@ export function describeContainers(): void {
       async function expectCleanLog(): Promise<void> {
         const log = await engine.run("docker logs store 2>&1");
         expect(log).toMatch(/^s3 https?:\/\/127\.0\.0\.1:9000$/m);
-        expect(log).not.toMatch(/^\S+ error |tls\.certificate-|cache-ignored|\b[\da-f]{12}:\d/m);
+        expect(log).not.toMatch(
+          /^\S+ error |tls\.certificate-(?!renewed)|cache-ignored|(\/\/|^ready |login )[\da-f]{12}:\d/m,
+        );
       }
 
       check("the image adds at most 60 MB to its base, and has curl, wget and /opt/bin/minio", async () => {
@@ -87,9 +89,14 @@ export function describeContainers(): void {
         },
       );
 
-      check("any user can use a new volume, and the health check follows the port", async () => {
-        await start(`--user 12345 ${withKey} --volume data:/var/lib/quorumfs quorumfs --port 6000`);
+      check("any user can use a new volume, another container the SDK, and the health check another port", async () => {
+        await engine.run("docker network inspect app || docker network create app");
+        await start(`--user 12345 --network app ${withKey} --volume data:/var/lib/quorumfs quorumfs --port 6000`);
         await engine.run(s3(appKey, object, "-X PUT -d hello"));
+        const read = "quorumfs login -q store:6000; quorumfs cat uploads/a";
+        expect(await engine.run(`docker run --rm --network app ${withKey} quorumfs sh -ec '${read}'`)).toContain(
+          "hello",
+        );
         const healthcheck = "docker exec store /opt/quorumfs/deploy/docker/healthcheck.sh";
         await engine.run(
           `docker exec store sh -c 'kill -STOP $(grep -la "quorumfs-[d]atanode" /proc/[0-9]*/cmdline | cut -d / -f 3)'`,
@@ -113,11 +120,12 @@ export function describeContainers(): void {
         },
       );
 
-      check("at a memory limit of 256 MiB, four parallel uploads of 16 MiB kill no process", async () => {
+      check("at a memory limit of 256 MiB, four parallel uploads or appends of 16 MiB kill no process", async () => {
         await start(`--memory 256m --memory-swap 256m ${withKey} quorumfs`);
         await engine.run("head -c 16M /dev/urandom > large");
-        await Promise.all([1, 2, 3, 4].map((number) => engine.run(s3(appKey, `${object}${number}`, "-T large"))));
-        await engine.run(`${s3(appKey, `${object}4`)} | cmp - large`);
+        for (const flags of ["-T large", `-T large -H x-amz-write-offset-bytes:${16 * 2 ** 20}`])
+          await Promise.all([1, 2, 3, 4].map((number) => engine.run(s3(appKey, `${object}${number}`, flags))));
+        await engine.run(`${s3(appKey, `${object}4`)} | cmp - <(cat large large)`);
         expect(await engine.run("docker logs store 2>&1")).not.toContain("process-exited");
       });
 
