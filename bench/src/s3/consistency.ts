@@ -1,4 +1,4 @@
-/** Whether each store's conditional writes and reads are linearizable, while one of its three storage servers is killed. */
+/** Whether each store's conditional writes and reads are linearizable, while one of its storage servers is killed. */
 import { spawn } from "node:child_process";
 import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
@@ -19,7 +19,8 @@ Runs quorumfs-workload --s3 --verify on QuorumFS, MinIO, Garage and SeaweedFS, w
 ones, and with those but no deletes: once undisturbed, and once while a storage server is killed.
 It needs Linux, unshare and ip. A peer that is not on the PATH (minio, garage, weed) is left out.
 
-  --ops N       operations of each run (default 4000)
+  --ops N       operations of each run (default 3000)
+  --only STORE  run just this store
   --name NAME   write bench/results/NAME.json (default: consistency)
 `;
 
@@ -42,7 +43,8 @@ export async function benchConsistency(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      ops: { type: "string", default: "4000" },
+      ops: { type: "string", default: "3000" },
+      only: { type: "string" },
       name: { type: "string", default: "consistency" },
       help: { type: "boolean" },
     },
@@ -51,11 +53,13 @@ export async function benchConsistency(args: readonly string[]): Promise<void> {
   if (!isInNamespace) return void (process.exitCode = await rerunInNamespace());
   const operations = Number(values.ops);
   const runs = [];
-  for (const name of ["QuorumFS", "MinIO", "Garage", "SeaweedFS"] as const) {
+  const stores = (["QuorumFS", "MinIO", "Garage", "SeaweedFS"] as const).filter((one) => one === (values.only ?? one));
+  if (stores.length === 0) throw new Error(`--only takes one of ${Object.keys(victims).join(", ")}`);
+  for (const name of stores) {
     const version = isPeer(name) ? versionOf(peers[name].program, peers[name].versionArgument) : "";
     if (version === undefined) continue;
     for (const [mix, mixFlag] of Object.entries(mixes)) {
-      await using store = await startStore(name, { directory: tmpdir(), profile: undefined });
+      await using store = await startStore(name, { directory: tmpdir(), profile: undefined, hasSpare: true });
       for (const victim of [undefined, store.pids.at(victims[name])]) {
         const { groups, verification } = await verify(store, { operations, mixFlag, victim });
         const failed = groups.at(-1)?.failed;

@@ -48,6 +48,8 @@ export interface StartOptions {
   readonly gateways?: number;
   /** The built clone that `Baseline` runs from. */
   readonly baseline?: string | undefined;
+  /** Gives SeaweedFS a fourth volume server. It writes all copies or none, so it needs one to write after a failure. */
+  readonly hasSpare?: boolean;
 }
 
 export async function startStore(name: StoreName, options: StartOptions): Promise<Store> {
@@ -61,9 +63,9 @@ export async function startStore(name: StoreName, options: StartOptions): Promis
   }
 }
 
-function startPeer(name: PeerName, { directory }: StartOptions): Promise<Store> {
+function startPeer(name: PeerName, { directory, hasSpare }: StartOptions): Promise<Store> {
   return PeerProcesses.start(peers[name].program, directory, async (processes) => ({
-    endpoints: await peers[name].setUp(processes),
+    endpoints: await (name === "SeaweedFS" ? setUpSeaweedFs(processes, hasSpare) : peers[name].setUp(processes)),
     credentials: peerCredentials,
   }));
 }
@@ -194,7 +196,7 @@ async function setUpGarage(garage: PeerProcesses): Promise<readonly Endpoint[]> 
 }
 
 /** Three copies, a master, and one filer that serves S3. SeaweedFS does not sync by default. */
-async function setUpSeaweedFs(weed: PeerProcesses): Promise<readonly Endpoint[]> {
+async function setUpSeaweedFs(weed: PeerProcesses, hasSpare = false): Promise<readonly Endpoint[]> {
   const [master, address] = ["127.0.0.1:9300", "127.0.0.1:9311"];
   const start = async (directory: string, line: string) => {
     await mkdir(join(weed.directory, directory));
@@ -205,7 +207,7 @@ async function setUpSeaweedFs(weed: PeerProcesses): Promise<readonly Endpoint[]>
     });
   };
   await start("master", "master -port=9300 -mdir=master -peers=none -defaultReplication=002 -telemetry=false");
-  for (const server of servers) {
+  for (const server of hasSpare ? [...servers, 4] : servers) {
     await start(`volume-${server}`, `volume -port=${9300 + server} -dir=volume-${server} -max=50 -master=${master}`);
   }
   await start(
