@@ -2,6 +2,7 @@ export {
   type AccessCredential,
   type AccessKeySet,
   type AccessRule,
+  type BucketEncryption,
   type BucketSettings,
   type BucketSettingsChange,
   type BucketVersioning,

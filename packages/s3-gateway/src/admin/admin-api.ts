@@ -11,7 +11,7 @@ const operations = new Map(Object.entries({ ...userOperations, ...policyOperatio
 
 /** What to do instead of the other calls, by their names. The first match counts. */
 const alternatives: readonly (readonly [RegExp, string])[] = [
-  [/^kms/, "`quorumfs doctor` shows whether the DataNodes encrypt; their keys are settings of quorumfs-server"],
+  [/^kms/, "`quorumfs doctor` shows whether the DataNodes encrypt; named keys come from --kms-key-file or --kms-vault"],
   [/^idp/, "set up single sign-on with `quorumfs role create`"],
   [/^revoke-tokens|^temporary-account/, "end sessions with `quorumfs session revoke`"],
   [/config/, "settings are flags of quorumfs-server; for a webhook target, run `quorumfs notify serve`"],
