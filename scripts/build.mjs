@@ -64,9 +64,9 @@ export async function buildPackages() {
   writeFileSync(join(root, "cjs/package.json"), '{ "type": "commonjs" }\n');
   cpSync(join(root, "types"), join(root, "cjs/types"), { recursive: true });
   const bundled = await bundleCommands(root);
-  for (const { path, text } of bundled) {
+  for (const { path, contents } of bundled) {
     mkdirSync(dirname(path), { recursive: true });
-    writeIfChanged(path, text);
+    writeIfChanged(path, contents);
   }
   const kept = new Set([...written.flat(), ...bundled.map(({ path }) => path)]);
   for (const folder of packages.values()) {
@@ -125,8 +125,8 @@ async function compile({ packages, sources, home, options }) {
   });
 }
 
-function writeIfChanged(path, text) {
-  if (!existsSync(path) || readFileSync(path, "utf8") !== text) writeFileSync(path, text);
+function writeIfChanged(path, contents) {
+  if (!existsSync(path) || !readFileSync(path).equals(Buffer.from(contents))) writeFileSync(path, contents);
 }
 
 /** Rewrites imports of our packages from names to relative paths. */

@@ -1,8 +1,9 @@
 // `quorumfs` runs for a moment, and again for every press of Tab. Finding and loading 600 modules took most of that time, so it
 // runs from a bundle that includes its libraries. So do the other commands; it saves each server about 25 MiB.
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, posix } from "node:path";
 import { build } from "esbuild";
+import { sourceLines } from "./source-lines.mjs";
 
 // yargs lays out help with cliui, whose ES module breaks lines in the middle of words. Its CommonJS build does not.
 const wrapAtWords = {
@@ -39,20 +40,25 @@ export const unbundled = [
 /** `forks`: the modules that a command starts as processes, or instead of itself. It looks for them beside its own code. */
 const commands = [
   { name: "quorumfs", home: "packages/cli", forks: { mc: "mc.js" } },
-  { name: "quorumfs-catalog", home: "packages/catalog" },
-  { name: "quorumfs-datanode", home: "packages/datanode" },
+  { name: "quorumfs-catalog", home: "packages/catalog", isServer: true },
+  { name: "quorumfs-datanode", home: "packages/datanode", isServer: true },
   { name: "quorumfs-local", home: "packages/local-cluster" },
-  { name: "quorumfs-s3", home: "packages/s3-gateway" },
-  { name: "quorumfs-server", home: "packages/server", forks: { "quorumfs-supernode": "supernode/bin.js" } },
+  { name: "quorumfs-s3", home: "packages/s3-gateway", isServer: true },
+  {
+    name: "quorumfs-server",
+    home: "packages/server",
+    isServer: true,
+    forks: { "quorumfs-supernode": "supernode/bin.js" },
+  },
   { name: "quorumfs-workload", home: "packages/workload-generator", forks: { worker: "adapters/worker.js" } },
 ];
 
-/** Bundles the compiled commands. @returns the files to write, each with `path` and `text` */
+/** Bundles the compiled commands. @returns the files to write, each with `path` and `contents` */
 export async function bundleCommands(root) {
   return (await Promise.all(commands.map((command) => bundleCommand(root, command)))).flat();
 }
 
-async function bundleCommand(root, { name, home, forks = {} }) {
+async function bundleCommand(root, { name, home, isServer = false, forks = {} }) {
   // As deep as platform/dist/adapters, whose code finds the root of the installation relative to itself.
   const folder = `${home}/dist/bundle`;
   const { outputFiles, metafile } = await build({
@@ -74,15 +80,23 @@ async function bundleCommand(root, { name, home, forks = {} }) {
     minifyWhitespace: true,
     minifySyntax: true,
     lineLimit: 200,
+    sourcemap: isServer && "external",
+    sourcesContent: false,
     plugins: [wrapAtWords, optionalTracing],
     legalComments: "none",
     logLevel: "warning",
     metafile: true,
     write: false,
   });
+  const ownPath = (source) =>
+    source.includes("node_modules/") ? undefined : posix.join(folder, source).replace("/dist/", "/src/");
   return [
-    ...outputFiles,
-    { path: join(root, folder, "LICENSES.txt"), text: licenses(root, Object.keys(metafile.inputs)) },
+    ...outputFiles.flatMap((file) => {
+      if (!file.path.endsWith(".map")) return file;
+      const contents = sourceLines(JSON.parse(file.text), ownPath);
+      return contents ? { path: file.path.replace(/map$/, "lines"), contents } : [];
+    }),
+    { path: join(root, folder, "LICENSES.txt"), contents: licenses(root, Object.keys(metafile.inputs)) },
   ];
 }
 

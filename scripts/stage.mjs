@@ -54,8 +54,19 @@ export async function stage(folder) {
   for (const library of copyLibraries([...unbundled, ...required, ...Object.keys(peerDependencies)], folder)) {
     notices.add(noticeOf(library).trim());
   }
+  await stripComments(join(folder, "node_modules/@opentelemetry"));
   const text = ["QuorumFS includes the following components.", ...[...notices].sort()].join("\n\n");
   writeFileSync(join(folder, "LICENSES.txt"), `${text}\n`);
+}
+
+/** Large generated files are mostly comments and indentation. */
+async function stripComments(folder) {
+  const { transform } = await import("esbuild");
+  for (const file of readdirSync(folder, { recursive: true }).filter((name) => /\.[cm]?js$/.test(name))) {
+    const text = readFileSync(join(folder, file), "utf8");
+    if (text.length > 30_000)
+      writeFileSync(join(folder, file), (await transform(text, { minifyWhitespace: true })).code);
+  }
 }
 
 /**

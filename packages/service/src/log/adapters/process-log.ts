@@ -2,6 +2,7 @@ import { type Log, type LogFields, noop } from "@quorumfs/core";
 import winston from "winston";
 import { type LogLevel, logLevels } from "../log-flags.js";
 import { LogFile } from "./log-file.js";
+import { withSourceLines } from "./source-lines.js";
 
 export interface ProcessLogOptions {
   /** `supernode`, `datanode` and so on. Appears in every line and in the file name. */
@@ -108,7 +109,7 @@ function describeError(error: Error): LogFields {
     message: error.message,
     ...(code !== undefined && { code }),
     ...(cause !== undefined && { cause }),
-    ...(code === undefined || code === "internal" ? { stack: error.stack } : {}),
+    ...(code === undefined || code === "internal" ? { stack: error.stack && withSourceLines(error.stack) } : {}),
   };
 }
 

@@ -1,6 +1,7 @@
 import { type Clock, exitCodeOf, QuorumError } from "@quorumfs/core";
 import { isMemoryScarce, processClock } from "@quorumfs/platform";
 import type { InferredOptionTypes } from "yargs";
+import { withSourceLines } from "../../log/adapters/source-lines.js";
 import { type ParseOptions, parseSettings } from "../../settings/adapters/parse-settings.js";
 import { type Settings, settingsFromEnvironment } from "../../settings/settings.js";
 import { Cleanup } from "../cleanup.js";
@@ -56,6 +57,9 @@ const closeTimeoutMsDefault = 15_000;
 export async function runBinary<S extends Settings, Config>(binary: Binary<S, Config>): Promise<void> {
   // The reader of our output may have gone, which is no reason to stop serving.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
+  process.on("uncaughtExceptionMonitor", (error: unknown) => {
+    if (error instanceof Error && error.stack) Reflect.set(error, "stack", withSourceLines(error.stack));
+  });
   if (isMemoryScarce) collectPromptly();
   try {
     const parent = followParent();
@@ -77,7 +81,8 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     process.stderr.write(`${binary.name}: ${error.message}\n`);
-    if (error.code === "internal" && error.cause instanceof Error) process.stderr.write(`${error.cause.stack}\n`);
+    if (error.code === "internal" && error.cause instanceof Error)
+      process.stderr.write(withSourceLines(`${error.cause.stack}\n`));
     process.exit(exitCodeOf(error.code));
   }
 }
