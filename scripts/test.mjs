@@ -64,21 +64,17 @@ const suites = {
 // In one run, the background steps of both suites can use all the time that their other steps spend waiting.
 suites.ci = { ...suites.short, ...suites.long };
 
-const { values } = parseArgs({
-  options: { suite: { type: "string", default: "short" }, only: { type: "string" }, help: { type: "boolean" } },
-});
+const { values, positionals: paths } = parseArguments();
+if (!Object.hasOwn(suites, values.suite)) usage(`there is no suite "${values.suite}"`);
 const steps = suites[values.suite];
 // A step that hangs must not hang the whole run. One in the background may have to wait for all others, which take an hour in
 // soak, or on slow processors.
 const stepTimeoutMs = (values.suite === "soak" ? 4 : 1.4) * 60 * 60_000;
-const chosen = values.only?.split(",") ?? Object.keys(steps);
-const unknown = chosen.filter((name) => !Object.hasOwn(steps, name));
-if (values.help || unknown.length > 0) {
-  for (const name of unknown) console.error(`there is no step "${name}"`);
-  const command = values.suite === "short" ? "test" : `run test:${values.suite}`;
-  console.log(`npm ${command} -- [--only STEP,STEP...]\nsteps: ${Object.keys(steps).join(", ")}`);
-  process.exit(values.help ? 0 : 2);
-}
+// The checks are about the whole clone, so paths leave them out.
+const chosen =
+  values.only?.split(",") ?? Object.keys(steps).filter((name) => paths.length === 0 || !steps[name].script);
+for (const name of chosen) if (!Object.hasOwn(steps, name)) usage(`there is no step "${name}"`);
+if (values.help) usage();
 
 await setUp();
 // Some tests run in several suites, with other seeds or sizes.
@@ -97,6 +93,8 @@ try {
 } finally {
   rmSync(temporary, { recursive: true, force: true });
 }
+if (paths.length > 0 && total.passed + total.failures.length === 0)
+  usage(`no test of these steps matches ${paths.join(" or ")}`);
 for (const [index, { name, message }] of total.failures.entries()) {
   console.log(`\nFAILED ${name}`);
   const lines = stripVTControlCharacters(index < detailedFailuresMax ? message : "").split("\n");
@@ -106,6 +104,22 @@ for (const [index, { name, message }] of total.failures.entries()) {
 if (total.failures.length > 0 && process.env.SEED) console.log(`\nSEED=${process.env.SEED}`);
 console.log(`\n${total.passed} passed, ${total.failures.length} failed`);
 process.exitCode = total.failures.length === 0 ? 0 : 1;
+
+function parseArguments() {
+  const options = { suite: { type: "string", default: "short" }, only: { type: "string" }, help: { type: "boolean" } };
+  try {
+    return parseArgs({ options, allowPositionals: true });
+  } catch (error) {
+    return usage(`${error.message.split(". ")[0]}; for Jest's own flags, use: npm run jest -- FLAGS`);
+  }
+}
+
+function usage(mistake) {
+  if (mistake) console.error(mistake);
+  console.log("npm test -- [--suite SUITE] [--only STEP,STEP...] [PATH...]");
+  for (const [name, suite] of Object.entries(suites)) console.log(`steps of ${name}: ${Object.keys(suite).join(", ")}`);
+  process.exit(mistake ? 2 : 0);
+}
 
 async function performAll(names) {
   const running = [];
@@ -140,11 +154,9 @@ async function runScript(name, step) {
 
 async function runJest(project, step) {
   const report = join(temporary, `${project}.json`);
-  const tests = [
-    "--selectProjects",
-    project,
-    ...(step.varied ? [`--testPathPatterns=${variedFiles().join("|")}`] : []),
-  ];
+  const patterns = paths.length > 0 ? paths : step.varied ? [variedFiles().join("|")] : [];
+  const tests = ["--selectProjects", project, ...patterns.map((pattern) => `--testPathPatterns=${pattern}`)];
+  if (paths.length > 0) tests.push("--passWithNoTests");
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
   const { failure } = await run(process.execPath, args, step);
