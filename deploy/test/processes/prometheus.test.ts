@@ -2,7 +2,8 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { alertName } from "../../src/alert-rules.js";
 import { alerts } from "../../src/alerts.js";
 import { dashboards } from "../../src/dashboards/dashboards.js";
@@ -13,7 +14,6 @@ import {
   temporaryDirectory,
   type TemporaryDirectory,
 } from "../../../packages/local-cluster/src/adapters/temporary-directory.js";
-import { waitUntil } from "../../../packages/local-cluster/src/cluster/wait-until.js";
 import {
   type ProcessCluster,
   startProcessCluster,
@@ -184,12 +184,7 @@ async function storeLarge(endpoint: string): Promise<void> {
 async function readByS3(endpoint: string, url: string): Promise<void> {
   await using client = await connect({ endpoints: [endpoint] });
   await client.keys.create("anonymous", { allow: ["read:files"] });
-  await waitUntil({
-    what: "the gateway knows the key",
-    condition: async () => (await fetch(url, { method: "HEAD" })).ok,
-    timeoutMs: 10_000,
-    clock: systemClock(),
-  });
+  await waitUntil("the gateway knows the key", async () => (await fetch(url, { method: "HEAD" })).ok, 10_000);
   for (let count = 0; count < 100; count += 1) await (await fetch(url)).arrayBuffer();
 }
 

@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { freePorts } from "../../../packages/local-cluster/src/adapters/free-ports.js";
 import {
   temporaryDirectory,
   type TemporaryDirectory,
 } from "../../../packages/local-cluster/src/adapters/temporary-directory.js";
-import { waitUntil } from "../../../packages/local-cluster/src/cluster/wait-until.js";
 
 /** One series of a query result, with its current value. */
 export interface Sample {
@@ -73,7 +73,7 @@ export class Prometheus implements AsyncDisposable {
   }
 
   async until(what: string, condition: () => Promise<boolean>): Promise<void> {
-    await waitUntil({ what, condition, timeoutMs: 20_000, clock: systemClock() });
+    await waitUntil(what, condition, 20_000);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -3,6 +3,7 @@ import { expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { CliBench } from "../fakes/cli.js";
 
 test("a rate reaches a node that was down, whose catch-up shows its backlog and resumes after a restart", async () => {
@@ -11,7 +12,7 @@ test("a rate reaches a node that was down, whose catch-up shows its backlog and 
   const bench = new CliBench(fs);
   const connectTo = () => connect({ endpoints: cluster.endpoints });
   const cli = (line: string) => bench.run(line.split(" "), { clock: systemClock(), connectTo });
-  const until = (what, condition) => cluster.waitUntil(what, condition, 60_000);
+  const until = waitUpTo(60_000);
   const third = async () => JSON.parse((await cli("jobs list --node 3 -o json")).out).nodes[0];
   const backlog = async () => (await third()).jobs.find(({ name }) => name === "chunks")?.backlogItems ?? 0;
   try {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { systemClock } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { CliBench } from "../fakes/cli.js";
 import { startCluster } from "@quorumfs/local-cluster";
 
@@ -12,7 +13,7 @@ test("the operator sees what a restored node has set aside, and deletes only wha
   const fs = await cluster.client();
   const { dataDir } = cluster.nodes[2];
   const chunkFiles = () => readdirSync(join(dataDir, "chunks"), { recursive: true }).filter((name) => name.length > 64);
-  const until = (what, condition) => cluster.waitUntil(what, condition, 60_000);
+  const until = waitUpTo(60_000);
   for (const name of ["files/kept", "files/gone"]) await fs.put(name, randomBytes(200_000));
   await until("node 3 has both chunks", () => chunkFiles().length === 2);
   const snapshot = await cluster.snapshotDisk(3);

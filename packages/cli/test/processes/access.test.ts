@@ -4,8 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { relative } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, formatLogin, parseLogin } from "@quorumfs/client";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { type SecureCluster, startSecureCluster } from "../../../console/test/support/secure-cluster.js";
 import { binary } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
@@ -19,8 +18,7 @@ let provider: Awaited<ReturnType<typeof startProvider>>;
 let bench: CliBench;
 let fingerprint: string;
 
-const until = (what: string, condition: () => Promise<boolean>) =>
-  waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+const until = waitUpTo(60_000);
 const policyOf = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-17", Statement });
 const readDocs = { Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::docs/*" };
 

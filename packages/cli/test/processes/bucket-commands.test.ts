@@ -5,9 +5,9 @@ import { text } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { send } from "../../../s3-gateway/test/support/sdk-model.js";
@@ -48,7 +48,7 @@ async function untilAnonymous(expected) {
   const statusOf = async (path) => [path, (await fetch(`${endpoint}/${Bucket}${path}`, { method: "HEAD" })).status];
   const statuses = async () => Object.fromEntries(await Promise.all(Object.keys(expected).map(statusOf)));
   const condition = async () => isDeepStrictEqual(await statuses(), expected);
-  await waitUntil({ what: JSON.stringify(expected), condition, timeoutMs: 30_000, clock: systemClock() });
+  await waitUntil(JSON.stringify(expected), condition, 30_000);
 }
 
 test("bucket set makes a prefix public, bucket settings shows it, and --public none reverts it", async () => {

@@ -3,14 +3,14 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
   temporaryDirectory,
   type TemporaryDirectory,
 } from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
@@ -88,7 +88,7 @@ async function plaintextParts(cluster: ProcessCluster): Promise<readonly string[
 async function untilComplete(cluster: ProcessCluster): Promise<void> {
   const path = join(nodeDirectory(cluster), "data-keys.json");
   const condition = async (): Promise<boolean> => (await readFile(path, "utf8")).includes('"isComplete": true');
-  await waitUntil({ what: "everything is encrypted", condition, timeoutMs: 60_000, clock: systemClock() });
+  await waitUntil("everything is encrypted", condition);
 }
 
 /** The error output of a DataNode that refuses to start on this store. */
@@ -161,7 +161,7 @@ describe("encryption at rest", () => {
     for (const name of names) await client.put(name, content);
     const condition = async () =>
       (await client.nodes()).every(({ load }) => load?.chunks === names.length && load.coding?.shards === names.length);
-    await waitUntil({ what: "only shards are left", condition, timeoutMs: 120_000, clock: systemClock() });
+    await waitUntil("only shards are left", condition, 120_000);
     await cluster.dataNodes[0]?.kill();
     expect(await plaintextParts(cluster)).toEqual([]);
     for (const name of names) expect(Buffer.from((await client.get(name)).content).toString() === content).toBe(true);

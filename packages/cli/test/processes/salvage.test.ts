@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { startCluster } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 import { startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
@@ -80,12 +80,7 @@ beforeAll(async () => {
     const isDone = async () =>
       isCoded() && nodes.every((node) => chunkFilesOf(node, (size) => size > 1000).length === 4);
     const condition = () => isDone().catch(() => false);
-    await waitUntil({
-      what: "the shards have replaced the copies",
-      condition,
-      timeoutMs: 120_000,
-      clock: systemClock(),
-    });
+    await waitUntil("the shards have replaced the copies", condition, 120_000);
   });
 }, 2 * buildTimeoutMs);
 

@@ -12,13 +12,13 @@ import { fileURLToPath } from "node:url";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { chunkBytesMax, mix32, QuorumError } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
   temporaryDirectory,
   type TemporaryDirectory,
 } from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
 import { chunkFiles, flipBit } from "../../../datanode/test/support/damage.js";
 import { mebibyte, sample, samplePieces } from "../../../local-cluster/test/support/sample.js";
@@ -52,8 +52,7 @@ afterEach(async () => {
   await directory.remove();
 });
 
-const until = (what: string, condition: () => boolean | Promise<boolean>, timeoutMs = 60_000) =>
-  waitUntil({ what, condition, timeoutMs, clock: systemClock() });
+const until = waitUpTo(60_000);
 
 const memberOf = (id: number) => {
   const member = cluster.dataNodes.find(({ party }) => party === id);

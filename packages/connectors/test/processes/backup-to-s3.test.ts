@@ -12,9 +12,8 @@ import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
-import { systemClock } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 import { binary, buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
@@ -22,21 +21,14 @@ import { CuttingProxy } from "../../../s3-gateway/test/support/cutting-proxy.js"
 import { startOtherStore } from "../support/other-stores.js";
 import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
 
+const until = waitUpTo(60_000);
+
 jest.setTimeout(2 * buildTimeoutMs);
 
 const mebibyte = 1024 * 1024;
 
 const started: AsyncDisposable[] = [];
 const clients: S3[] = [];
-
-function until(what: string, condition: () => Promise<unknown>): Promise<void> {
-  return waitUntil({
-    what,
-    condition: async () => Boolean(await condition()),
-    timeoutMs: 60_000,
-    clock: systemClock(),
-  });
-}
 
 /** A cluster with TLS, one DataNode and a gateway. */
 async function startSite() {

@@ -11,10 +11,10 @@ import {
   PutObjectCommand,
   S3Client,
 } from "@aws-sdk/client-s3";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { temporaryDirectory } from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 
 const host = "127.0.0.1";
 const bucket = "copy";
@@ -120,12 +120,7 @@ export async function startOtherStore(name: StoreName, variables = {}): Promise<
     await directory.remove();
   };
   const until = (what: string, step: () => Promise<unknown>) =>
-    waitUntil({
-      what: `${name} ${what}`,
-      condition: () => step().then(() => true),
-      timeoutMs: 90_000,
-      clock: systemClock(),
-    });
+    waitUntil(`${name} ${what}`, () => step().then(() => true), 90_000);
   try {
     await until("answered", async () => (await fetch(url)).arrayBuffer());
     await setUp?.(async (...command) => (await promisify(execFile)(name, command, options)).stdout);

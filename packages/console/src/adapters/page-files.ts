@@ -58,7 +58,7 @@ export async function readPageFiles(directory: string): Promise<ReadonlyMap<stri
     files.set(urlPath.startsWith("/") ? urlPath : `/${urlPath}`, {
       type,
       etag: `"${createHash("sha256").update(plain).digest("base64url").slice(0, 22)}"`,
-      // Vite's naming scheme for hashed assets.
+      // The build's naming scheme for hashed assets.
       immutable: /^\/?assets\/.+-[\w-]{8,}\.\w+$/.test(urlPath),
       plain,
       ...(compressible.test(type) ? await compressVariants(plain) : { gzip: undefined, brotli: undefined }),

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
-import { startCluster, waitUntil } from "@quorumfs/local-cluster";
-import { systemClock } from "@quorumfs/platform";
+import { startCluster } from "@quorumfs/local-cluster";
+import { waitUpTo } from "@quorumfs/test-support";
 import type { Browser, Locator, Page } from "playwright-core";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
@@ -69,7 +69,7 @@ const choose = (name: string) => (isSoak ? chooseByKeyboard(field(name)) : field
 // These tests run only in the soak suite, because CI has no time left for more browser tests.
 const soakTest = isSoak ? test : test.skip;
 const textOf = (name: string) => dialog().locator(`[aria-label="${name}"] pre`).innerText();
-const until = (what: string, condition) => waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+const until = waitUpTo(60_000);
 const contentOf = async (name: string) => Buffer.from((await admin.get(name)).content).toString();
 
 async function open(view: string, url = cluster.url): Promise<void> {

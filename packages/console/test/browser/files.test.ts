@@ -4,14 +4,8 @@ import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { Semaphore } from "@quorumfs/core";
-import {
-  type LocalCluster,
-  startCluster,
-  temporaryDirectory,
-  type TemporaryDirectory,
-  waitUntil,
-} from "@quorumfs/local-cluster";
-import { systemClock } from "@quorumfs/platform";
+import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { waitUntil } from "@quorumfs/test-support";
 import { unzipSync } from "fflate";
 import type { Browser, CDPSession, Locator, Page } from "playwright-core";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
@@ -325,7 +319,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     ]) {
       await open(`shown/${name}`);
       const condition = () => page.evaluate<boolean>(isLoaded);
-      await waitUntil({ what: `${name} is loaded`, condition, timeoutMs: 60_000, clock: systemClock() });
+      await waitUntil(`${name} is loaded`, condition);
     }
     await expectAccessible("preview-sound");
     for (const name of ["page.pdf", "paper.pdf"]) {

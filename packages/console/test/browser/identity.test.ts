@@ -1,7 +1,6 @@
 /** Single sign-on against a real provider on another site, and the pages for policies, groups, users and roles. */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import type { Browser, Page } from "playwright-core";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { startSignOnCluster } from "../support/sign-on-cluster.js";
@@ -89,7 +88,7 @@ test("a person logs in, uploads to their folder, is in the audit log, and is log
       if (entry.operation === "put") return true;
     return false;
   };
-  await waitUntil({ what: "the log has the upload", condition, timeoutMs: 40_000, clock: systemClock() });
+  await waitUntil("the log has the upload", condition, 40_000);
   await open("audit/home");
   const revoke = operator
     .locator("tr", { hasText: "u1/notes.txt" })

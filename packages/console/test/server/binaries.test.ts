@@ -3,8 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
-import { freePorts, temporaryDirectory, type TemporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { TestAuthority } from "../../../rpc/test/support/certificates.js";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
@@ -132,8 +133,7 @@ describe("quorumfs-local", () => {
   });
 });
 
-const until = (what: string, condition: () => boolean | Promise<boolean>) =>
-  waitUntil({ what, condition, timeoutMs: 40_000, clock: systemClock() });
+const until = waitUpTo(40_000);
 
 describe("a cluster with TLS", () => {
   let cluster: SecureCluster;

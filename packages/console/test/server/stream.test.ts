@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { type Channel, type Network, silentLog } from "@quorumfs/core";
 import { grpcNetwork } from "@quorumfs/rpc";
+import { waitUpTo } from "@quorumfs/test-support";
 import { tabsMax } from "../../src/live/hub.js";
 import { ask } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";
@@ -17,7 +18,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close());
 
-const until = (what: string, condition: () => boolean) => cluster.waitUntil(what, condition, 30_000);
+const until = waitUpTo(30_000);
 
 describe("stream", () => {
   test("sends a new tab the full state, then a sample every second", async () => {

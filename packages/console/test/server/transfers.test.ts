@@ -4,6 +4,7 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { waitUpTo } from "@quorumfs/test-support";
 import type { StoredFile } from "../../src/api/index.js";
 import { downloadsMax, readRange, uploadsMax } from "../../src/routes/content.js";
 import { ask, openSocket } from "../support/ask.js";
@@ -46,7 +47,7 @@ function open(name: string): Promise<IncomingMessage> {
   });
 }
 
-const until = (what: string, condition: () => boolean | Promise<boolean>) => cluster.waitUntil(what, condition, 30_000);
+const until = waitUpTo(30_000);
 
 const exists = async (name: string) => (await ask(url, `/api/files/stat?bucket=files&path=${name}`)).status === 200;
 

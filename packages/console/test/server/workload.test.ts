@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { waitUpTo } from "@quorumfs/test-support";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import type { ApiError, WorkloadRun, WorkloadView } from "../../src/api/index.js";
 import { ask, askJson } from "../support/ask.js";
@@ -19,7 +20,7 @@ afterAll(() => cluster.close());
 
 const start = (body: unknown) => askJson(url, "/api/workload", "POST", body);
 const view = async () => (await ask(url, "/api/workload")).json as WorkloadView;
-const until = (what: string, condition: () => boolean | Promise<boolean>) => cluster.waitUntil(what, condition, 40_000);
+const until = waitUpTo(40_000);
 
 describe("workload", () => {
   test("streams a run's progress, keeps its results, and rejects a second run meanwhile", async () => {

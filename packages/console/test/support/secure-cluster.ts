@@ -2,8 +2,8 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
-import { binaryScript, temporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
-import { systemClock } from "@quorumfs/platform";
+import { binaryScript, temporaryDirectory } from "@quorumfs/local-cluster";
+import { waitUntil } from "@quorumfs/test-support";
 import { binary } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 
@@ -69,7 +69,7 @@ export async function startSecureCluster(
     const admin = await connect({ endpoints: [address], login, timeoutMs: 60_000 });
     parts.push(admin);
     const condition = async () => (await admin.status()).ready;
-    await waitUntil({ what: "the cluster was ready", condition, timeoutMs: 60_000, clock: systemClock() });
+    await waitUntil("the cluster was ready", condition);
     const { accessKey = "", secretKey = "" } = login.key ?? {};
     return {
       url: wordAfter(superNode, "console"),

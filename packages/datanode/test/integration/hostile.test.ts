@@ -20,6 +20,7 @@ import {
 } from "@quorumfs/proto";
 import { errorFromDetail, grpcNetwork } from "@quorumfs/rpc";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { waitUpTo } from "@quorumfs/test-support";
 
 // No test here is about speed, so the limits are only against hanging.
 const timeoutMs = 60_000;
@@ -47,8 +48,7 @@ afterEach(async () => {
 
 afterAll(() => cluster.close());
 
-const until = (what: string, condition: () => boolean | Promise<boolean>) =>
-  cluster.waitUntil(what, condition, timeoutMs);
+const until = waitUpTo(timeoutMs);
 
 const addressOf = (id: number): string => {
   const node = cluster.nodes.find((candidate) => candidate.id === id);

@@ -3,8 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
@@ -50,8 +49,7 @@ test.each(["plain", "encrypted"] as const)(
     for (const position of found.filter((_, index) => index % 4 === 0)) overwriteSector(path, position);
     await cluster.startNode(1, ...flags);
     await cluster.ready();
-    const until = (what: string, condition: () => Promise<boolean>) =>
-      waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+    const until = waitUpTo(60_000);
     await until("the status shows the loss", async () => !!(await client.nodes())[0]?.load?.damage.lost);
     const lost = await lostFiles(client, files);
     expect(lost.length).toBeGreaterThan(0);

@@ -4,13 +4,13 @@ import { connect as connectSocket } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
   temporaryDirectory,
   type TemporaryDirectory,
 } from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
 import { startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
@@ -39,8 +39,7 @@ async function page(port: number, path: "/metrics" | "/healthz") {
   }
 }
 
-const until = (what: string, condition: () => Promise<boolean>) =>
-  waitUntil({ what, condition, timeoutMs: 30_000, clock: systemClock() });
+const until = waitUpTo(30_000);
 
 describe("a DataNode's metrics page", () => {
   test("is served for the whole life of the process, even if a scraper never reads", async () => {

@@ -1,8 +1,7 @@
 import { getActiveResourcesInfo } from "node:process";
 import { describe, expect, test } from "@jest/globals";
-import { systemClock } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { startCluster } from "../../src/index.js";
-import { waitUntil } from "../../src/cluster/wait-until.js";
 
 /** Sockets, servers and other handles that keep a process alive. Our timers never do, so they are left out. */
 const openHandles = () => getActiveResourcesInfo().filter((kind) => /TCP|Pipe|UDP|FSEvent|Worker|Http2/i.test(kind));
@@ -26,12 +25,7 @@ describe("after close", () => {
       // This put is still in flight when the cluster closes.
       client.put("files/c", "x").catch(() => undefined);
     }
-    await waitUntil({
-      what: `only ${before} handles are open`,
-      condition: () => openHandles().length <= before,
-      timeoutMs: 10_000,
-      clock: systemClock(),
-    });
+    await waitUntil(`only ${before} handles are open`, () => openHandles().length <= before, 10_000);
   });
 
   test("a client's operations are cancelled once its cluster is closed", async () => {

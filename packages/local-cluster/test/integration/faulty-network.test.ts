@@ -21,7 +21,7 @@ import {
   SyncServiceService,
 } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { waitUntil } from "../../src/cluster/wait-until.js";
+import { waitUpTo } from "@quorumfs/test-support";
 import { seededRandom } from "../../src/cluster/seeded-random.js";
 import { FaultTable } from "../../src/faults/fault-table.js";
 import { FaultyNetwork } from "../../src/faults/faulty-network.js";
@@ -36,7 +36,7 @@ let served: number;
 let listener: Listener;
 let channel: Channel;
 
-const until = (what: string, condition: () => boolean) => waitUntil({ what, condition, timeoutMs: 30_000, clock });
+const until = waitUpTo(30_000);
 
 /** DataNode 1 serves, DataNode 2 calls it. */
 beforeEach(async () => {

@@ -4,11 +4,11 @@ import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { prepareDataDirectory } from "../../src/adapters/data-directory.js";
 import { freePorts, isPortFree } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
-import { waitUntil } from "../../src/cluster/wait-until.js";
 import { binary, buildOnce, buildTimeoutMs } from "../support/built.js";
 import { isAlive, Program } from "../support/program.js";
 import { VerifiedWorkload } from "../support/workload.js";
@@ -40,8 +40,7 @@ function pidsOf(program: Program): number[] {
   return [...rows].map(([, pid]) => Number(pid));
 }
 
-const until = (what: string, condition: () => boolean | Promise<boolean>, timeoutMs = 15_000) =>
-  waitUntil({ what, condition, timeoutMs, clock: systemClock() });
+const until = waitUpTo(15_000);
 
 const allGone = (pids: readonly number[]) => until("all processes are gone", () => !pids.some(isAlive));
 

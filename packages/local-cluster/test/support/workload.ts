@@ -1,6 +1,5 @@
 import { expect } from "@jest/globals";
-import { systemClock } from "@quorumfs/platform";
-import { waitUntil } from "../../src/cluster/wait-until.js";
+import { waitUntil } from "@quorumfs/test-support";
 import { binary } from "./built.js";
 import { Program } from "./program.js";
 
@@ -20,7 +19,7 @@ export class VerifiedWorkload extends Program {
     await this.said('"phase":"running"');
     const goal = this.#done() + operations;
     const what = `the workload has performed ${goal} operations`;
-    await waitUntil({ what, condition: () => this.#done() >= goal, timeoutMs: 60_000, clock: systemClock() });
+    await waitUntil(what, () => this.#done() >= goal);
   }
 
   /** Stops the workload, and checks that no operation failed and that nothing was lost or stale. */

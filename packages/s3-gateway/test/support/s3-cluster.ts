@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
   temporaryDirectory,
   type TemporaryDirectory,
 } from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
 import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
 import type { ProcessMember } from "../../../local-cluster/src/processes/process-member.js";
@@ -125,7 +125,7 @@ export class S3Cluster implements AsyncDisposable {
   }
 
   until(what: string, condition: () => boolean | Promise<boolean>, timeoutMs = 15_000): Promise<void> {
-    return waitUntil({ what, condition, timeoutMs, clock: systemClock() });
+    return waitUntil(what, condition, timeoutMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

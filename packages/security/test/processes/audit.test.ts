@@ -1,8 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { type AuditEntry, logIn, type QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { systemClock } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { waitUntil } from "@quorumfs/test-support";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
 
@@ -91,7 +90,7 @@ test("the event for each change names the key that made it", async () => {
       .filter(({ message, fields }) => fields["by"] === "access key ada" && message.includes("by access key ada"))
       .map(({ kind }) => kind);
   const condition = async () => (await kinds()).includes("scrub.started");
-  await waitUntil({ what: "the last event is stored", condition, timeoutMs: 30_000, clock: systemClock() });
+  await waitUntil("the last event is stored", condition, 30_000);
   expect(new Set(await kinds())).toEqual(
     new Set([
       ...["created", "disabled", "enabled", "rotated", "certified", "revoked", "deleted", "exported"].map(

@@ -6,9 +6,8 @@ import { join } from "node:path";
 import { connect } from "node:tls";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { systemClock } from "@quorumfs/platform";
 import { certificateFiles } from "@quorumfs/security";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { waitUntil } from "@quorumfs/test-support";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { type Kind, type LossySuperNode, ready, startLossySuperNode } from "./lossy-supernode.js";
@@ -132,7 +131,7 @@ test("a gateway that cannot get a new certificate reports it, keeps serving the 
   expect(gateway.stderr).toContain("tls.certificate-outdated");
   cluster.refused.clear();
   const condition = async () => (await certificateAt(address)).checkHost("later.example") !== undefined;
-  await waitUntil({ what: "the certificate has the new name", condition, timeoutMs: 50_000, clock: systemClock() });
+  await waitUntil("the certificate has the new name", condition, 50_000);
 }, 90_000);
 
 test("a SuperNode's certificate names its --advertise and --tls-name", async () => {

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { privateFile, systemClock } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { privateFile } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { VerifiedWorkload } from "../../../local-cluster/test/support/workload.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
@@ -20,7 +20,7 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
 }
 
 test("a reseed disables the keys that were withdrawn after the snapshot, but not the last operator's", async () => {
-  const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+  const until = waitUpTo(60_000);
   await using cluster = await SecureCluster.start({ nodes: 1 });
   const login = await cluster.login();
   const store = join(cluster.directory, "supernode");

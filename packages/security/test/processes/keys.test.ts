@@ -8,8 +8,7 @@ import { finished } from "node:stream/promises";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
-import { systemClock } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { waitUpTo } from "@quorumfs/test-support";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { send } from "../../../s3-gateway/test/support/sdk-model.js";
@@ -63,8 +62,7 @@ function s3({ accessKey, secretKey }: NewAccessKey, operation: string, input: ob
     .finally(() => client.destroy());
 }
 
-const until = (what: string, condition: () => Promise<boolean>) =>
-  waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+const until = waitUpTo(60_000);
 
 const untilGatewaySays = (key: NewAccessKey, code: string) =>
   until(`the gateway says ${code}`, async () => (await s3(key, "ListBuckets", {})) === code);

@@ -2,8 +2,7 @@ import { cp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { systemClock } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { waitUntil, waitUpTo } from "@quorumfs/test-support";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
 
@@ -25,7 +24,7 @@ test("a node that was declared lost cannot rejoin with its old disk", async () =
   await cluster.stop(9);
   await admin.layout.apply([{ node: 9, role: "lost" }]);
   const condition = async () => !(await ids()).includes(9);
-  await waitUntil({ what: "node 9 has left", condition, timeoutMs: 60_000, clock: systemClock() });
+  await waitUntil("node 9 has left", condition);
   await cluster.stop("supernode");
   await cluster.startSuperNode();
   await expect(cluster.startNode(9)).rejects.toThrow("certificate of node 9, which was declared lost");
@@ -43,12 +42,12 @@ test("a node that starts on an old copy of its disk joins as a new one, without 
   await rename(`${directory}-copy`, directory);
   await cluster.startNode(3);
   const condition = async () => (await admin.status()).nodes.some(({ id, state }) => id === 4 && state === "up");
-  await waitUntil({ what: "the node is up as node 4", condition, timeoutMs: 60_000, clock: systemClock() });
+  await waitUntil("the node is up as node 4", condition);
   expect(cluster.program(3).stderr).toContain("datanode.store-set-aside");
 }, 120_000);
 
 test("so does one whose old copy only its peers recognize", async () => {
-  const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 120_000, clock: systemClock() });
+  const until = waitUpTo(120_000);
   const directory = join(cluster.directory, "node-2");
   await until("node 3 is replaced", async () => {
     const { number, change } = await admin.layout.show();

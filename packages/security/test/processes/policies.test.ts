@@ -1,8 +1,8 @@
 /** Policies where the native protocol differs from S3: attributes, open streams, and nodes that enforce them alone. */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { allow, arn, deny, textOf } from "../../../core/test/policy/ask.js";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
@@ -11,7 +11,7 @@ import { issueSession } from "../../src/index.js";
 let cluster, login, admin;
 const denied = { code: "permission_denied" };
 const large = Buffer.alloc(300_000, 7);
-const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+const until = waitUpTo(60_000);
 const succeeds = (work) =>
   work.then(
     () => true,

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, formatLogin, loginUpdateAt, RenewedLogin, signOn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
-import { waitUntil } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { startSecureCluster } from "../../../console/test/support/secure-cluster.js";
 import { client, startProvider } from "../support/provider.js";
 
 let cluster, provider, sso;
 const denied = { code: "permission_denied" };
-const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 30_000, clock: systemClock() });
+const until = waitUpTo(30_000);
 const fails = (promise) =>
   promise.then(
     () => false,

@@ -1,8 +1,7 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { logIn, type SuperNodeInfo } from "@quorumfs/client";
-import { systemClock } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { waitUntil } from "@quorumfs/test-support";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
@@ -53,12 +52,7 @@ test("with TLS, SuperNodes can join, take over, admit nodes and users, and be re
   const key = await admin.keys.create("reader", { allow: ["read:files"] });
 
   await cluster.stop("supernode", "SIGKILL");
-  await waitUntil({
-    what: "another SuperNode leads",
-    condition: async () => (await admin.status()).ready,
-    timeoutMs: 60_000,
-    clock: systemClock(),
-  });
+  await waitUntil("another SuperNode leads", async () => (await admin.status()).ready);
   await admin.buckets.create("later");
   await admin.put("later/file", "the DataNode has found the new leader");
   expect(await logIn(follower, key)).toMatchObject({ clusterId: (await cluster.login()).clusterId });

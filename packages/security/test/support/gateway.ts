@@ -3,12 +3,11 @@ import { join } from "node:path";
 import { S3Client } from "@aws-sdk/client-s3";
 import { type Credentials, STSClient } from "@aws-sdk/client-sts";
 import type { SigningKey } from "@quorumfs/core";
-import { binaryScript, waitUntil } from "@quorumfs/local-cluster";
-import { systemClock } from "@quorumfs/platform";
+import { binaryScript } from "@quorumfs/local-cluster";
+import { waitUpTo } from "@quorumfs/test-support";
 import { Program } from "../../../local-cluster/test/support/program.js";
 
-export const until = (what: string, condition: () => Promise<boolean>) =>
-  waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+export const until = waitUpTo(60_000);
 
 export function urlOf({ stdout }: Program): string {
   return `http://${/^ready (\S+)$/m.exec(stdout)?.[1]}`;

@@ -2,8 +2,7 @@
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
-import { systemClock } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { waitUpTo } from "@quorumfs/test-support";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
@@ -12,8 +11,7 @@ const timeoutMs = 240_000;
 
 beforeAll(buildOnce, buildTimeoutMs);
 
-const until = (what: string, condition: () => Promise<boolean>) =>
-  waitUntil({ what, condition, timeoutMs, clock: systemClock() });
+const until = waitUpTo(timeoutMs);
 
 /** Copies the directory of a running program, as a snapshot of its disk would. */
 async function copyOf(program: Program, directory: string): Promise<string> {

@@ -14,12 +14,14 @@ import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import * as aws from "@aws-sdk/client-s3";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
+import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
+import { waitUpTo } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
+
+const until = waitUpTo(240_000);
 
 jest.setTimeout(300_000);
 
@@ -471,8 +473,4 @@ async function certificateAt(servedPort: number): Promise<X509Certificate> {
 
 async function expectCertificate(servedPort: number, name: string): Promise<void> {
   expect((await certificateAt(servedPort)).subject).toBe(`CN=${name}`);
-}
-
-function until(what: string, condition: () => Promise<boolean>) {
-  return waitUntil({ what, condition, timeoutMs: 240_000, clock: systemClock() });
 }

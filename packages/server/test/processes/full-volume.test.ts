@@ -11,9 +11,9 @@ import {
   S3Client,
 } from "@aws-sdk/client-s3";
 import { connect, logIn } from "@quorumfs/client";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom, volumeSpace } from "@quorumfs/platform";
+import { systemRandom, volumeSpace } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
+import { waitUpTo } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
@@ -71,8 +71,7 @@ function fillVolume(): void {
   }).toThrow("ENOSPC");
 }
 
-const until = (what: string, condition: () => boolean | Promise<boolean>) =>
-  waitUntil({ what, condition, timeoutMs: 240_000, clock: systemClock() });
+const until = waitUpTo(240_000);
 const succeeds = (request: () => Promise<unknown>) => () =>
   request().then(
     () => true,

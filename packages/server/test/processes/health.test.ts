@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, formatLogin } from "@quorumfs/security";
+import { waitUpTo } from "@quorumfs/test-support";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { binary, buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
@@ -19,8 +19,7 @@ beforeAll(buildOnce, buildTimeoutMs);
 
 const portsEach = 182;
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
-const until = (what: string, condition: () => Promise<boolean>) =>
-  waitUntil({ what, condition, timeoutMs: 180_000, clock: systemClock() });
+const until = waitUpTo(180_000);
 
 class Machine {
   readonly data: string;

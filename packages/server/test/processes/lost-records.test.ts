@@ -5,13 +5,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
+import { waitUpTo } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { hashesIn, hashOf, salvaged, stateOf } from "../../../local-cluster/test/support/salvaged.js";
+
+const until = waitUpTo(150_000);
 
 jest.setTimeout(300_000);
 
@@ -57,10 +59,6 @@ async function start(): Promise<void> {
 async function stop(): Promise<void> {
   await client?.close();
   await server?.[Symbol.asyncDispose]();
-}
-
-function until(what: string, check: () => Promise<boolean>): Promise<void> {
-  return waitUntil({ what, condition: () => check().catch(() => false), timeoutMs: 150_000, clock: systemClock() });
 }
 
 async function put(name: string, content: Uint8Array | string) {

@@ -10,8 +10,8 @@ import { json } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { isInstalled } from "../../../../scripts/test-programs.mjs";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
@@ -22,7 +22,7 @@ jest.setTimeout(400_000);
 
 const host = "127.0.0.1";
 const root = { accessKey: "rootuser", secretKey: "root-secret" };
-const until = (what, condition) => waitUntil({ what, condition, timeoutMs: 180_000, clock: systemClock() });
+const until = waitUpTo(180_000);
 
 /** Times, speeds, ids that a store makes up, and the wording of errors. */
 const ownFields =

@@ -19,9 +19,9 @@ import { afterEach, beforeAll, beforeEach, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { type KeyPair, noop } from "@quorumfs/core";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
+import { waitUpTo } from "@quorumfs/test-support";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
@@ -56,8 +56,7 @@ const bytesOf = (seed: string, length: number) =>
   createHash("shake256", { outputLength: length }).update(seed).digest();
 /** Every second file is stored in chunks. */
 const contentOf = (name: string) => bytesOf(name, name.charCodeAt(name.length - 1) % 2 === 0 ? 200_000 : 2000);
-const until = (what: string, condition: () => Promise<boolean>) =>
-  waitUntil({ what, condition: () => condition().catch(() => false), timeoutMs: 300_000, clock: systemClock() });
+const until = waitUpTo(300_000);
 
 function launch(args: readonly string[]): Program {
   const own = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${machine("data")}`];

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
   temporaryDirectory,
   type TemporaryDirectory,
 } from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
 import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { VerifiedWorkload } from "../../../local-cluster/test/support/workload.js";
@@ -32,8 +32,7 @@ afterAll(async () => {
   await directory.remove();
 });
 
-const until = (what: string, condition: () => boolean | Promise<boolean>, timeoutMs = 15_000) =>
-  waitUntil({ what, condition, timeoutMs, clock: systemClock() });
+const until = waitUpTo(15_000);
 
 const memberOf = (victim: number | "supernode") => {
   const member = cluster.members.find(({ party }) => party === victim);

@@ -8,9 +8,9 @@ import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 import { diskToleranceText, emptyDownNodes } from "@quorumfs/diagnostics";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
+import { waitUpTo } from "@quorumfs/test-support";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
@@ -32,8 +32,7 @@ let files: Map<string, Buffer>;
 let appKey: KeyPair;
 
 const pathOf = (...names: string[]) => join(directory, ...names);
-const until = (what: string, condition: () => Promise<unknown>) =>
-  waitUntil({ what, condition: () => condition().then(Boolean), timeoutMs: 300_000, clock: systemClock() });
+const until = waitUpTo(300_000);
 
 beforeAll(async () => {
   buildOnce();

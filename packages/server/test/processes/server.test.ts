@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { connect, logIn } from "@quorumfs/client";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
+import { waitUntil } from "@quorumfs/test-support";
 import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { waitUntil } from "@quorumfs/local-cluster";
 import { binary, buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
 import { Program } from "../../../local-cluster/test/support/program.js";
 import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
@@ -57,7 +57,7 @@ test("the first request after the gateway's health check succeeds", async () => 
       ({ ok }) => ok,
       () => false,
     );
-  await waitUntil({ what: "the gateway is live", condition, timeoutMs: 150_000, clock: systemClock() });
+  await waitUntil("the gateway is live", condition, 150_000);
   const client = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials, maxAttempts: 1 });
   const put = client.send(new PutObjectCommand({ Bucket: "uploads", Key: "a", Body: "x" }));
   await expect(put.finally(() => client.destroy())).resolves.toHaveProperty("ETag");

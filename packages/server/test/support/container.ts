@@ -5,8 +5,7 @@ import { once } from "node:events";
 import { chmodSync, chownSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { waitUntil } from "@quorumfs/local-cluster";
-import { systemClock } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { clone } from "../../../local-cluster/test/support/built.js";
 
 const namespaces = ["--net", "--pid", "--mount", "--uts", "--fork", "--kill-child"];
@@ -66,7 +65,7 @@ export class Container implements AsyncDisposable {
 
   async said(text: RegExp): Promise<void> {
     const condition = () => text.test(this.output) || !this.#isRunning;
-    await waitUntil({ what: `it says ${text}`, condition, timeoutMs: 240_000, clock: systemClock() });
+    await waitUntil(`it says ${text}`, condition, 240_000);
     if (!this.#isRunning) await this.ended;
     if (!text.test(this.output)) throw new Error(`it ended without saying ${text}:\n${this.output}`);
   }

@@ -3,8 +3,9 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
-import { freePorts, waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { freePorts } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUpTo } from "@quorumfs/test-support";
 import { ConnectingProcesses } from "../../src/nemesis/adapters/connecting-process.js";
 import { LinkProxy } from "../../src/nemesis/adapters/link-proxy.js";
 import { Links } from "../../src/nemesis/bed/links.js";
@@ -19,8 +20,7 @@ let serverSide: Socket;
 let atServer: string;
 let atClient: string;
 
-const until = (what: string, condition: () => boolean) =>
-  waitUntil({ what, condition, timeoutMs: 10_000, clock: systemClock() });
+const until = waitUpTo(10_000);
 
 /** Yields to the event loop twice, so that bytes already sent in the other direction have time to arrive. */
 const yieldTwice = () => new Promise<void>((resolve) => setImmediate(() => setImmediate(resolve)));

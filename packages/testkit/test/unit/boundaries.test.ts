@@ -50,6 +50,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "storage",
     "supernode",
   ],
+  "test-support": ["local-cluster", "platform"],
   testkit: [
     "client",
     "core",

@@ -1,0 +1,1 @@
+export { waitUntil, waitUpTo } from "./wait-until.js";
