@@ -60,6 +60,7 @@ beforeAll(async () => {
     websiteDomains: ["web.test"],
     domains: ["api.web.test"],
     transfersMax: 2,
+    trustedProxies: [host],
   });
   const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
   gateway = await startS3Gateway({ config, fs, credentials, tlsNames: ["console.example"], ...ports });
@@ -205,6 +206,39 @@ test("the configuration is returned as it was set, and a mere writer can neither
       name: "AccessDenied",
     });
   }
+});
+
+test("a condition on tags decides about pages, redirects and the error document", async () => {
+  const Condition = { StringEquals: { "s3:ExistingObjectTag/state": "live" } };
+  const Statement = {
+    Effect: "Allow",
+    Principal: "*",
+    Action: "s3:GetObject",
+    Resource: "arn:aws:s3:::site/*",
+    Condition,
+  };
+  const { Policy } = await s3("GetBucketPolicy");
+  await s3("PutBucketPolicy", { Policy: JSON.stringify({ Statement }) });
+  await s3("PutObject", { Key: "news/index.html", Body: "news", Tagging: "state=live" });
+  expect([await outcomeOf("/news"), await outcomeOf("/news/")]).toEqual(["302 /news/", "200 news"]);
+  for (const path of ["/", "/moved"]) expect(await outcomeOf(path)).toBe("403 AccessDenied");
+  await s3("PutBucketPolicy", { Policy });
+});
+
+test("a file that is encrypted with its owner's key is refused", async () => {
+  // A key is accepted only over HTTPS.
+  const viaProxy = (next) => (args) => {
+    args.request.headers["x-forwarded-proto"] = "https";
+    return next(args);
+  };
+  clients.admin.middlewareStack.add(viaProxy, { step: "build" });
+  await s3("PutObject", {
+    Key: "sealed",
+    Body: "secret",
+    SSECustomerAlgorithm: "AES256",
+    SSECustomerKey: Buffer.alloc(32, 7),
+  });
+  expect(await outcomeOf("/sealed")).toBe("400 InvalidRequest");
 });
 
 test("a private error document is not shown, nor a private bucket, nor a deleted site", async () => {

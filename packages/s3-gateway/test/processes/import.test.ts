@@ -381,8 +381,10 @@ describeProgram("minio")("quorumfs import", () => {
     await s3.deleteObject({ Bucket, Key: "a" });
     await s3.putObject({ Bucket, Key: "a", Body: "x", ACL: "public-read", ObjectLockLegalHoldStatus: "ON" });
     await putInParts(s3, { Bucket, Key: "parts", ChecksumAlgorithm: "CRC32", ChecksumType: "FULL_OBJECT" });
+    await s3.putObject({ Bucket, Key: "moved", Body: "x", WebsiteRedirectLocation: "/a" });
     const runOther = (...flags: string[]) => runFrom(other.url, environmentOf(other), "--again", ...flags);
     expect(await runOther()).toMatchObject(succeeds);
+    expect(await target.headObject({ Bucket, Key: "moved" })).toMatchObject({ WebsiteRedirectLocation: "/a" });
     const { Grants } = await target.getObjectAcl({ Bucket, Key: "a" });
     expect(Grants).toContainEqual(expect.objectContaining({ Permission: "READ" }));
     // The attribute with the ETag, the parts and their checksums is the one that the gateway has written.

@@ -53,6 +53,7 @@ function changeWebsite(bucket: EditedBucket): Promise<void> {
         textField({ label: "Host", value: host, input: { required: true, placeholder: "www.example.com" } }),
       ),
   };
+  const flag = (name: string) => h("code", { class: "nowrap" }, name);
   const change = (): BucketSettingsChange => {
     const scheme = protocol();
     if (mode() === "off") return { website: null };
@@ -74,7 +75,15 @@ function changeWebsite(bucket: EditedBucket): Promise<void> {
         ],
       }),
       slot(() => fields[mode()]()),
-      h("p", { class: "muted" }, "This makes no file public. A gateway needs --website-port or --website-domain."),
+      h(
+        "p",
+        { class: "muted" },
+        "This makes no file public. A gateway needs ",
+        flag("--website-port"),
+        " or ",
+        flag("--website-domain"),
+        ".",
+      ),
     ],
     request: () => ({ change: change() }),
   });
