@@ -720,3 +720,9 @@ test("while the cluster is down, calls wait and can be interrupted; they complet
   await closing;
   expect(await b.text("f")).toBe("text");
 });
+
+test("an encrypted object can be neither read nor written to", async () => {
+  const { a, folder } = share();
+  await client.put(`${folder}f`, "ciphertext", { attributes: { "s3:envelope": "{}" }, ciphertext: true });
+  expect([await outcome(a.text("f")), await outcome(a.writeFile("f", "plain"))]).toEqual(["EACCES", "EACCES"]);
+});
