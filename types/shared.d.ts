@@ -684,6 +684,16 @@ interface ActionRequest {
    * condition on a fact that is missing then neither denies, nor keeps a statement from allowing.
    */
   readonly isPartial?: boolean | undefined;
+  /**
+   * The tags of the stored version, in the format of `x-amz-tagging`; empty if it is new or missing. Without them, a
+   * condition on them counts against the caller. With `later`, it counts for the caller, so ask again with the version.
+   */
+  readonly existing?:
+    | {
+        readonly tags: string;
+      }
+    | "later"
+    | undefined;
   /** This is S3's call that reads or sets the ACL of an object, and not a request that merely includes an ACL. */
   readonly isAclCall?: boolean | undefined;
   /** This is S3's HeadBucket, which MinIO decides as a listing without a prefix. */
@@ -712,6 +722,8 @@ interface RequestFacts {
   readonly copySource?: string | undefined;
   readonly metadataDirective?: string | undefined;
   readonly encryption?: string | undefined;
+  readonly kmsKeyId?: string | undefined;
+  readonly customerAlgorithm?: string | undefined;
   readonly storageClass?: string | undefined;
   /** In the format of the header `x-amz-tagging`. */
   readonly tags?: string | undefined;
@@ -1184,6 +1196,8 @@ interface DefaultRetention {
 interface ObjectLockSettings {
   readonly defaultRetention?: DefaultRetention;
 }
+/** SSE-S3, SSE-KMS with the gateways' default key, or SSE-KMS with the key of this name. */
+type BucketEncryption = "AES256" | "aws:kms" | `aws:kms:${string}`;
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
 declare const publicAcls: readonly ["public-read", "public-read-write", "authenticated-read"];
 type PublicAcl = (typeof publicAcls)[number];
@@ -1226,8 +1240,11 @@ interface BucketSettings {
   readonly publicAccessBlock?: PublicAccessBlock;
   /** 1 to 100 rules, of which the first match applies. If absent, the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
-  /** Every write through a gateway counts as asking for encryption, and so fails unless all DataNodes encrypt. */
-  readonly encryption?: "AES256";
+  /**
+   * For writes through a gateway that ask for none. Other clients cannot encrypt, so their writes are refused, except
+   * with `AES256` if all DataNodes encrypt.
+   */
+  readonly encryption?: BucketEncryption;
   /** At most 50; keys have 1 to 128 characters, and values up to 256. */
   readonly tags?: Readonly<Record<string, string>>;
   /** 1 to 1,000 rules, which the cluster applies about once an hour. */
@@ -1854,7 +1871,7 @@ interface SetAttributesOptions extends OperationOptions, ConditionOptions {
   /**
    * Replaces `s3:envelope` of an encrypted file, which is otherwise kept whatever the new attributes are. It must wrap
    * the same data key, or the content is lost, and come with the file's `s3:sealed`. To change a version in place, this
-   * needs the `purge` right. Default: false.
+   * needs the `purge` right, and then changes no other attribute. Default: false.
    */
   readonly rewrap?: boolean | undefined;
 }
@@ -3317,6 +3334,8 @@ interface BucketInfo {
   readonly quotaBytes?: number;
   /** With a quota: whether it has been reached, so that writes are refused. */
   readonly full?: boolean;
+  /** Its default encryption. One that 0.3.0 or earlier has saved is only in the settings. */
+  readonly encryption?: BucketEncryption;
   /** How it stores its large files. Absent if they have only ever been N copies. */
   readonly store?: BucketStoreInfo;
 }
@@ -4511,6 +4530,7 @@ export {
   BinaryWriter,
   type BucketAccessInfo,
   type BucketActivity,
+  type BucketEncryption,
   type BucketInfo,
   type BucketSettings,
   type BucketSettingsChange,
