@@ -162,7 +162,9 @@ test.each(Object.keys(allowed))("%s has the same version as the published packag
 
 describe.each(Object.entries(parts))("boundaries within %s", (name, partsOfPackage) => {
   test("every folder is listed in the table of allowed imports", () => {
-    expect([...foldersIn(`${name}/src`)].sort()).toEqual(Object.keys(partsOfPackage).sort());
+    // Like the top-level files, `adapters` wires the folders together.
+    const folders = foldersIn(`${name}/src`).filter((folder) => folder !== "adapters");
+    expect(folders.sort()).toEqual(Object.keys(partsOfPackage).sort());
   });
 
   test.each(Object.entries(partsOfPackage))("%s has only allowed imports", (part, dependencies) => {
