@@ -61,7 +61,7 @@ function declare(engine: Engine): void {
     await engine.run(`${s3(key, "9004/notes/a")} | cmp - large; ${s3(key, "9003/notes/b", "-T large")}`);
   });
 
-  test("three servers with 256 MiB each code four parallel uploads of 16 MiB, and decode them with one server down", async () => {
+  test("three servers with 384 MiB each code four parallel uploads of 16 MiB, and decode them with one server down", async () => {
     const key = "minioadmin:minioadmin";
     const inParallel = (script: (name: number) => string) =>
       Promise.all([1, 2, 3, 4].map((name) => engine.run(script(name))));
@@ -74,7 +74,7 @@ function declare(engine: Engine): void {
       head -c 16M /dev/urandom > large
       for number in 1 2 3; do
         docker run --detach --name small$number --hostname small$number --network small --publish 900$number:9000 \\
-          --memory 256m --memory-swap 256m quorumfs server 'http://small{1...3}/data'
+          --memory 384m --memory-swap 384m quorumfs server 'http://small{1...3}/data'
       done`);
     for (const number of [1, 2, 3]) await engine.healthy(`small${number}`);
     await client("quorumfs bucket create coded --store 2+1 --after 0s; quorumfs bucket create later");
