@@ -30,6 +30,8 @@ const contents = {
   "swapped/disk2/_server/files": "",
   "refilled/disk1/_server/files": "",
   "refilled/disk2/_server/data/cluster-id": "1",
+  "returned/disk1/_server/data/cluster-id": "1",
+  "returned/disk2/_server/data/cluster-id": "1",
   "before1/_quorumfs/cluster-id": "1",
 };
 for (const [name, text] of Object.entries(contents)) {
@@ -144,6 +146,8 @@ test.each([
   ["gateway nas ~/data", user, "no gateway"],
   ["server ~/old{1...2}", user, "quorumfs import URL"],
   ["server ~/disk{1...2} --peers minio1,minio2,minio3", user, "each needs --data-dir"],
+  ["server http://minio{1...2}~/disk{1...2}", user, "each needs --data-dir"],
+  ["server http://minio{1...4}~/returned/disk{1...2}", user, "are each a data directory"],
   ["server ~/disk{1...2} --replicas 3", user, "number of disks, 2"],
   ["server ~/several", user, "one of several drives"],
   ["server ~/data{1..4}", user, "like {1...4}"],

@@ -15,6 +15,9 @@ import type { LocalFiles } from "./local-files.js";
 /** The server's data directory within a drive. No bucket can have this name. */
 export const storeName = "_quorumfs";
 
+/** With fewer machines, only one SuperNode votes, and no other could give it back a store that was lost with a drive. */
+export const peersToRebuildMin = 3;
+
 export interface Drives {
   readonly dataDirectory: string;
   /** Empty if only one drive is used. */
@@ -75,10 +78,16 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   const folders = hasOwnFiles ? [] : foldersIn(drive, files);
   const unserved = folders.filter(({ isEmpty }) => !isEmpty);
   const homeOn = (path: string) => join(path, copyDirectoryName, "data");
+  const homes = paths.map(homeOn).filter((home) => has(home, "cluster-id"));
+  if (homes.length > 1) {
+    throw invalidArgument(
+      `${homes.join(" and ")} are each a data directory; keep the one that this machine has used last, and move the others away`,
+    );
+  }
   // If its drive is gone, it is rebuilt on one that is in use, since an empty path may lack its mount.
   const directoryForDisks =
-    peers.length > 0
-      ? homeOn(paths.find((path) => has(homeOn(path), "cluster-id")) ?? used ?? first)
+    peers.length >= peersToRebuildMin
+      ? (homes[0] ?? homeOn(used ?? first))
       : join(files.stateDirectory(homeDirectory), `quorumfs-server-${hash("sha256", first).slice(0, 12)}`);
   return {
     dataDirectory: single === undefined ? directoryForDisks : isDataDirectory ? single : join(single, storeName),

@@ -5,7 +5,7 @@ import { parseLocalKeys } from "@quorumfs/security";
 import { environmentName } from "@quorumfs/service/settings";
 import type { MinioCommand } from "./command.js";
 import { type DefaultBucket, parseDefaultBuckets } from "./default-buckets.js";
-import { drivesOf } from "./drives.js";
+import { drivesOf, peersToRebuildMin } from "./drives.js";
 import type { LocalFiles } from "./local-files.js";
 import { mentionsOpenId, openIdNotices, type OpenIdRole, openIdRolesOf } from "./openid.js";
 import { type RootUser, rootUserOf } from "./root-user.js";
@@ -133,7 +133,8 @@ export function translateMinio(
       roles,
       keepsRoles: drives.peers.length > 0 && !mentionsOpenId(variables),
       usesSeveralDrives: drives.disks.length > 0,
-      workingDirectory: drives.disks.length > 0 && drives.peers.length === 0 ? drives.dataDirectory : undefined,
+      workingDirectory:
+        drives.disks.length > 0 && drives.peers.length < peersToRebuildMin ? drives.dataDirectory : undefined,
       notices,
     },
   };
