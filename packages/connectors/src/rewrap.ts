@@ -107,11 +107,16 @@ async function rewrap(object: Wrapped, options: RewrapOptions): Promise<void> {
   const { file, isVersioned, envelope, keyName } = object;
   const { kms } = options;
   try {
-    const wrapped = await kms.wrap(await unwrapWithNamedKey(file, kms), { keyName, context: envelope.context ?? "" });
+    const use = { keyName, context: envelope.context ?? "" };
+    const dataKey = await unwrapWithNamedKey(file, kms);
+    const wrapped = await kms.wrap(dataKey, use);
     // Only the cluster can tell whether a lock still holds.
     await store(object, { ...envelope, wrapped, former: undefined }, options).catch(async (thrown: unknown) => {
       if (!QuorumError.from(thrown).details.locked) throw thrown;
-      if (keyVersionOf(wrapped) === keyVersionOf(envelope.wrapped)) return;
+      // The cluster cannot check a wrapping that is added under a lock, so its label proves nothing.
+      const isCurrent = keyVersionOf(wrapped) === keyVersionOf(envelope.wrapped);
+      const opened = isCurrent && (await kms.unwrap(envelope.wrapped, use).catch(() => undefined));
+      if (opened && Buffer.compare(opened, dataKey) === 0) return;
       await store(object, withAddedWrapping(envelope, wrapped), options);
     });
   } catch (thrown) {

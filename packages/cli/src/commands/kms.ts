@@ -43,10 +43,12 @@ const rewrap = command({
     const verdict =
       left > 0
         ? `${left} left that need an old or unknown key`
-        : `nothing in ${buckets.join(", ") || "the cluster"} needs an old key any more, but earlier backups and replicas may`;
+        : failed > 0
+          ? `${failed} failed, which may need an old key`
+          : `nothing in ${buckets.join(", ") || "the cluster"} needs an old key any more, but earlier backups and replicas may`;
     const lines = [...(keys.length > 0 ? [keyTable(keys)] : []), `${rewrapped} rewrapped; ${verdict}`];
     await printer.one({ rewrapped, failed, left, keys }, lines.join("\n"));
-    if (left === 0 || dryRun) return;
+    if (left + failed === 0 || dryRun) return;
     const message = "keep the old keys; check that all gateways have the same keys as this command, and run it again";
     throw new QuorumError({ code: "precondition_failed", message });
   },

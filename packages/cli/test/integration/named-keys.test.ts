@@ -198,6 +198,11 @@ test("a wrong rewrap cannot make a locked version unreadable", async () => {
   }
   expect((await fs.stat("held/a")).file.attributes).not.toHaveProperty("added");
 
+  // The last wrong wrapping names the current key, which must not pass for a rotation.
+  const { wrapped: wrong } = await envelope();
+  await run(`kms rewrap held --kms-key-file ${keyFile(main)}`);
+  expect((await envelope()).former).toContain(wrong);
+
   await fs.lock("held/a", { legalHold: false });
   await run(`kms rewrap held --kms-key-file ${keyFile(main)}`);
   expect(await envelope()).not.toHaveProperty("former");
