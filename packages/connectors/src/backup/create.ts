@@ -4,7 +4,14 @@
  * snapshot.
  */
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
-import { comparePaths, invalidArgument, QuorumError, Semaphore, isBasicPolicy } from "@quorumfs/core";
+import {
+  comparePaths,
+  invalidArgument,
+  QuorumError,
+  s3EnvelopeAttribute,
+  Semaphore,
+  isBasicPolicy,
+} from "@quorumfs/core";
 import { consuming, crc32 } from "@quorumfs/platform";
 import { unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, saveKeys, type Secrets } from "./access-keys.js";
@@ -17,6 +24,7 @@ import {
   type Page,
   type SavedBucket,
   type Snapshot,
+  envelopesFeature,
   policiesFeature,
   versionsFeature,
 } from "./format.js";
@@ -107,6 +115,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
       requires: [
         ...(infos.some(({ versioning }) => versioning) ? [versionsFeature] : []),
         ...(hasPolicies ? [policiesFeature] : []),
+        ...(copier.hasEnvelopes ? [envelopesFeature] : []),
       ],
       startedAt,
       ...(parent && { parent: parent.id }),
@@ -169,6 +178,7 @@ class Copier {
   readonly writer: PackWriter;
   copied = 0;
   unreadable = 0;
+  hasEnvelopes = false;
   readonly #deps: CopierDeps;
   readonly #memory = new Semaphore({ unitsMax: packsAtOnce * packBytesMax });
   readonly #intactPages = new Set<string>();
@@ -188,6 +198,7 @@ class Copier {
       lock.check();
       const copiedBefore = this.copied;
       const entries = await this.#store(batch);
+      this.hasEnvelopes ||= entries.some(({ attributes }) => s3EnvelopeAttribute in attributes);
       if (entries.length === 0) continue;
       const page = await repository.writePage(entries, this.#intactPages);
       pages.push(page);

@@ -25,6 +25,9 @@ export interface Extent {
   readonly length: number;
 }
 
+/** Listed in a snapshot's `requires` if it has ciphertext, which an earlier release would restore as content. */
+export const envelopesFeature = "encrypted objects";
+
 /** Listed in a snapshot's `requires` if its pages can have several entries for one path. */
 export const versionsFeature = "versions";
 

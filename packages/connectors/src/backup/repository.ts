@@ -9,6 +9,7 @@ import {
   type Page,
   type Snapshot,
   totalOf,
+  envelopesFeature,
   policiesFeature,
   versionsFeature,
 } from "./format.js";
@@ -107,7 +108,7 @@ export class Repository {
   async readSnapshot({ id, name }: SnapshotName): Promise<Snapshot> {
     const snapshot = JSON.parse((await this.#read(name, id)).toString()) as Snapshot;
     const unknownFeatures = snapshot.requires.filter(
-      (feature) => feature !== versionsFeature && feature !== policiesFeature,
+      (feature) => ![versionsFeature, policiesFeature, envelopesFeature].includes(feature),
     );
     if (unknownFeatures.length === 0) return snapshot;
     throw invalidArgument(`snapshot ${id} has ${unknownFeatures.join(", ")}; use a newer quorumfs`);

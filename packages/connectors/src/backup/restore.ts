@@ -13,10 +13,12 @@ import type { BucketSettings as SettingsDocuments, BucketInfo, QuorumFs } from "
 import {
   checkAttributes,
   comparePaths,
+  envelopeOf,
   isInternalBucket,
   isPolicyPublic,
   publicAccessBlock,
   QuorumError,
+  s3EnvelopeAttribute,
   s3FactsAttribute,
   s3FactsBoundDigits,
   s3FactsOf,
@@ -138,9 +140,10 @@ export async function restoreSnapshot(
     if (dryRun) continue;
     await restoreProtection(run, cluster, { bucket, saved: settings, before, mayChangeSettings });
     await restoreRules(run, cluster, { from: name, bucket, mayChangeSettings, saved: documents });
-    await finishDocuments?.();
     // A bucket that is newer than the snapshot may be that of an interrupted restore.
     await restorer.restoreEncryption(documents.encryption, mayChangeSettings || isNewerThanSnapshot);
+    // Last, since the bucket's policy may deny the steps above.
+    await finishDocuments?.();
   }
   if (path !== "" && options.files && run.progress.files === 0) {
     throw notFound(`snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`);
@@ -510,7 +513,23 @@ function isSame(entry: Entry, file: ListedFile): boolean {
   if (file.etag !== entry.etag && file.etag !== entry.sha256) return false;
   const expected = Object.entries(file.etag === entry.etag ? entry.attributes : attributesOf(entry));
   const existing = new Map(Object.entries(file.attributes));
-  return expected.length === existing.size && expected.every(([name, value]) => existing.get(name) === value);
+  return (
+    expected.length === existing.size &&
+    expected.every(
+      ([name, value]) => existing.get(name) === value || (name === s3EnvelopeAttribute && hasSameNamedKey(entry, file)),
+    )
+  );
+}
+
+/** A rotation changes only the wrapping. The saved one must not come back, since its key may have been retired. */
+function hasSameNamedKey(entry: Entry, file: ListedFile): boolean {
+  const [saved, current] = [envelopeOf(entry), envelopeOf(file)];
+  return (
+    saved?.key !== undefined &&
+    saved.key === current?.key &&
+    saved.kind === current.kind &&
+    saved.context === current.context
+  );
 }
 
 function conflict(message: string): QuorumError {

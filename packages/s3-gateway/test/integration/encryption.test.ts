@@ -14,6 +14,7 @@ import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom, unwrapForCustomer } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { Repository } from "../../../connectors/src/backup/repository.js";
 import { ClusterBucket } from "../../../connectors/src/replicate/cluster-bucket.js";
 import { clusterTarget } from "../../../connectors/src/replicate/cluster-target.js";
 import { s3Target } from "../../../connectors/src/replicate/s3-target.js";
@@ -380,6 +381,8 @@ test("backup and replication carry an object to other buckets without its key, b
   };
   await createSnapshot(run, fs, { buckets: ["saved"] });
   await restoreSnapshot(run, fs, { part: { bucket: "saved", path: "", to: "restored" }, files: true });
+  const repository = await Repository.openOrCreate(run.place);
+  expect((await repository.readSnapshot((await repository.snapshots())[0])).requires).toEqual(["encrypted objects"]);
   const [source, copy] = ["saved", "files"].map((bucket) => new ClusterBucket(fs, { bucket, prefix: "" }, {}));
   const target = await clusterTarget(copy, run.random);
   for (const path of ["a", "b"]) await target.put({ path }, await source.read(path));
@@ -388,6 +391,13 @@ test("backup and replication carry an object to other buckets without its key, b
     await expectContent({ Bucket: to, Key: "b" }, "abc", kms);
   }
   await expect(s3Target({}, copy.place, run).put({ path: "b" }, await source.read("b"))).rejects.toThrow("ciphertext");
+
+  // A restore does not undo a rotation.
+  const { file } = await fs.stat("saved/b");
+  const envelope = JSON.stringify({ ...envelopeOf(file), wrapped: "local:newer:AAAA" });
+  await fs.setAttributes("saved/b", { ...file.attributes, "s3:envelope": envelope }, { inPlace: true, rewrap: true });
+  await restoreSnapshot(run, fs, { part: { bucket: "saved", path: "", to: "saved" }, files: true, overwrite: true });
+  expect(envelopeOf((await fs.stat("saved/b")).file).wrapped).toBe("local:newer:AAAA");
 });
 
 test("neither the data directory nor the log holds content, a hash of it, or a key", async () => {
