@@ -49,7 +49,10 @@ test("a caller without a key cannot use versions, even in a public bucket", () =
 });
 
 test.each(["put", "delete"])("only an operator may give a %s a time and an id", ($case) => {
-  const operation = { $case, value: { ...file, mutation: { origin: { modifiedAtMs: 0 } } } };
+  const operation = {
+    $case,
+    value: { ...file, manifest: new Uint8Array(), mutation: { origin: { modifiedAtMs: 0 } } },
+  };
   const attempt = (rule) => () =>
     requireFileAccess({ kind: "key", name: "k", rules: [parseAccessRule(rule)] }, operation, () => true);
   expect(attempt("all,bypass,observe:*")).toThrow("only an operator may");
