@@ -43,3 +43,6 @@ export const currentFeatureLevel = Math.max(...Object.values(featureLevels));
 export function hasFeature(subject: { readonly fileRules: number }, feature: Feature): boolean {
   return subject.fileRules >= featureLevels[feature];
 }
+
+/** A released name for the level from which a write may bring its own time and id. */
+export const originFileRules = 6;
