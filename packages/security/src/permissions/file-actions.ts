@@ -86,7 +86,7 @@ function tagCheckOf(principal: Principal | undefined, requests: readonly ActionR
   const { bucket = "", path } = requests[0] ?? {};
   const caller = withPresentPolicy(principal, bucket);
   return (version) => {
-    // Whoever may list a file may know that it is missing.
+    // A caller that may list a file may know that it is missing.
     if (!version && may(caller, { action: "s3:ListBucket", bucket, path })) return undefined;
     try {
       for (const request of requests)

@@ -4,7 +4,7 @@
  * 1. A client stores a piece here. No file uses it yet, so only the lease of its upload holds it.
  * 2. A vote chooses a version that names the chunk. The coordinator's notice (a KEEP) makes the piece "kept".
  * 3. Something may then need doing: a piece has not arrived or is damaged, its partition has moved, or its copies are
- *    to become shards. Whoever notices that only records a "debt" with its cause, on disk (`owed-chunks.ts`).
+ *    to become shards. Code that notices this only records a "debt" with its cause, on disk (`owed-chunks.ts`).
  * 4. This file pays the debts. It asks the chunk's holders what they have (`survey.ts`), and queues the chunk by how
  *    many more pieces it can lose. In its turn, it asks again. Then it fetches what belongs here, sends what others
  *    lack, and only then drops what has proved to be safe elsewhere. Of all holders, one computes the missing shards
