@@ -22,12 +22,15 @@ const stock = {
   transform: { "\\.ts$": "<rootDir>/scripts/test-transformer.mjs" },
   moduleNameMapper: {
     "^@quorumfs/([a-z0-9-]+)$": "<rootDir>/packages/$1/src/index.ts",
-    "^@quorumfs/([a-z0-9-]+)/([a-z-]+)$": ["<rootDir>/packages/$1/src/$2/index.ts", "<rootDir>/packages/$1/src/$2.ts"],
+    "^@quorumfs/([a-z0-9-]+)/([a-z0-9-]+)$": [
+      "<rootDir>/packages/$1/src/$2/index.ts",
+      "<rootDir>/packages/$1/src/$2.ts",
+    ],
     "^fast-check$": "<rootDir>/scripts/seeded-fast-check.mjs",
     // Our sources import "./name.js" and mean "./name.ts".
     "^(\\.\\.?/.*)\\.js$": "$1",
   },
-  coveragePathIgnorePatterns: ["/node_modules/", "/test/", "/scripts/", "/proto/src/gen/"],
+  coveragePathIgnorePatterns: ["/node_modules/", "/test/", "/test-support/", "/scripts/", "/proto/src/gen/"],
 } satisfies Config;
 
 const stockFlag = process.argv.find((flag) => /^--(coverage|collect-?coverage|watch|watch-?all)(=true)?$/i.test(flag));
@@ -37,7 +40,7 @@ if (stockFlag && !vm.SourceTextModule) {
 
 // Signs that a test depends on the real clock, network or disk, or has a time limit of its own.
 const realTime =
-  /test-support|systemClock|machineClock|performance\.now|Date\.now|hrtime|setTimeout\(|AbortSignal\.timeout|grpcNetwork|Lmdb|"node:(fs|net|http|tls|timers|child_process)|[})], [\d_]{4,}\);|^ +[\d_]{5,},\n *\);/m;
+  /test-support(?!\/(fakes|fuzz|suite|policies|register-values|test-keys|content-contract|chunk-caller))|temporaryDirectory|systemClock|machineClock|performance\.now|Date\.now|hrtime|setTimeout\(|AbortSignal\.timeout|grpcNetwork|Lmdb|"node:(fs|net|http|tls|timers|child_process)|[})], [\d_]{4,}\);|^ +[\d_]{5,},\n *\);/m;
 
 /** Whether a test file or one of its helpers does so. */
 function usesRealTime(path: string, seen = new Set<string>()): boolean {

@@ -5,6 +5,8 @@ import { defineConfig } from "oxlint";
 // whole clusters run on virtual time (docs/ARCHITECTURE.md, "The core decides, the shell acts").
 const adapters = ["packages/*/src/**/adapters/**/*.ts", "packages/*/src/**/adapters.ts", "packages/*/src/bin.ts"];
 
+const testSupport = "packages/test-support/src/**/*.ts";
+
 const worldGlobals = [
   ["Date", "the clock port"],
   ["performance", "the clock port"],
@@ -58,6 +60,24 @@ const packages = readdirSync(new URL("packages", import.meta.url)).map((name) =>
         };
   return { name, patterns: [boundary, { regex: "^(\\.\\./)+[a-z-]+/(src|dist)/", message: "Import the package." }] };
 });
+
+// A test may look into another package's sources, but takes shared support by name.
+const sharedByPath = {
+  group: [
+    "../**/test/**",
+    "../**/local-cluster/src/**",
+    "../**/test-support/**",
+    "../**/scripts/test-*",
+    // These are built from the inner parts of their own packages, so they stay there.
+    "!../**/cli/test/fakes/cli.js",
+    "!../**/client/test/fakes/*-cluster.js",
+    "!../**/compat/test/*.js",
+    "!../**/datanode/test/maintain/spare/stories.js",
+    "!../**/datanode/test/store/chunks/fixture.js",
+    "!../**/mount/test/integration/machine.js",
+  ],
+  message: "What the tests of several packages share belongs in @quorumfs/test-support. Import it by name.",
+};
 
 // In a DataNode, `serve` and `maintain` are siblings above `content`.
 const dataNodeLayers = Object.entries({ content: "serve|maintain", serve: "maintain", maintain: "serve" }).map(
@@ -164,7 +184,7 @@ export default defineConfig({
     },
     {
       // Tests need no type annotations.
-      files: ["**/test/**/*.ts"],
+      files: ["**/test/**/*.ts", testSupport],
       rules: Object.fromEntries(
         Object.keys(typed)
           .filter((rule) => rule.includes("/no-unsafe-"))
@@ -197,11 +217,13 @@ export default defineConfig({
     ]),
     {
       files: ["packages/*/src/**/*.ts"],
-      excludeFiles: adapters,
+      excludeFiles: [...adapters, testSupport],
       rules: {
         "no-restricted-globals": ["error", ...worldGlobals],
         "no-restricted-properties": ["error", ...worldProperties],
       },
     },
+    { files: ["**/test/**/*.ts"], rules: { "no-restricted-imports": ["error", { patterns: [sharedByPath] }] } },
+    { files: [testSupport], rules: { "no-restricted-imports": "off" } },
   ],
 });

@@ -597,9 +597,6 @@ importers:
       '@aws-sdk/client-sts':
         specifier: 3.1193.0
         version: 3.1193.0
-      oidc-provider:
-        specifier: 9.16.1
-        version: 9.16.1
 
   packages/server:
     dependencies:
@@ -753,12 +750,37 @@ importers:
 
   packages/test-support:
     dependencies:
+      '@quorumfs/client':
+        specifier: workspace:*
+        version: link:../client
+      '@quorumfs/core':
+        specifier: workspace:*
+        version: link:../core
       '@quorumfs/local-cluster':
         specifier: workspace:*
         version: link:../local-cluster
       '@quorumfs/platform':
         specifier: workspace:*
         version: link:../platform
+      '@quorumfs/proto':
+        specifier: workspace:*
+        version: link:../proto
+      '@quorumfs/storage':
+        specifier: workspace:*
+        version: link:../storage
+    devDependencies:
+      '@aws-sdk/client-s3':
+        specifier: 3.1194.0
+        version: 3.1194.0
+      '@aws-sdk/client-sts':
+        specifier: 3.1193.0
+        version: 3.1193.0
+      jose:
+        specifier: 6.3.1
+        version: 6.3.1
+      oidc-provider:
+        specifier: 9.16.1
+        version: 9.16.1
 
   packages/testkit:
     dependencies:

@@ -39,6 +39,8 @@ const importMetaUrl = `const importMetaUrl = require("node:url").pathToFileURL(_
 
 export async function buildPackages() {
   const packages = workspacePackages();
+  // Tests load it from source.
+  packages.delete("@quorumfs/test-support");
   const written = await Promise.all([
     compile({
       packages,

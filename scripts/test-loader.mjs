@@ -25,7 +25,7 @@ export function resolve(specifier, context, nextResolve) {
   const url = sourceOf(specifier, context.parentURL);
   if (url === undefined) return nextResolve(specifier, context);
   // A test file's URL has a query of its own. Its helpers inherit that, so that no two files share their state and hooks.
-  if (/\/test(\/|-globals)/.test(url.pathname.slice(root.pathname.length)))
+  if (/\/test(\/|-support\/|-globals)/.test(url.pathname.slice(root.pathname.length)))
     url.search = new URL(context.parentURL).search;
   return { url: url.href, shortCircuit: true };
 }
@@ -33,7 +33,7 @@ export function resolve(specifier, context, nextResolve) {
 /** @returns undefined for modules that Node.js finds by itself */
 function sourceOf(specifier, parentUrl) {
   if (replaced.has(specifier)) return new URL(replaced.get(specifier), root);
-  const [, name, topic = "."] = /^@quorumfs\/([a-z0-9-]+)(?:\/([a-z-]+))?$/.exec(specifier) ?? [];
+  const [, name, topic = "."] = /^@quorumfs\/([a-z0-9-]+)(?:\/([a-z0-9-]+))?$/.exec(specifier) ?? [];
   if (name !== undefined) {
     const index = new URL(`packages/${name}/src/${topic}/index.ts`, root);
     return existsSync(index) ? index : new URL(`packages/${name}/src/${topic}.ts`, root);

@@ -2,7 +2,8 @@
 //
 // Jest gives each test file a new V8 context, in which it loads, compiles and optimizes all code again. Most of our files took
 // longer for that than for their tests. Here the files of a worker share the sources and libraries; only modules in a `test` folder
-// are loaded anew. Jest still finds, runs and reports the tests. (jest-light-runner does the same, but has no timeouts.)
+// or in `test-support` are loaded anew. Jest still finds, runs and reports the tests.
+// (jest-light-runner does the same, but has no timeouts.)
 const asyncHooks = require("node:async_hooks");
 const { register } = require("node:module");
 const { pathToFileURL } = require("node:url");

@@ -180,7 +180,15 @@ function failuresOfFile({ name, status, message, assertionResults }) {
 }
 
 function variedFiles() {
-  const search = ["grep", "--untracked", "--files-with-matches", "-E", "isSoak|playSeeds|/fuzz.js", "--", "*.test.ts"];
+  const search = [
+    "grep",
+    "--untracked",
+    "--files-with-matches",
+    "-E",
+    "isSoak|playSeeds|test-support/fuzz",
+    "--",
+    "*.test.ts",
+  ];
   return execFileSync("git", search, { cwd: root, encoding: "utf8" }).trim().split("\n");
 }
 

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { freePorts } from "../../packages/local-cluster/src/adapters/free-ports.js";
 import type { BinaryName } from "./clone.js";
 import { recordedPorts, redirectPorts } from "./redirect-ports.mjs";
 import { Server } from "./server.js";

@@ -3,11 +3,10 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { beforeAll, describe, expect, test } from "@jest/globals";
+import { buildOnce, buildTimeoutMs, isInstalled } from "@quorumfs/test-support";
 import { readText, renderChart } from "../../src/services.js";
 import { run } from "../../src/settings-reference.js";
-import { isInstalled } from "../../../scripts/test-programs.mjs";
 import { readDeclaration } from "../../../packages/cli/src/declare/declaration.js";
-import { buildOnce, buildTimeoutMs } from "../../../packages/local-cluster/test/support/built.js";
 
 const everything = {
   replicaCount: 5,

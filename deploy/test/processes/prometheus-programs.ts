@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { clone } from "../../../packages/local-cluster/test/support/built.js";
+import { clone } from "@quorumfs/test-support";
 
 export interface PrometheusPrograms {
   readonly major: number;

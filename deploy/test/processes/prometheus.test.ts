@@ -2,24 +2,23 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
+import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  clone,
+  type ProcessCluster,
+  Program,
+  startProcessCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { alertName } from "../../src/alert-rules.js";
 import { alerts } from "../../src/alerts.js";
 import { dashboards } from "../../src/dashboards/dashboards.js";
 import { readText } from "../../src/services.js";
-import { isSoak } from "../../../scripts/test-suite.mjs";
-import { freePorts } from "../../../packages/local-cluster/src/adapters/free-ports.js";
-import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../packages/local-cluster/src/adapters/temporary-directory.js";
-import {
-  type ProcessCluster,
-  startProcessCluster,
-} from "../../../packages/local-cluster/src/processes/process-cluster.js";
-import { binary, buildOnce, buildTimeoutMs, clone } from "../../../packages/local-cluster/test/support/built.js";
-import { Program } from "../../../packages/local-cluster/test/support/program.js";
 import { Prometheus } from "./prometheus.js";
 import { prometheusVersions } from "./prometheus-programs.js";
 

@@ -1,13 +1,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { waitUntil } from "@quorumfs/test-support";
-import { freePorts } from "../../../packages/local-cluster/src/adapters/free-ports.js";
-import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../packages/local-cluster/src/adapters/temporary-directory.js";
 
 /** One series of a query result, with its current value. */
 export interface Sample {

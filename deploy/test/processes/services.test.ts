@@ -3,10 +3,10 @@ import { accessSync, constants } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "@jest/globals";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
 import { composeServices, readText, type Service, unitService, valueIn } from "../../src/services.js";
 import { type Binary, run, settingsOf } from "../../src/settings-reference.js";
-import { temporaryDirectory } from "../../../packages/local-cluster/src/adapters/temporary-directory.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../packages/local-cluster/test/support/built.js";
 
 const units = [
   "quorumfs-server.service",

@@ -4,7 +4,7 @@ import { command } from "../src/command.js";
 import { commands } from "../src/commands/index.js";
 import type { Context } from "../src/context.js";
 import { Printer } from "../src/output/printer.js";
-import { MemoryCluster } from "../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "./fakes/memory-cluster.js";
 import { CliBench, TestTerminal } from "./fakes/cli.js";
 
 const parse = (args: readonly string[], environment: Record<string, string> = {}) =>

@@ -8,9 +8,8 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import { FileServiceService, MaintenanceServiceService } from "@quorumfs/proto";
-import { MemoryDisk } from "../../storage/test/disk/memory-disk.js";
+import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { SmallCluster } from "./support/small-cluster.js";
-import { settle } from "../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());

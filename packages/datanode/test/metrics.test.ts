@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { Metrics } from "@quorumfs/service/metrics";
+import { settle } from "@quorumfs/test-support/fakes";
 import { dataNodeMetrics, StoreMeter } from "../src/index.js";
 import { metricsAddressFor, metricsSettings } from "../src/metrics-settings.js";
 import { SmallCluster } from "./support/small-cluster.js";
-import { settle } from "../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster | undefined;
 

@@ -1,9 +1,9 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { anyEdit, edited, fuzz } from "@quorumfs/test-support/fuzz";
 import fc from "fast-check";
-import { anyEdit, edited, fuzz } from "../../platform/test/fuzz.js";
-import { VirtualClock } from "../../platform/test/virtual-clock.js";
 import { errnos } from "../src/errno.js";
 import { opcodes, readBytesMax, struct } from "../src/fuse/messages.js";
 import { Session } from "../src/fuse/session.js";

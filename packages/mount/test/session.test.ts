@@ -3,7 +3,7 @@ import { PassThrough } from "node:stream";
 import { setImmediate } from "node:timers/promises";
 import { describe, expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
-import { VirtualClock } from "../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { opcodes, struct } from "../src/fuse/messages.js";
 import { Session } from "../src/fuse/session.js";
 

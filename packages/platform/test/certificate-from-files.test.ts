@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type OwnCertificate, silentLog } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { createAuthority } from "../../supernode/src/authority/adapters/certificates.js";
 import { certificateFromFiles } from "../src/adapters/certificate-from-files.js";
-import { VirtualClock } from "./virtual-clock.js";
 
 let directory: string;
 let first: OwnCertificate;

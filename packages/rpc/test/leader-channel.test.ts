@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { AdminServiceService, ControlServiceService } from "@quorumfs/proto";
-import { VirtualClock } from "../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { LeaderChannel } from "../src/leader/leader-channel.js";
 
 const unimplemented = () =>

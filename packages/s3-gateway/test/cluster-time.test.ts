@@ -1,6 +1,6 @@
 import { expect, jest, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
-import { VirtualClock } from "../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { followClusterTime } from "../src/cluster-time.js";
 
 test("a gateway goes by the cluster's time, and by its machine's only while that is unknown", async () => {

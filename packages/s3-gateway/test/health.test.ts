@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import type { BucketInfo } from "@quorumfs/client";
 import { type ErrorCode, pause, QuorumError, silentLog } from "@quorumfs/core";
-import { VirtualClock } from "../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Health } from "../src/health.js";
 import { S3Error } from "../src/s3-error.js";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
-import { TestAuthority } from "../../rpc/test/support/certificates.js";
-import { VirtualClock } from "../../platform/test/virtual-clock.js";
+import { TestAuthority } from "@quorumfs/test-support/certificates";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import {
   CertificateKeeper,
   checkJoinToken,

@@ -16,7 +16,7 @@ import {
   FileServiceService,
   ReplicaServiceService,
 } from "@quorumfs/proto";
-import { VirtualClock } from "../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Callers, dayKeyOf, dayOf, Guard, proveAccess } from "../src/index.js";
 
 const server = "datanode/n1";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "@jest/globals";
 import { keyVersionOf, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
-import { VirtualClock } from "../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { openKeyService } from "../src/index.js";
 
 const directory = mkdtempSync(join(tmpdir(), "quorumfs-keys-"));

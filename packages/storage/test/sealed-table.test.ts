@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from "@jest/globals";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { SealedTable } from "../src/sealed-table.js";
-import { MemoryDisk } from "./disk/memory-disk.js";
 
 const key = Buffer.from("incarnation");
 const value = Buffer.from("1234567");

@@ -1,14 +1,14 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { openLmdbDisk, setAsideStoresIn, setStoreAside } from "../src/index.js";
-import { type TemporaryDirectory, temporaryDirectory } from "./temporary-directory.js";
 
 describe("setting a store aside", () => {
   let directory: TemporaryDirectory;
 
   beforeEach(async () => {
-    directory = await temporaryDirectory();
+    directory = await temporaryDirectory("quorumfs-");
   });
 
   afterEach(() => directory.remove());

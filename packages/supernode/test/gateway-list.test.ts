@@ -1,7 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
-import { VirtualClock } from "../../platform/test/virtual-clock.js";
-import { MemoryDisk } from "../../storage/test/disk/memory-disk.js";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { GatewayList } from "../src/gateways/gateway-list.js";
 
 const hourMs = 3_600_000;

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { settle } from "../../platform/test/virtual-clock.js";
+import { settle } from "@quorumfs/test-support/fakes";
 import { QuerySlots } from "../src/state/query-slot.js";
 
 test("a user's state queries leave a slot for another user, and all users leave one for operators", async () => {

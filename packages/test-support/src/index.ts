@@ -1,1 +1,15 @@
-export { waitUntil, waitUpTo } from "./wait-until.js";
+export { debianRoot, isInstalled, pathOf } from "../../../scripts/test-programs.mjs";
+export { seededRandom } from "../../local-cluster/src/cluster/seeded-random.js";
+export { type ProcessCluster, startProcessCluster } from "../../local-cluster/src/processes/process-cluster.js";
+export * from "./clusters/changes.js";
+export * from "./clusters/console-cluster.js";
+export * from "./clusters/moves.js";
+export * from "./clusters/secure-cluster.js";
+export * from "./clusters/workers.js";
+export * from "./processes/built.js";
+export * from "./processes/program.js";
+export * from "./processes/salvaged.js";
+export * from "./processes/shell.js";
+export * from "./processes/workload.js";
+export * from "./sample.js";
+export * from "./wait-until.js";

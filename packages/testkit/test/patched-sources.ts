@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -131,7 +131,8 @@ async function loadBundle(entry: string, patches: Patches, edit: (file: string, 
         setup(builder) {
           builder.onResolve({ filter: /^@quorumfs\// }, ({ path }) => {
             const [, name = "", entry = ""] = path.split("/");
-            return { path: join(packages, name, "src", entry, "index.ts") };
+            const source = join(packages, name, "src", entry);
+            return { path: existsSync(source) ? join(source, "index.ts") : `${source}.ts` };
           });
           builder.onResolve({ filter: stubbedModules }, () => ({ path: "nothing", namespace: "nothing" }));
           // The native module for chunk checksums cannot be bundled.

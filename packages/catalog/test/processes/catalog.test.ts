@@ -2,13 +2,18 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { commandScript, crc32c } from "@quorumfs/platform";
-import { seededRandom } from "../../../local-cluster/src/cluster/seeded-random.js";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { moved } from "../../../local-cluster/test/support/moves.js";
-import { mebibyte, sample } from "../../../local-cluster/test/support/sample.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { commandScript, crc32c } from "@quorumfs/platform";
+import {
+  buildOnce,
+  buildTimeoutMs,
+  clone,
+  mebibyte,
+  moved,
+  Program,
+  sample,
+  seededRandom,
+} from "@quorumfs/test-support";
 import { hasPostgres, Postgres } from "./postgres.js";
 
 const patienceMs = 120_000;

@@ -8,12 +8,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
+import { freePorts, type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { commandScript, systemRandom } from "@quorumfs/platform";
+import { buildOnce, buildTimeoutMs, Program } from "@quorumfs/test-support";
 import { connectPostgres } from "../../src/adapters/postgres.js";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
 import { hasPostgres, Postgres } from "./postgres.js";
 
 jest.setTimeout(buildTimeoutMs);

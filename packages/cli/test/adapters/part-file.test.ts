@@ -1,6 +1,6 @@
 import { chmod, readdir, stat } from "node:fs/promises";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { putInPlace } from "../../src/adapters/part-file.js";
 import { PartialDownload } from "../../src/adapters/partial-download.js";
 import { writeLocal } from "../../src/adapters/write-local.js";

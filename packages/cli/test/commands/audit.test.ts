@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from "@jest/globals";
 import type { AuditCheck, AuditEntry, AuditQuery, QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { CliBench } from "../fakes/cli.js";
 
 const entry: AuditEntry = {

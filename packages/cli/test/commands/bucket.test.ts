@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import type { AuditSetting, BucketInfo, Buckets } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { CliBench } from "../fakes/cli.js";
 
 const files: BucketInfo = {

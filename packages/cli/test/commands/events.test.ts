@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
 import type { ClusterEvent } from "@quorumfs/client";
 import { CliBench } from "../fakes/cli.js";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 
 function eventOf(id: number, event: Partial<ClusterEvent> = {}): ClusterEvent {
   return {

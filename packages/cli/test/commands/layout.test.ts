@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { CliBench } from "../fakes/cli.js";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
-import { changeOf, done, plan } from "../../../client/test/fakes/memory-layout.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
+import { changeOf, done, plan } from "../fakes/memory-layout.js";
 
 let cluster: MemoryCluster;
 let cli: CliBench;

@@ -1,5 +1,5 @@
 import { afterAll, expect, it, jest } from "@jest/globals";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { CliBench } from "../fakes/cli.js";
 
 const conflict = { name: "files/log", id: "0012345678901e10" };

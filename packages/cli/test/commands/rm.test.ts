@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import type { DeleteOptions } from "@quorumfs/client";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { CliBench } from "../fakes/cli.js";
 
 let cluster: MemoryCluster;

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import type { LayoutChange, SyncInfo } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
-import { changeOf } from "../../../client/test/fakes/memory-layout.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
+import { changeOf } from "../fakes/memory-layout.js";
 import { CliBench, type Outcome } from "../fakes/cli.js";
 
 type Spot = Partial<Pick<SyncInfo, "state" | "joiningPartitions">> & { readonly up?: boolean };

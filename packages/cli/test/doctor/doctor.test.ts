@@ -1,5 +1,4 @@
 import { describe, expect, it } from "@jest/globals";
-import { QuorumError } from "@quorumfs/core";
 import type {
   BucketInfo,
   Checkup,
@@ -12,9 +11,10 @@ import type {
   ProcessInfo,
   SyncInfo,
 } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
 import { examine, type Facts } from "@quorumfs/diagnostics";
 import { CliBench } from "../fakes/cli.js";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 
 const gib = 1024 ** 3;
 const nowMs = 1_000_000_000;

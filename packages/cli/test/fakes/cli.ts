@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
+import type { QuorumFs } from "@quorumfs/client";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { uploadCheckpoints } from "../../src/adapters/upload-checkpoints.js";
 import { commands } from "../../src/commands/index.js";
 import { runCommandLine } from "../../src/run.js";
 import { OutputClosed, type Terminal } from "../../src/terminal.js";
-import type { QuorumFs } from "@quorumfs/client";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 /** Standard streams in memory. */
 export class TestTerminal implements Terminal {

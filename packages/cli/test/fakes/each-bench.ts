@@ -1,5 +1,5 @@
 import { afterEach, beforeEach } from "@jest/globals";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "./memory-cluster.js";
 import { CliBench } from "./cli.js";
 
 export let cluster: MemoryCluster;

@@ -1,7 +1,7 @@
-import { NodeState, OperationKind as Kind } from "@quorumfs/proto";
 import type { ActivitySample, ClusterEvent } from "@quorumfs/client";
+import { NodeState, OperationKind as Kind } from "@quorumfs/proto";
 import { toActivitySample } from "../../../client/src/model/activity.js";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "./memory-cluster.js";
 import { nodeOf, operationsOf } from "../../../client/test/fakes/observed-cluster.js";
 import type { TopData } from "../../src/top/top-state.js";
 

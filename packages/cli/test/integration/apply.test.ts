@@ -1,9 +1,9 @@
 /** `quorumfs apply` and `export`, and the commands for keys, against a cluster in this process. */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { CliBench } from "../fakes/cli.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { startCluster } from "@quorumfs/local-cluster";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { CliBench } from "../fakes/cli.js";
 
 jest.setTimeout(120_000);
 

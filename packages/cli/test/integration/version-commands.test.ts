@@ -1,9 +1,9 @@
 /** The commands for versions and locks, and backups of them, against a cluster in this process. */
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { publicAccessBlock } from "@quorumfs/core";
-import { CliBench } from "../fakes/cli.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { startCluster } from "@quorumfs/local-cluster";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { CliBench } from "../fakes/cli.js";
 
 jest.setTimeout(120_000);
 

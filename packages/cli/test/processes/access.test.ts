@@ -4,16 +4,13 @@ import { readFile, writeFile } from "node:fs/promises";
 import { relative } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, formatLogin, parseLogin } from "@quorumfs/client";
-import { waitUpTo } from "@quorumfs/test-support";
-import { type SecureCluster, startSecureCluster } from "../../../console/test/support/secure-cluster.js";
-import { binary } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { client, startProvider } from "../../../security/test/support/provider.js";
+import { binary, type ConsoleCluster, Program, startSecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 import { CliBench } from "../fakes/cli.js";
 
 jest.setTimeout(120_000);
 
-let cluster: SecureCluster;
+let cluster: ConsoleCluster;
 let provider: Awaited<ReturnType<typeof startProvider>>;
 let bench: CliBench;
 let fingerprint: string;

@@ -5,12 +5,10 @@ import { text } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { send } from "../../../s3-gateway/test/support/sdk-model.js";
+import { binary, buildOnce, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
+import { send } from "@quorumfs/test-support/s3";
 
 const host = "127.0.0.1";
 const Bucket = "files";

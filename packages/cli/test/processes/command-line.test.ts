@@ -1,13 +1,8 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { binary, buildOnce, buildTimeoutMs, Program } from "@quorumfs/test-support";
 
 let cluster: LocalCluster;
 let directory: TemporaryDirectory;

@@ -3,17 +3,18 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
+import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  type ProcessCluster,
+  Program,
+  startProcessCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 const host = "127.0.0.1";
 const secret = "secret-of-the-test";

@@ -6,14 +6,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { startCluster } from "@quorumfs/local-cluster";
+import { freePorts, startCluster } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { hashesIn, hashOf, salvaged, stateOf } from "../../../local-cluster/test/support/salvaged.js";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  hashesIn,
+  hashOf,
+  Program,
+  salvaged,
+  startProcessCluster,
+  stateOf,
+  waitUntil,
+} from "@quorumfs/test-support";
 
 jest.setTimeout(120_000);
 

@@ -4,8 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { canRun, Shell } from "../../../local-cluster/test/support/shell.js";
+import { buildOnce, buildTimeoutMs, canRun, clone, Shell } from "@quorumfs/test-support";
 
 // The pseudo-terminal needs `script` of util-linux, which macOS and Windows lack.
 (canRun("bash") ? describe : describe.skip)("quorumfs on a terminal", () => {

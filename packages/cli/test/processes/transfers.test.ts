@@ -4,17 +4,20 @@ import { existsSync, readdirSync } from "node:fs";
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
+import { freePorts, temporaryDirectory, type TemporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { waitUntil } from "../../../local-cluster/src/cluster/wait-until.js";
-import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
-import { mebibyte, same, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  mebibyte,
+  type ProcessCluster,
+  Program,
+  same,
+  sample,
+  sha256,
+  startProcessCluster,
+} from "@quorumfs/test-support";
 
 const seed = Number(process.env["SEED"] ?? 1);
 const host = "127.0.0.1";

@@ -9,7 +9,7 @@ import { placeOf } from "../../src/sync/place.js";
 import type { TreeEntry } from "../../src/sync/tree.js";
 import { CliBench, type Outcome } from "../fakes/cli.js";
 import { asOrdinaryUser } from "../fakes/ordinary-user.js";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 
 let cluster: MemoryCluster;
 let bench: CliBench;

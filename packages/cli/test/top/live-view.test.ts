@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { paintWith } from "../../src/output/paint.js";
 import type { Screen } from "../../src/terminal.js";
 import { liveView } from "../../src/top/live-view.js";

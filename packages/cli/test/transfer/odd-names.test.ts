@@ -1,7 +1,7 @@
 import { mkdir, readdir } from "node:fs/promises";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { NameGuard } from "../../src/adapters/name-guard.js";
-import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
+import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { CliBench } from "../fakes/cli.js";
 
 let cluster: MemoryCluster;

@@ -16,10 +16,10 @@ import {
   StoreFault,
   type WatchLayoutResponse,
 } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { connect, type QuorumFs } from "../../src/index.js";
 import { FakeChunks } from "./fake-chunks.js";
 import { FakeNetwork, type FakeServer, type ServerEnd } from "./fake-network.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 type Result = NonNullable<FileResponse["result"]>;
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, TransferProgress } from "@quorumfs/client";
 import { chunkBytesMax, inlineBytesMax, mix32 } from "@quorumfs/core";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { inPieces, mebibyte, readAll, same, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
+import { inPieces, mebibyte, readAll, same, sample, sha256 } from "@quorumfs/test-support";
 
 const seed = Number(process.env["SEED"] ?? 1);
 

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, UploadedPart } from "@quorumfs/client";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { inPieces, mebibyte, same, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
+import { inPieces, mebibyte, same, sample, sha256 } from "@quorumfs/test-support";
 
 let cluster: LocalCluster;
 let client: QuorumFs;

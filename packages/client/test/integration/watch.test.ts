@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "@jest/globals";
 import { isCursorExpired, type QuorumFs } from "@quorumfs/client";
-import { parseCursor } from "../../src/feed/cursor.js";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { changesSince } from "./changes.js";
+import { changesSince } from "@quorumfs/test-support";
+import { parseCursor } from "../../src/feed/cursor.js";
 
 let cluster: LocalCluster;
 let client: QuorumFs;

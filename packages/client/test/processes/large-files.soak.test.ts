@@ -12,18 +12,20 @@ import { fileURLToPath } from "node:url";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { chunkBytesMax, mix32, QuorumError } from "@quorumfs/core";
+import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
-import { chunkFiles, flipBit } from "../../../datanode/test/support/damage.js";
-import { mebibyte, sample, samplePieces } from "../../../local-cluster/test/support/sample.js";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+  buildOnce,
+  buildTimeoutMs,
+  mebibyte,
+  type ProcessCluster,
+  Program,
+  sample,
+  samplePieces,
+  startProcessCluster,
+  waitUpTo,
+} from "@quorumfs/test-support";
+import { chunkFiles, flipBit } from "@quorumfs/test-support/disks";
 
 const uploadBytes = Number(process.env["QUORUMFS_TEST_UPLOAD_BYTES"] ?? 64 * mebibyte);
 const kills = Number(process.env["QUORUMFS_TEST_KILLS"] ?? 6);

@@ -3,13 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../local-cluster/src/adapters/temporary-directory.js";
-import type { LocalCluster } from "../../../local-cluster/src/cluster/local-cluster.js";
-import { startCluster } from "../../../local-cluster/src/cluster/start-cluster.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
+import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
 
 const guide = readFileSync(join(clone, "packages/client/README.md"), "utf8");
 const [connecting, ...examples] = guide

@@ -1,9 +1,9 @@
 /** Tests uploads and downloads while nodes die or stall and files are overwritten. */
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type Fault, type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { inPieces, mebibyte, readAll, same, sample } from "../../../local-cluster/test/support/sample.js";
+import { inPieces, mebibyte, readAll, same, sample } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 let cluster: LocalCluster;
 let client: QuorumFs;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Lifetime } from "../../src/transfer/lifetime.js";
 import { Progress } from "../../src/transfer/progress.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 describe("progress", () => {
   it("is reported ten times a second, before a pause, and at the end", async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { blockBytes, chunkBytesMax, pieceBytesMax } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { readBytesMin, ReadAhead, ReadShare } from "../../src/transfer/read/read-ahead.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 function shareOf(budget: ReadAhead): ReadShare {
   const share: ReadShare = new ReadShare(budget, () => share.free());

@@ -1,9 +1,9 @@
 import { expect, test } from "@jest/globals";
 import { type Clock, silentLog } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Lifetime } from "../../src/transfer/lifetime.js";
 import { StagedChunk, type SpillFile, Staging } from "../../src/transfer/write/staging.js";
 import { pattern } from "../fakes/pattern.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const mebibyte = 1024 * 1024;
 const content = pattern(3 * mebibyte);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "@jest/globals";
 import { chunkBytesMax, QuorumError } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { ChunkBuffer, type Straggler, UploadBuffers, uploadBytesMax } from "../../src/transfer/write/buffers.js";
 import { Lifetime } from "../../src/transfer/lifetime.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const ended = new QuorumError({ code: "cancelled", message: "ended" });
 

@@ -8,12 +8,12 @@ import { S3Client } from "@aws-sdk/client-s3";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
 import { AccessKeys, dayMs, noop, ruleForChange, silentLog } from "@quorumfs/core";
+import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { send } from "@quorumfs/test-support/s3";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
-import { startCluster } from "@quorumfs/local-cluster";
-import { send } from "../../../s3-gateway/test/support/sdk-model.js";
 
 const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
 const closers = [];

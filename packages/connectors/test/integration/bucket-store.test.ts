@@ -6,12 +6,12 @@ import { S3Client } from "@aws-sdk/client-s3";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
 import { AccessKeys, noop, silentLog } from "@quorumfs/core";
+import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { send } from "@quorumfs/test-support/s3";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
-import { startCluster } from "@quorumfs/local-cluster";
-import { send } from "../../../s3-gateway/test/support/sdk-model.js";
 
 const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
 const content = randomBytes(300 * 1024);

@@ -12,14 +12,9 @@ import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
-import { waitUpTo } from "@quorumfs/test-support";
-import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
-import { binary, buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
-import { CuttingProxy } from "../../../s3-gateway/test/support/cutting-proxy.js";
-import { startOtherStore } from "../support/other-stores.js";
-import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+import { binaryScript } from "@quorumfs/local-cluster";
+import { binary, buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { CuttingProxy, describeProgram, startOtherStore } from "@quorumfs/test-support/s3";
 
 const until = waitUpTo(60_000);
 

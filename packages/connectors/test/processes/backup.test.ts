@@ -5,9 +5,9 @@ import { gunzipSync } from "node:zlib";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { CliBench } from "../../../cli/test/fakes/cli.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { CliBench } from "../../../cli/test/fakes/cli.js";
 
 jest.setTimeout(180_000);
 

@@ -5,13 +5,22 @@ import { AccessKeys, type KeyPair, publicAccessBlock, silentLog } from "@quorumf
 import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
-import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
-import { startGateway, until, urlOf } from "../../../security/test/support/gateway.js";
+import { buildOnce, buildTimeoutMs, SecureCluster } from "@quorumfs/test-support";
+import {
+  allowedRequests,
+  describeProgram,
+  fillSettings,
+  mc,
+  minioKeys,
+  type OtherStore,
+  settingsBuckets,
+  startGateway,
+  startOtherStore,
+  statement,
+  until,
+  urlOf,
+} from "@quorumfs/test-support/s3";
 import { type Remark, SettingsImport } from "../../src/import/settings.js";
-import { allowedRequests, fillSettings, mc, minioKeys, settingsBuckets, statement } from "../support/minio-settings.js";
-import { type OtherStore, startOtherStore } from "../support/other-stores.js";
 
 jest.setTimeout(2 * buildTimeoutMs);
 

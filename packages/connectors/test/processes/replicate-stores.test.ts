@@ -6,14 +6,11 @@ import { createHash } from "node:crypto";
 import { GetObjectCommand, HeadObjectCommand, paginateListObjectsV2, PutObjectCommand } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { decodeWords } from "@quorumfs/platform";
-import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { type OtherStore, startOtherStore } from "../support/other-stores.js";
-import { startProxy } from "../support/store-proxy.js";
+import { decodeWords } from "@quorumfs/platform";
+import { binary, buildOnce, buildTimeoutMs, isInstalled, Program } from "@quorumfs/test-support";
+import { type OtherStore, startOtherStore, startProxy } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(buildTimeoutMs);
 

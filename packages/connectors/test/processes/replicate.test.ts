@@ -6,13 +6,11 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { mix32, pause } from "@quorumfs/core";
-import { systemClock } from "@quorumfs/platform";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { binary } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
-import { S3Cluster } from "../../../s3-gateway/test/support/s3-cluster.js";
+import { systemClock } from "@quorumfs/platform";
+import { binary, Program, SecureCluster } from "@quorumfs/test-support";
+import { S3Cluster } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 /** How long the target stays down. Set it to 600 for an outage of ten minutes. */
 const outageSeconds = Number(process.env["QUORUMFS_TEST_OUTAGE_SECONDS"] ?? 2);

@@ -9,13 +9,18 @@ import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@j
 import type { QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 import { startCluster } from "@quorumfs/local-cluster";
-import { waitUpTo } from "@quorumfs/test-support";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  type ConsoleCluster,
+  Program,
+  startSecureCluster,
+  waitUpTo,
+} from "@quorumfs/test-support";
+import { ask } from "@quorumfs/test-support/console-requests";
+import { isSoak } from "@quorumfs/test-support/suite";
 import type { Browser, Locator, Page } from "playwright-core";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { ask } from "../support/ask.js";
-import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
 import {
   chooseByKeyboard,
   expectAccessible,
@@ -30,7 +35,7 @@ import { openPage } from "./watched-page.js";
 jest.setTimeout(isSoak ? 600_000 : 180_000);
 
 let browser: Browser;
-let cluster: SecureCluster;
+let cluster: ConsoleCluster;
 let admin: QuorumFs;
 let page: Page;
 let problems: string[];

@@ -5,11 +5,10 @@ import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@j
 import type { QuorumFs } from "@quorumfs/client";
 import { Semaphore } from "@quorumfs/core";
 import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { waitUntil } from "@quorumfs/test-support";
+import { buildOnce, waitUntil } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { unzipSync } from "fflate";
 import type { Browser, CDPSession, Locator, Page } from "playwright-core";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { buildOnce } from "../../../local-cluster/test/support/built.js";
 import { expectAccessibleOnAllScreens, pressByKeyboard, saveScreenshot, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";

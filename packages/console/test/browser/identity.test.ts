@@ -1,8 +1,7 @@
 /** Single sign-on against a real provider on another site, and the pages for policies, groups, users and roles. */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { waitUntil } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, waitUntil } from "@quorumfs/test-support";
 import type { Browser, Page } from "playwright-core";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
 import { startSignOnCluster } from "../support/sign-on-cluster.js";
 import { expectAccessible, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";

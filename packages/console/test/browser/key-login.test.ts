@@ -6,11 +6,16 @@ import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals
 import type { KeyPair } from "@quorumfs/core";
 import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
+import {
+  buildOnce,
+  buildTimeoutMs,
+  clone,
+  type ConsoleCluster,
+  isInstalled,
+  Program,
+  startSecureCluster,
+} from "@quorumfs/test-support";
 import type { Browser, Page } from "playwright-core";
-import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
 import { expectAccessible, expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
@@ -21,7 +26,7 @@ const secret = `qfs-secret-${"0123456789abcdef".repeat(4)}`;
 /** The user's directory, with the file `secret`. */
 let home: TemporaryDirectory;
 let port: number;
-let cluster: SecureCluster;
+let cluster: ConsoleCluster;
 let browser: Browser;
 
 beforeAll(async () => {

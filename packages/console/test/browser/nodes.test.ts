@@ -5,9 +5,8 @@ import { afterAll, afterEach, beforeAll, expect, jest, test } from "@jest/global
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
+import { binary, buildOnce, buildTimeoutMs, Program } from "@quorumfs/test-support";
 import type { Browser, Locator, Page } from "playwright-core";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
 import { expectAccessibleOnAllScreens, pressByKeyboard } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";

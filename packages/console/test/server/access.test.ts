@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { isQuorumErrorOf } from "../support/errors.js";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { ask, askJson, askRaw, openSocket } from "@quorumfs/test-support/console-requests";
+import { isQuorumErrorOf } from "../support/errors.js";
 import type { About } from "../../src/api/index.js";
 import { checkConsoleConfig, type Console } from "../../src/index.js";
-import { ask, askJson, askRaw, openSocket } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";
 import { consoleFor, noCluster } from "../support/own-console.js";
 

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import type {
   About,
   ApiError,
@@ -14,7 +15,6 @@ import type {
   LayoutView,
   StoredFile,
 } from "../../src/api/index.js";
-import { ask, askJson } from "../support/ask.js";
 
 let cluster: LocalCluster;
 let url: string;

@@ -5,14 +5,19 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
 import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
-import { TestAuthority } from "../../../rpc/test/support/certificates.js";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  type ConsoleCluster,
+  Program,
+  startSecureCluster,
+  waitUpTo,
+} from "@quorumfs/test-support";
+import { TestAuthority } from "@quorumfs/test-support/certificates";
+import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import type { About, BucketList, ClusterView, WorkloadView } from "../../src/api/index.js";
-import { ask, askJson } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";
-import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
 
 const host = "127.0.0.1";
 const token = "a-token-of-some-length";
@@ -136,7 +141,7 @@ describe("quorumfs-local", () => {
 const until = waitUpTo(40_000);
 
 describe("a cluster with TLS", () => {
-  let cluster: SecureCluster;
+  let cluster: ConsoleCluster;
   let url: string;
   let ci: KeyPair;
 

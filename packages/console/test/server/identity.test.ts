@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { temporaryDirectory, type TemporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { ask, askRaw } from "../support/ask.js";
+import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
+import { ask, askRaw } from "@quorumfs/test-support/console-requests";
 import { EventStream } from "../support/event-stream.js";
 import { startSignOnCluster } from "../support/sign-on-cluster.js";
 

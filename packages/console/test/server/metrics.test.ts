@@ -2,7 +2,7 @@ import { describe, expect, test } from "@jest/globals";
 import { freePorts, startCluster } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { Metrics } from "@quorumfs/service/metrics";
-import { askRaw } from "../support/ask.js";
+import { askRaw } from "@quorumfs/test-support/console-requests";
 import { consoleFor, noCluster } from "../support/own-console.js";
 
 const host = "127.0.0.1";

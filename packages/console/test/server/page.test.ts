@@ -2,8 +2,8 @@ import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { askRaw, openSocket } from "@quorumfs/test-support/console-requests";
 import type { Console } from "../../src/index.js";
-import { askRaw, openSocket } from "../support/ask.js";
 import { consoleFor, noCluster } from "../support/own-console.js";
 
 let directory: TemporaryDirectory;

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { askJson } from "@quorumfs/test-support/console-requests";
 import { unzipSync } from "fflate";
 import type { ArchiveTicket } from "../../src/api/index.js";
-import { askJson } from "../support/ask.js";
 
 const large = Buffer.alloc(20 * 2 ** 20, "0123456");
 

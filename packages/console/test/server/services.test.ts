@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import { serviceProblems } from "../../src/health/services.js";
-import { ask, askJson } from "../support/ask.js";
 
 let cluster: LocalCluster;
 let url: string;

@@ -5,9 +5,9 @@ import { pipeline } from "node:stream/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { waitUpTo } from "@quorumfs/test-support";
+import { ask, openSocket } from "@quorumfs/test-support/console-requests";
 import type { StoredFile } from "../../src/api/index.js";
 import { downloadsMax, readRange, uploadsMax } from "../../src/routes/content.js";
-import { ask, openSocket } from "../support/ask.js";
 
 const MiB = 2 ** 20;
 

@@ -1,9 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { waitUpTo } from "@quorumfs/test-support";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { buildOnce, buildTimeoutMs, waitUpTo } from "@quorumfs/test-support";
+import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import type { ApiError, WorkloadRun, WorkloadView } from "../../src/api/index.js";
-import { ask, askJson } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";
 import { consoleFor } from "../support/own-console.js";
 

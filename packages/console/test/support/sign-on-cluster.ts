@@ -1,5 +1,5 @@
-import { client, startProvider } from "../../../security/test/support/provider.js";
-import { startSecureCluster } from "./secure-cluster.js";
+import { startSecureCluster } from "@quorumfs/test-support";
+import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 
 /** A cluster whose role `company` gives each member of `/employees` a folder in the bucket `home`. */
 export async function startSignOnCluster(superNodeArgs: readonly string[] = []) {

@@ -2,7 +2,7 @@ import { createServer, type Server } from "node:http";
 import { connect, type Socket } from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { systemClock } from "@quorumfs/platform";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import type { LiveSample } from "../../src/api/index.js";
 import { Hub } from "../../src/live/hub.js";
 import { historySeconds, SampleHistory } from "../../src/live/sample-history.js";

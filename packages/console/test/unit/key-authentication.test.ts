@@ -5,7 +5,7 @@ import type { RenewedLogin } from "@quorumfs/client";
 import { noop, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { Fields } from "@quorumfs/service/http";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import {
   addressesMax,
   KeyAuthentication,

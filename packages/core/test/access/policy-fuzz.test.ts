@@ -1,5 +1,5 @@
 import { expect } from "@jest/globals";
-import { codeOf, editedJson, fuzz } from "../../../platform/test/fuzz.js";
+import { codeOf, editedJson, fuzz } from "@quorumfs/test-support/fuzz";
 import { parsePolicy } from "../../src/access/bucket-policy.js";
 import { QuorumError } from "../../src/errors.js";
 

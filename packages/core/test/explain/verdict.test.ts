@@ -1,5 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
+import { ballot, live, state, tombstone } from "@quorumfs/test-support/register-values";
 import {
   answer,
   type Ballot,
@@ -20,7 +21,6 @@ import {
   type Testimony,
   zeroBallot,
 } from "../../src/index.js";
-import { ballot, live, state, tombstone } from "../register/values.js";
 
 const [n1, n2, n3, n4] = [nodeId(1), nodeId(2), nodeId(3), nodeId(4)];
 const voters = electorate([{ members: [n1, n2, n3], read: 2, write: 2 }]);

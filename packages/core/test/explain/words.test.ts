@@ -1,4 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
+import { ballot, live, state } from "@quorumfs/test-support/register-values";
 import {
   type Ballot,
   type Electorate,
@@ -12,7 +13,6 @@ import {
   writeNeeds,
   zeroBallot,
 } from "../../src/index.js";
-import { ballot, live, state } from "../register/values.js";
 
 const [n1, n2, n3, n4] = [nodeId(1), nodeId(2), nodeId(3), nodeId(4)];
 const three = electorate([{ members: [n1, n2, n3], read: 2, write: 2 }]);

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Pace, restAfterMs, restTickMs } from "../../src/flow/pace.js";
 
 /** A pace that has not been used for a while, with a check that repeats every second. */

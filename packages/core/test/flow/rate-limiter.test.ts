@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { pause, RateLimiter } from "../../src/index.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const never = new AbortController().signal;
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
+import { allow, anonymous, arn, ask, bucketPolicy, deny, policy, textOf, user } from "@quorumfs/test-support/policies";
 import {
   actionOfRight,
   bucketAccessOf,
@@ -12,7 +13,6 @@ import {
   reachIn,
   withPublicAccess,
 } from "../../src/index.js";
-import { allow, anonymous, arn, ask, bucketPolicy, deny, policy, textOf, user } from "./ask.js";
 
 const outcome = (...question) => ask(...question).outcome;
 const everything = policy(allow("s3:*", arn("*")));

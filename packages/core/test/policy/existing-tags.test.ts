@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { allow, arn, ask, deny, policy, user } from "./ask.js";
+import { allow, arn, ask, deny, policy, user } from "@quorumfs/test-support/policies";
 
 const when = (operator) => ({ Condition: { [operator]: { "s3:ExistingObjectTag/level": "top secret" } } });
 const allowing = (operator) => user({ policies: [policy(allow("s3:*", arn("box/*"), when(operator)))] });

@@ -1,4 +1,5 @@
 import { expect, test } from "@jest/globals";
+import { allow, anonymous, arn, ask, bucketPolicy, deny, textOf, user } from "@quorumfs/test-support/policies";
 import {
   cappedBucketPolicy,
   compilePolicy,
@@ -8,7 +9,6 @@ import {
   toMinioPolicy,
   uncappedBucketPolicy,
 } from "../../src/index.js";
-import { allow, anonymous, arn, ask, bucketPolicy, deny, textOf, user } from "./ask.js";
 
 const userWith = (...texts: string[]) =>
   user({ policies: texts.map((text) => compilePolicy(fromMinioPolicy(text), { title: "p" })) });

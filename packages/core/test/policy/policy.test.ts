@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "@jest/globals";
-import { codeOf, editedJson, fuzz } from "../../../platform/test/fuzz.js";
+import { codeOf, editedJson, fuzz } from "@quorumfs/test-support/fuzz";
+import { allow, arn, ask, bucketPolicy, deny, policy, textOf, user } from "@quorumfs/test-support/policies";
 import {
   actions,
   compilePolicy,
@@ -10,7 +11,6 @@ import {
   QuorumError,
   reachIn,
 } from "../../src/index.js";
-import { allow, arn, ask, bucketPolicy, deny, policy, textOf, user } from "./ask.js";
 
 const read = allow("s3:GetObject", arn("box/*"));
 const under = (Condition) => ({ ...read, Condition });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
+import { ballot, live, tombstone } from "@quorumfs/test-support/register-values";
 import { type Condition, conditionHolds, sameBytes } from "../../src/index.js";
-import { ballot, live, tombstone } from "./values.js";
 
 const etag = Uint8Array.of(1, 2, 3);
 const states = {

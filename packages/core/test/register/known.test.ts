@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
+import { ballot, live, state, tombstone } from "@quorumfs/test-support/register-values";
 import { type ReplicaState, electorate, highestAccepted, isKnown, nodeId } from "../../src/index.js";
-import { ballot, live, state, tombstone } from "./values.js";
 
 const [n1, n2, n3, n4] = [nodeId(1), nodeId(2), nodeId(3), nodeId(4)];
 const voters = electorate([{ members: [n1, n2, n3], read: 2, write: 2 }]);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
+import { ballot, live, state, tombstone } from "@quorumfs/test-support/register-values";
 import {
   type Effects,
   electorate,
@@ -9,7 +10,6 @@ import {
   type ReplicaState,
   transferVoters,
 } from "../../src/index.js";
-import { ballot, live, state, tombstone } from "./values.js";
 
 const self = { node: nodeId(1), incarnation: 1 };
 const members = [nodeId(1), nodeId(2), nodeId(3)];

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
+import { ballot, live, state } from "@quorumfs/test-support/register-values";
 import { electorate, nodeId, Reading } from "../../src/index.js";
-import { ballot, live, state } from "./values.js";
 
 const [n1, n2, n3, n4, n5] = [nodeId(1), nodeId(2), nodeId(3), nodeId(4), nodeId(5)];
 const from = { members: [n1, n2, n3], read: 2, write: 2 };

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
+import { ballot, live, tombstone } from "@quorumfs/test-support/register-values";
 import {
   type Register,
   type ReplicaRequest,
@@ -8,7 +9,6 @@ import {
   counterJumpMax,
   zeroBallot,
 } from "../../src/index.js";
-import { ballot, live, tombstone } from "./values.js";
 
 const value = live({ version: ballot(3) });
 const newer = live({ version: ballot(9) });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
+import { ballot, live } from "@quorumfs/test-support/register-values";
 import {
   type RequestMark,
   type Value,
@@ -10,7 +11,6 @@ import {
   ringSizeMax,
   withMark,
 } from "../../src/index.js";
-import { ballot, live } from "./values.js";
 
 function id(number: number): Uint8Array {
   return Uint8Array.from({ length: 16 }, (_, index) => (index === 0 ? number : 0));

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
+import { ballot } from "@quorumfs/test-support/register-values";
 import { type HeldState, type VoterGroup, nodeId, takeoverOf, zeroBallot } from "../../src/index.js";
-import { ballot } from "./values.js";
 
 const [n1, n2, n3, n4] = [nodeId(1), nodeId(2), nodeId(3), nodeId(4)];
 const majorities: VoterGroup = { members: [n1, n2, n3], read: 2, write: 2 };

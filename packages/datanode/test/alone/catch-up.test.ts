@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, SyncInfo } from "@quorumfs/client";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { mebibyte, sample } from "../../../local-cluster/test/support/sample.js";
+import { mebibyte, sample } from "@quorumfs/test-support";
 
 // 10,000 files take too long for a test; docs/RELIABILITY.md has those figures.
 const files = Number(process.env["QUORUMFS_TEST_SYNC_FILES"] ?? 400);

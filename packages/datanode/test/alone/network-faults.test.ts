@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { Workers } from "../../../local-cluster/test/support/workers.js";
+import { Workers } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 let cluster: LocalCluster;
 let client: QuorumFs;

@@ -2,7 +2,7 @@ import { describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 const clients = 32;
 const files = isSoak ? 1_000 : 64;

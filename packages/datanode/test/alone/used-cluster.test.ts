@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { QuorumError, type QuorumFs } from "@quorumfs/client";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 const generations = 3;
 const partitions = isSoak ? 1_024 : 64;

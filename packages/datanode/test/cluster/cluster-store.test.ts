@@ -2,11 +2,10 @@ import { describe, expect, it } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import { Bucket, Versioning } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
+import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { ClusterStore } from "../../src/cluster/cluster-store.js";
 import { checkStoreFormat } from "../../src/cluster/store-format.js";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { FakeSuperNode } from "../support/fake-super-node.js";
-import { settle } from "../../../platform/test/virtual-clock.js";
 
 const cluster = (revision: number) => ({ ...new FakeSuperNode({ replicas: 3 }).cluster, revision });
 const layout = (number: number) => ({

@@ -1,9 +1,8 @@
 import { describe, expect, it } from "@jest/globals";
 import { nodeId } from "@quorumfs/core";
+import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { openIdentity, rememberFault, storeMember } from "../../src/cluster/identity.js";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { CountingRandom } from "../support/small-cluster.js";
-import { settle } from "../../../platform/test/virtual-clock.js";
 
 const random = new CountingRandom();
 

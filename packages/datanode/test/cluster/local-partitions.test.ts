@@ -1,10 +1,9 @@
 import { describe, expect, test } from "@jest/globals";
 import { nodeId, type PartitionId, silentLog } from "@quorumfs/core";
+import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { ClusterStore } from "../../src/cluster/cluster-store.js";
 import { LocalPartitions } from "../../src/cluster/local-partitions.js";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { FakeSuperNode } from "../support/fake-super-node.js";
-import { settle } from "../../../platform/test/virtual-clock.js";
 
 interface Assigned {
   readonly nodes: readonly number[];

@@ -1,10 +1,9 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
 import { QuorumError, serverStreamRoute } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { filesBucket } from "../support/fake-super-node.js";
 import { SmallCluster } from "../support/small-cluster.js";
-import { settle } from "../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());

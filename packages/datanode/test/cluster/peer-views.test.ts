@@ -1,11 +1,10 @@
 import { describe, expect, test } from "@jest/globals";
 import { nodeId, QuorumError, silentLog } from "@quorumfs/core";
 import { NodeRole, NodeState } from "@quorumfs/proto";
+import { MemoryDisk, settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { ClusterStore } from "../../src/cluster/cluster-store.js";
 import { PeerViews, type PeerViewsOptions } from "../../src/cluster/peer-views.js";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { FakeSuperNode } from "../support/fake-super-node.js";
-import { settle, VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const away = new QuorumError({ code: "unavailable", message: "could not reach the SuperNode" });
 

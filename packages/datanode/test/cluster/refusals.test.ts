@@ -1,11 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { QuorumError, type StoreFault } from "@quorumfs/core";
 import { MaintenanceServiceService, NodeRole, NodeState } from "@quorumfs/proto";
+import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { openIdentity } from "../../src/cluster/identity.js";
 import { type DataNode, isStoreUseless } from "../../src/index.js";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { CountingRandom, SmallCluster } from "../support/small-cluster.js";
-import { settle } from "../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 

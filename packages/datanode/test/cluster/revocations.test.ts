@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { noop, Pace, restAfterMs, restTickMs, silentLog } from "@quorumfs/core";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Revocations } from "../../src/cluster/access/revocations.js";
 
 test("a person's sessions are revoked up to now, even if the operator's clock is behind", async () => {

@@ -4,8 +4,8 @@
  */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { countOver, timedLoad } from "./timed-load.js";
 
 const files = 60;

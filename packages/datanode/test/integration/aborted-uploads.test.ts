@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { KeepNotices } from "../../src/content/files/keep-notices.js";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { mebibyte, same, sample } from "../../../local-cluster/test/support/sample.js";
+import { mebibyte, same, sample } from "@quorumfs/test-support";
+import { KeepNotices } from "../../src/content/files/keep-notices.js";
 
 const content = sample(4 * mebibyte + 200_000, 1);
 let cluster: LocalCluster;

@@ -2,9 +2,9 @@ import { existsSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "@jest/globals";
 import { bucketId, type QuorumError } from "@quorumfs/core";
-import { recordKey } from "../../src/store/records/record-key.js";
-import { countBit, flipInFile, inMemory, pathTo, readStore } from "../../../storage/test/disk/paged-store.js";
 import { startCluster } from "@quorumfs/local-cluster";
+import { countBit, flipInFile, inMemory, pathTo, readStore } from "@quorumfs/test-support/disks";
+import { recordKey } from "../../src/store/records/record-key.js";
 
 test("a node whose large store lost keys to a flipped bit does not report those files as absent, and recovers", async () => {
   await using cluster = await startCluster({ nodes: 3 });

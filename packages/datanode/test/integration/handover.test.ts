@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { Workers } from "../../../local-cluster/test/support/workers.js";
 import {
   chunksPlaced,
   expectFilled,
@@ -9,7 +8,8 @@ import {
   movedSome,
   recordsPlaced,
   slowUpload,
-} from "../../../local-cluster/test/support/moves.js";
+  Workers,
+} from "@quorumfs/test-support";
 
 let cluster: LocalCluster | undefined;
 afterEach(() => cluster?.close());

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { bucketId, entryPath, twinBucketId } from "@quorumfs/core";
 import { startCluster } from "@quorumfs/local-cluster";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { recordKey } from "../../src/store/records/record-key.js";
 import { all, codeOf, destroyRow, isReported, lostFiles, noise, overwriteSector } from "../support/bad-sectors.js";
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { Workers } from "../../../local-cluster/test/support/workers.js";
+import { Workers } from "@quorumfs/test-support";
 
 const files = 50;
 const moveTimeoutMs = 60_000;

@@ -1,7 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { startCluster } from "@quorumfs/local-cluster";
-import { Workers } from "../../../local-cluster/test/support/workers.js";
-import { same, sample } from "../../../local-cluster/test/support/sample.js";
+import { same, sample, Workers } from "@quorumfs/test-support";
 
 test("a cluster goes from one copy to three, five and three again, while clients read and write", async () => {
   await using cluster = await startCluster({ nodes: 1, replicas: 1, superNode: { partitions: 16 } });

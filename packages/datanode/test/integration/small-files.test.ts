@@ -1,9 +1,9 @@
 /** Fills a real volume of a few MiB with files that are stored inline. */
 import { afterEach, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
-import { smallVolume } from "../../../storage/test/content/small-volume.js";
 import { startCluster } from "@quorumfs/local-cluster";
-import { mebibyte, same, sample } from "../../../local-cluster/test/support/sample.js";
+import { mebibyte, same, sample } from "@quorumfs/test-support";
+import { smallVolume } from "@quorumfs/test-support/disks";
 
 const cleanUp: (() => Promise<void> | void)[] = [];
 afterEach(async () => {

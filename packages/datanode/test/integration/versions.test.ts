@@ -1,11 +1,11 @@
 /** Tests versions and locks through the SDK, on a cluster that collects tombstones and chunks at once. */
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { Coordinator } from "../../src/vote/coordinator/coordinator.js";
 import { QuorumError } from "@quorumfs/core";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { chunkFiles } from "../support/damage.js";
-import { same, sample } from "../../../local-cluster/test/support/sample.js";
+import { same, sample } from "@quorumfs/test-support";
+import { chunkFiles } from "@quorumfs/test-support/disks";
+import { Coordinator } from "../../src/vote/coordinator/coordinator.js";
 
 let cluster: LocalCluster;
 let client: QuorumFs;

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { pause, silentLog } from "@quorumfs/core";
 import { JobState } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { type JobName, Jobs } from "../../src/jobs/jobs.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const mebibyte = 2 ** 20;
 

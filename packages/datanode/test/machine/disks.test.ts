@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { waitForDiskFailure } from "../../src/machine/adapters/own-disk.js";
 import { type DiskFacts, Disks, parseDisks, type RosterEntry, rosterFor } from "../../src/machine/disks.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 describe("the --disks list", () => {
   const elsewhere = { "--data-dir": "/var/lib/quorumfs" };

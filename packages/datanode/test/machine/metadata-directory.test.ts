@@ -2,9 +2,9 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, r
 import { basename, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type Log, silentLog } from "@quorumfs/core";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { openLmdbDisk } from "@quorumfs/storage";
-import { smallVolume } from "../../../storage/test/content/small-volume.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../../../storage/test/temporary-directory.js";
+import { smallVolume } from "@quorumfs/test-support/disks";
 import { locateStore, type StoreLocationOptions } from "../../src/machine/adapters/metadata-directory.js";
 
 const key = Buffer.from("key");
@@ -13,7 +13,7 @@ let temporary: TemporaryDirectory;
 const pathOf = (...names: string[]) => join(temporary.path, ...names);
 
 beforeEach(async () => {
-  temporary = await temporaryDirectory();
+  temporary = await temporaryDirectory("quorumfs-");
   mkdirSync(pathOf("ssd"));
 });
 

@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { type ErrorCode, noop, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { type Supervised, Supervisor } from "@quorumfs/service/process";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 
 type Attempt = "serves" | "hangs" | ErrorCode;
 

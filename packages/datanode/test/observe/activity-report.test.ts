@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from "@jest/globals";
 import { Activity, OperationKind } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { ActivityReport } from "../../src/observe/activity-report.js";
 import { ChunkTraffic } from "../../src/observe/chunk-traffic.js";
 import { HotFiles } from "../../src/observe/hot-files.js";
 import { OperationMeter } from "../../src/observe/operation-meter.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const get = { kind: "get", bucket: "files", outcome: "answered", ms: 3, bytesRead: 100, bytesWritten: 0 } as const;
 

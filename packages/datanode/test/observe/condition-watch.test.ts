@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from "@jest/globals";
-import { SyncState, SyncStatus } from "@quorumfs/proto";
 import { silentLog } from "@quorumfs/core";
+import { SyncState, SyncStatus } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { ConditionWatch } from "../../src/observe/condition-watch.js";
 import { EventOutbox } from "../../src/observe/event-outbox.js";
 import { OperationMeter } from "../../src/observe/operation-meter.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 let clock: VirtualClock;
 let events: EventOutbox;

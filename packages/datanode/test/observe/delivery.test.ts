@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { SmallCluster } from "../support/small-cluster.js";
-import { settle } from "../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from "@jest/globals";
-import { Severity } from "@quorumfs/proto";
 import { silentLog } from "@quorumfs/core";
+import { Severity } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { EventOutbox } from "../../src/observe/event-outbox.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 let clock: VirtualClock;
 let events: EventOutbox;

@@ -3,11 +3,8 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
-import { waitUpTo } from "@quorumfs/test-support";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
-import { inMemory, pathTo } from "../../../storage/test/disk/paged-store.js";
+import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { inMemory, pathTo } from "@quorumfs/test-support/disks";
 import { all, lostFiles, noise, overwriteSector } from "../support/bad-sectors.js";
 
 const files = new Map(

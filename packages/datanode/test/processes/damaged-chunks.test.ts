@@ -7,13 +7,13 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { DamageInfo, QuorumFs } from "@quorumfs/client";
 import { chunksOf, silentLog } from "@quorumfs/core";
-import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
-import { FileServiceService } from "@quorumfs/proto";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { ChunkCaller } from "../support/chunk-caller.js";
-import { chunkDamage, chunkFiles, damageTable, flipByte } from "../support/damage.js";
-import { mebibyte, same, sample } from "../../../local-cluster/test/support/sample.js";
+import { FileServiceService } from "@quorumfs/proto";
+import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
+import { mebibyte, same, sample } from "@quorumfs/test-support";
+import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
+import { chunkDamage, chunkFiles, damageTable, flipByte } from "@quorumfs/test-support/disks";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 const victim = 2;
 

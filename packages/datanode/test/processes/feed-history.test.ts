@@ -1,8 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { isCursorExpired } from "@quorumfs/client";
 import { startCluster } from "@quorumfs/local-cluster";
-import { moved } from "../../../local-cluster/test/support/moves.js";
-import { changesSince } from "../../../client/test/integration/changes.js";
+import { changesSince, moved } from "@quorumfs/test-support";
 
 const patienceMs = 120_000;
 

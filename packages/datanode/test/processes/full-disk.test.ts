@@ -2,10 +2,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "@jest/globals";
-import { smallVolume } from "../../../storage/test/content/small-volume.js";
-import { temporaryDirectory } from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { startCluster } from "@quorumfs/local-cluster";
-import { inPieces, mebibyte, same, sample } from "../../../local-cluster/test/support/sample.js";
+import { startCluster, temporaryDirectory } from "@quorumfs/local-cluster";
+import { inPieces, mebibyte, same, sample } from "@quorumfs/test-support";
+import { smallVolume } from "@quorumfs/test-support/disks";
 
 const cleanUp: (() => Promise<void> | void)[] = [];
 afterEach(async () => {

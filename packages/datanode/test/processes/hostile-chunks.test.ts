@@ -14,12 +14,12 @@ import {
   QuorumError,
   silentLog,
 } from "@quorumfs/core";
-import { crc32c } from "@quorumfs/platform";
-import { encodeManifest, grpcNetwork } from "@quorumfs/rpc";
-import { ChunkServiceService, FileServiceService } from "@quorumfs/proto";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { ChunkCaller } from "../support/chunk-caller.js";
-import { mebibyte, same, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
+import { crc32c } from "@quorumfs/platform";
+import { ChunkServiceService, FileServiceService } from "@quorumfs/proto";
+import { encodeManifest, grpcNetwork } from "@quorumfs/rpc";
+import { mebibyte, same, sample, sha256 } from "@quorumfs/test-support";
+import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
 
 const network = grpcNetwork({ log: silentLog });
 

@@ -4,17 +4,9 @@ import { connect as connectSocket } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
+import { binaryScript, freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
-import { startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { binary, buildOnce, buildTimeoutMs, Program, startProcessCluster, waitUpTo } from "@quorumfs/test-support";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { pause, silentLog } from "@quorumfs/core";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { DiskWatch } from "../../src/store/disk-watch.js";
 
 let watch: DiskWatch;

@@ -4,7 +4,7 @@ import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import type { FileLoss, QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { inMemory, pathTo } from "../../../storage/test/disk/paged-store.js";
+import { inMemory, pathTo } from "@quorumfs/test-support/disks";
 
 export const noise = (seed: string, bytes: number): Buffer =>
   createHash("shake256", { outputLength: bytes }).update(seed).digest();

@@ -1,4 +1,4 @@
-import { contentContract } from "../../../storage/test/content/content-contract.js";
+import { contentContract } from "@quorumfs/test-support/content-contract";
 import { MemoryContentFiles } from "./memory-content-files.js";
 
 contentContract("memory", async () => {

@@ -1,6 +1,7 @@
 import { type QuorumError, type Random, silentLog } from "@quorumfs/core";
-import { Metrics } from "@quorumfs/service/metrics";
 import { type Bucket, FileServiceService } from "@quorumfs/proto";
+import { Metrics } from "@quorumfs/service/metrics";
+import { MemoryDisk, MemoryNetwork, settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import {
   type DataNode,
   type DataNodeConfig,
@@ -8,11 +9,8 @@ import {
   type DataNodeOptions,
   startDataNode,
 } from "../../src/index.js";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
 import { FakeSuperNode } from "./fake-super-node.js";
 import { MemoryContentFiles } from "./memory-content-files.js";
-import { MemoryNetwork } from "../../../rpc/test/support/memory-network.js";
-import { settle, VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 /** Deterministic randomness, good enough for ids that need not be secret. */
 export class CountingRandom implements Random {

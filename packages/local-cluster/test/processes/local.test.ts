@@ -5,13 +5,18 @@ import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  isAlive,
+  Program,
+  VerifiedWorkload,
+  waitUpTo,
+} from "@quorumfs/test-support";
 import { prepareDataDirectory } from "../../src/adapters/data-directory.js";
 import { freePorts, isPortFree } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
-import { binary, buildOnce, buildTimeoutMs } from "../support/built.js";
-import { isAlive, Program } from "../support/program.js";
-import { VerifiedWorkload } from "../support/workload.js";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;

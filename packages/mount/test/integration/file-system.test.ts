@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
-import { systemClock } from "@quorumfs/platform";
-import { errnoOf } from "../../src/errno.js";
 import { startCluster } from "@quorumfs/local-cluster";
-import { seededRandom } from "../../../local-cluster/src/cluster/seeded-random.js";
+import { systemClock } from "@quorumfs/platform";
+import { seededRandom } from "@quorumfs/test-support";
+import { errnoOf } from "../../src/errno.js";
 import { caller, Machine, outcome } from "./machine.js";
 
 const MiB = 1024 * 1024;

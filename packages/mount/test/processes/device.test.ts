@@ -9,11 +9,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { commandScript } from "@quorumfs/platform";
-import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { startCluster } from "@quorumfs/local-cluster";
-import { buildOnce } from "../../../local-cluster/test/support/built.js";
+import { commandScript } from "@quorumfs/platform";
+import { buildOnce, isInstalled } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 const timeoutMs = 300_000;
 jest.setTimeout(timeoutMs);

@@ -14,10 +14,10 @@ import {
 } from "@quorumfs/core";
 import { isAligned } from "@quorumfs/platform";
 import { BulkCall, ChunkServiceService, type WriteChunkRequest, type WriteChunkResponse } from "@quorumfs/proto";
+import { TestAuthority } from "@quorumfs/test-support/certificates";
 import { readInto } from "../../src/adapters/bulk/read-into.js";
 import { bulkConnectionsMax } from "../../src/adapters/limits.js";
 import { grpcNetwork } from "../../src/index.js";
-import { TestAuthority } from "../support/certificates.js";
 import { deferred } from "../support/deferred.js";
 
 type Stream = ServedDuplex<WriteChunkResponse, WriteChunkRequest>;

@@ -3,8 +3,8 @@ import { Duplex } from "node:stream";
 import { expect } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { pageBytes } from "@quorumfs/platform";
+import { anyEdit, codeOf, edited, fuzz, piecesOf, position } from "@quorumfs/test-support/fuzz";
 import fc from "fast-check";
-import { anyEdit, codeOf, edited, fuzz, piecesOf, position } from "../../../platform/test/fuzz.js";
 import { FramedSocket, frameKinds } from "../../src/adapters/bulk/framed-socket.js";
 import { bulkMessageBytesMax, headerBytesMax } from "../../src/adapters/limits.js";
 

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type CallContext, type Channel, duplexRoute, type Log, noop, silentLog, type TlsSource } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
+import { TestAuthority } from "@quorumfs/test-support/certificates";
 import { grpcNetwork } from "../../src/index.js";
-import { TestAuthority } from "../support/certificates.js";
 
 const { writeChunk } = ChunkServiceService;
 const content = randomBytes(2 ** 20);

@@ -13,8 +13,8 @@ import {
   type TlsSource,
   unaryRoute,
 } from "@quorumfs/core";
+import { clusterId, TestAuthority } from "@quorumfs/test-support/certificates";
 import { grpcNetwork } from "../../src/index.js";
-import { clusterId, TestAuthority } from "../support/certificates.js";
 import { count, echo, exchange, type Text } from "../support/echo.js";
 
 const timeoutMs = 5_000;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import type { QuorumError } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Lane, type LaneOptions } from "../../src/index.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { FakeDuplex } from "../support/fake-duplex.js";
 import { evenRandom } from "../support/systems.js";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { type CancelSignal, QuorumError } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { type LaneCaller, serveLane, type ServedLane, type ServeLaneOptions } from "../../src/index.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { FakeDuplex } from "../support/fake-duplex.js";
 import { recordingLog } from "../support/systems.js";
 

@@ -1,6 +1,6 @@
 import { createHmac } from "node:crypto";
 import { expect } from "@jest/globals";
-import { codeOf, editedJson, fuzz } from "../../../platform/test/fuzz.js";
+import { codeOf, editedJson, fuzz } from "@quorumfs/test-support/fuzz";
 import { checkPostPolicy } from "../../src/auth/post-policy.js";
 import { S3Error } from "../../src/s3-error.js";
 import { exampleKey, keysOf } from "./example-key.js";

@@ -1,6 +1,6 @@
 import { expect } from "@jest/globals";
 import fc from "fast-check";
-import { anyEdit, codeOf, edited, fuzz, piecesOf, position } from "../../../platform/test/fuzz.js";
+import { anyEdit, codeOf, edited, fuzz, piecesOf, position } from "@quorumfs/test-support/fuzz";
 import { ChunkedDecoder } from "../../src/body/chunked-decoder.js";
 import { S3Error } from "../../src/s3-error.js";
 import { chunkedBody, exampleSigner } from "./chunked-body.js";

@@ -4,7 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "@jest/globals";
 import { systemClock } from "@quorumfs/platform";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import type { Authentication } from "../../src/auth/authenticate.js";
 import type { PayloadSignature } from "../../src/auth/payload-signature.js";
 import { type BodyOptions, openBody, type RequestBody } from "../../src/body/request-body.js";

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "@jest/globals";
-import { QuorumError } from "@quorumfs/core";
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { QuorumError } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { BucketNames, checkS3BucketName } from "../../src/buckets/bucket-names.js";
 
 const bucket = (id: number, name: string) => ({ id, name }) as unknown as BucketInfo;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import type { Answer } from "../../src/http/answer.js";
 import { slowAnswer } from "../../src/http/slow-answer.js";
 import { xmlDocument } from "../../src/http/xml.js";

@@ -2,12 +2,12 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { S3Client } from "@aws-sdk/client-s3";
 import { AccessKeys, silentLog } from "@quorumfs/core";
+import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { startCluster } from "@quorumfs/local-cluster";
-import { mebibyte, same, sample } from "../../../local-cluster/test/support/sample.js";
-import { send } from "../support/sdk-model.js";
+import { mebibyte, same, sample } from "@quorumfs/test-support";
+import { send } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 // With N=5, the records survive the loss of two nodes, like the shards.
 const { data, parity, replicas, victims } = isSoak

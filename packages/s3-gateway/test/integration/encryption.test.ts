@@ -12,16 +12,16 @@ import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/conne
 import { AccessKeys, envelopeOf, noop, silentLog } from "@quorumfs/core";
 import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom, unwrapForCustomer } from "@quorumfs/platform";
+import { FileServiceService, GetRequest, PutRequest } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { send } from "@quorumfs/test-support/s3";
 import { Repository } from "../../../connectors/src/backup/repository.js";
 import { ClusterBucket } from "../../../connectors/src/replicate/cluster-bucket.js";
 import { clusterTarget } from "../../../connectors/src/replicate/cluster-target.js";
 import { s3Target } from "../../../connectors/src/replicate/s3-target.js";
-import { FileServiceService, GetRequest, PutRequest } from "../../../proto/src/index.js";
 import { s3Event } from "../../src/buckets/event-records.js";
 import { changing } from "../support/changed-requests.js";
-import { send } from "../support/sdk-model.js";
 
 const Bucket = "files";
 const segment = 256 * 1024;

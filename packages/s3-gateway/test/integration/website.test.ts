@@ -5,11 +5,10 @@ import { text } from "node:stream/consumers";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { AccessKeys, silentLog } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
+import { freePorts, startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { send } from "../support/sdk-model.js";
+import { send } from "@quorumfs/test-support/s3";
 
 const host = "127.0.0.1";
 const IndexDocument = { Suffix: "index.html" };

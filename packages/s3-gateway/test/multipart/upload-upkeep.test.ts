@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from "@jest/globals";
 import { s3UploadRecords, type S3UploadTarget, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { BucketNames } from "../../src/buckets/bucket-names.js";
 import { UploadRecords } from "../../src/multipart/upload-records.js";
 import { UploadUpkeep } from "../../src/multipart/upload-upkeep.js";

@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import type { Log, LogFields } from "@quorumfs/core";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { FailureLog } from "../../src/operations/failure-log.js";
 
 test("logs at most 20 failures a second and reports how many were suppressed", async () => {

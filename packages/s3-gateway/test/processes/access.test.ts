@@ -20,9 +20,9 @@ import {
 } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import type { KeyPair } from "@quorumfs/core";
-import { arn, deny, textOf } from "../../../core/test/policy/ask.js";
+import { arn, deny, textOf } from "@quorumfs/test-support/policies";
+import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
 
 const Bucket = "files";
 let cluster: S3Cluster;

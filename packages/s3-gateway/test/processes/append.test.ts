@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { HeadObjectCommand, PutObjectCommand, type PutObjectCommandInput, type S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { mebibyte, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
+import { mebibyte, sample, sha256 } from "@quorumfs/test-support";
+import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
 
 const Bucket = "files";
 let cluster: S3Cluster;

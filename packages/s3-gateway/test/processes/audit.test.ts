@@ -10,7 +10,7 @@ import {
   PutObjectCommand,
 } from "@aws-sdk/client-s3";
 import type { AuditEntry } from "@quorumfs/client";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 
 let cluster: S3Cluster;
 

@@ -2,9 +2,8 @@
 import { appendFile, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { describeProgram, S3Cluster, S3Program, startTimeoutMs } from "@quorumfs/test-support/s3";
 import { modifiedAt, readTree, writeTree } from "../support/local-tree.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
-import { describeProgram, S3Program } from "../support/s3-program.js";
 
 // Each test starts a dozen programs, most in Python. That takes seconds, or minutes on a busy machine.
 jest.setTimeout(180_000);

@@ -12,11 +12,9 @@ import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, type S3Client }
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { Client as MinioClient } from "minio";
 import { pack } from "tar-stream";
-import { sample, sha256 } from "../../../local-cluster/test/support/sample.js";
+import { sample, sha256 } from "@quorumfs/test-support";
+import { describeProgram, S3Cluster, S3Program, send, startTimeoutMs } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
-import { describeProgram, S3Program } from "../support/s3-program.js";
-import { send } from "../support/sdk-model.js";
 
 jest.setTimeout(180_000);
 

@@ -13,10 +13,9 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { mebibyte, sample, samplePieces, sha256 } from "../../../local-cluster/test/support/sample.js";
-import { CuttingProxy } from "../support/cutting-proxy.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { mebibyte, sample, samplePieces, sha256 } from "@quorumfs/test-support";
+import { CuttingProxy, S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 const Bucket = "files";
 let cluster: S3Cluster;

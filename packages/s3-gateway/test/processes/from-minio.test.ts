@@ -5,15 +5,21 @@ import { join } from "node:path";
 import { GetObjectCommand, S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
-import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { allowedRequests, fillSettings, mc, statement } from "../../../connectors/test/support/minio-settings.js";
-import { type OtherStore, startOtherStore } from "../../../connectors/test/support/other-stores.js";
-import { startProxy } from "../../../connectors/test/support/store-proxy.js";
-import { binary, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { binary, clone, isInstalled, Program } from "@quorumfs/test-support";
+import {
+  allowedRequests,
+  describeProgram,
+  fillSettings,
+  mc,
+  type OtherStore,
+  S3Cluster,
+  S3Program,
+  startOtherStore,
+  startProxy,
+  startTimeoutMs,
+  statement,
+} from "@quorumfs/test-support/s3";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
-import { describeProgram, S3Program } from "../support/s3-program.js";
 
 jest.setTimeout(300_000);
 

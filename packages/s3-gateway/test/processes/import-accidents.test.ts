@@ -3,12 +3,16 @@ import { cp, mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { mc, statement } from "../../../connectors/test/support/minio-settings.js";
-import { type OtherStore, startOtherStore } from "../../../connectors/test/support/other-stores.js";
-import { binary } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
-import { describeProgram } from "../support/s3-program.js";
+import { binary, Program } from "@quorumfs/test-support";
+import {
+  describeProgram,
+  mc,
+  type OtherStore,
+  S3Cluster,
+  startOtherStore,
+  startTimeoutMs,
+  statement,
+} from "@quorumfs/test-support/s3";
 
 jest.setTimeout(240_000);
 

@@ -5,12 +5,15 @@ import { createServer, type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { type OtherStore, startOtherStore } from "../../../connectors/test/support/other-stores.js";
-import { binary } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { binary, Program } from "@quorumfs/test-support";
+import {
+  describeProgram,
+  type OtherStore,
+  S3Cluster,
+  startOtherStore,
+  startTimeoutMs,
+} from "@quorumfs/test-support/s3";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
-import { describeProgram } from "../support/s3-program.js";
 
 jest.setTimeout(180_000);
 

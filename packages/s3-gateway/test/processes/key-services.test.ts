@@ -8,14 +8,17 @@ import { Agent, request } from "node:https";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { envelopeOf } from "@quorumfs/core";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { startOtherStore } from "../../../connectors/test/support/other-stores.js";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { binary, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
-import { describeProgram, S3Program } from "../support/s3-program.js";
-import { send } from "../support/sdk-model.js";
+import { binary, clone, Program } from "@quorumfs/test-support";
+import {
+  describeProgram,
+  S3Cluster,
+  S3Program,
+  send,
+  startOtherStore,
+  startTimeoutMs,
+} from "@quorumfs/test-support/s3";
 
 jest.setTimeout(120_000);
 

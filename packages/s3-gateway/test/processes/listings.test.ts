@@ -8,7 +8,7 @@ import {
   ListObjectVersionsCommand,
   type S3Client,
 } from "@aws-sdk/client-s3";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 
 const Bucket = "files";
 const long = "k".repeat(1000);

@@ -1,7 +1,7 @@
 /** What a client that writes one key again and again meets during a rolling upgrade. */
 import { expect, test } from "@jest/globals";
 import { ListObjectVersionsCommand, PutObjectCommand } from "@aws-sdk/client-s3";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 
 const object = { Bucket: "history", Key: "often" };
 /** More than a file remembers. */

@@ -8,9 +8,8 @@ import { text } from "node:stream/consumers";
 import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { ChecksumAlgorithm, type S3Client } from "@aws-sdk/client-s3";
+import { modelOperations, type Output, S3Cluster, send, startTimeoutMs } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
-import { modelOperations, type Output, send } from "../support/sdk-model.js";
 
 const Bucket = "model";
 const content = "0123456789";

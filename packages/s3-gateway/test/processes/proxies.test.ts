@@ -12,15 +12,11 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { mebibyte, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
-import { clone } from "../../../local-cluster/test/support/built.js";
-import type { Program } from "../../../local-cluster/test/support/program.js";
+import { clone, mebibyte, type Program, sample, sha256 } from "@quorumfs/test-support";
+import { describeProgram, S3Cluster, send, startTimeoutMs } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
-import { describeProgram } from "../support/s3-program.js";
-import { send } from "../support/sdk-model.js";
 
 const Bucket = "files";
 let cluster: S3Cluster;

@@ -12,7 +12,7 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 
 const Bucket = "files";
 let cluster: S3Cluster;

@@ -14,8 +14,8 @@ import {
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { inPieces, mebibyte, readAll, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { inPieces, mebibyte, readAll, sample, sha256 } from "@quorumfs/test-support";
+import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 
 const Bucket = "files";
 let cluster: S3Cluster;

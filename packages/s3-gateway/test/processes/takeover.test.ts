@@ -1,8 +1,8 @@
 import { expect, test } from "@jest/globals";
 import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, PutObjectCommand } from "@aws-sdk/client-s3";
-import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { binaryScript } from "@quorumfs/local-cluster";
+import { Program } from "@quorumfs/test-support";
+import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 
 test(
   "after the leader is killed, the gateway learns new keys and creates buckets, and doctor names the dead SuperNode",

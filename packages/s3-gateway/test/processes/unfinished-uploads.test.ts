@@ -10,7 +10,7 @@ import {
 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { commandScript } from "@quorumfs/platform";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(startTimeoutMs);
 

@@ -1,9 +1,7 @@
 /** `quorumfs-workload --s3 --verify`, on our gateway and on a store that ignores conditions. */
 import { expect, test } from "@jest/globals";
-import { startOtherStore } from "../../../connectors/test/support/other-stores.js";
-import { buildOnce, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { S3Cluster, startTimeoutMs } from "../support/s3-cluster.js";
+import { buildOnce, clone, Program } from "@quorumfs/test-support";
+import { S3Cluster, startOtherStore, startTimeoutMs } from "@quorumfs/test-support/s3";
 
 async function verify(url: string, bucket: string, environment, ...more: string[]) {
   const flags = `--s3 ${url} --bucket ${bucket} --verify --files 4 --concurrency 8 --ops 600 --seed 1 -o json`;

@@ -1,7 +1,7 @@
 /** Directory trees that clients upload and download. */
 import { mkdir, readdir, readFile, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { mebibyte, sample, sha256 } from "../../../local-cluster/test/support/sample.js";
+import { mebibyte, sample, sha256 } from "@quorumfs/test-support";
 
 /** A distinctive time: long ago, and not a whole number of seconds. */
 export const modifiedAt = new Date("2020-01-02T03:04:05.678Z");

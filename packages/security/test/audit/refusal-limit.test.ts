@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { RefusalLimit } from "../../src/index.js";
 
 test("logs 60 anonymous refusals a minute and only counts the rest, but still logs those of a key", async () => {

@@ -1,9 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { type AuditEntry, logIn, type QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { waitUntil } from "@quorumfs/test-support";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { buildOnce, buildTimeoutMs, SecureCluster, waitUntil } from "@quorumfs/test-support";
 
 let cluster: SecureCluster;
 let admin: QuorumFs;

@@ -7,9 +7,7 @@ import { connect } from "node:tls";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { certificateFiles } from "@quorumfs/security";
-import { waitUntil } from "@quorumfs/test-support";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { binary, buildOnce, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
 import { type Kind, type LossySuperNode, ready, startLossySuperNode } from "./lossy-supernode.js";
 
 let cluster: LossySuperNode;

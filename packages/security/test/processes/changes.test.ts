@@ -5,10 +5,7 @@ import { beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { VerifiedWorkload } from "../../../local-cluster/test/support/workload.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { buildOnce, buildTimeoutMs, SecureCluster, VerifiedWorkload, waitUpTo } from "@quorumfs/test-support";
 
 beforeAll(buildOnce, buildTimeoutMs);
 

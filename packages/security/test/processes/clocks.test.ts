@@ -3,11 +3,10 @@ import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
 import { systemRandom } from "@quorumfs/platform";
 import { certificateFiles, newCertificateKeys } from "@quorumfs/security";
+import { buildOnce, buildTimeoutMs, SecureCluster } from "@quorumfs/test-support";
 import { certificateNameIn } from "../../src/certificates/key-pair.js";
 import { authorityFiles } from "../../../supernode/src/authority/adapters/authority-files.js";
 import { Authority } from "../../../supernode/src/authority/authority.js";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
 
 beforeAll(buildOnce, buildTimeoutMs);
 

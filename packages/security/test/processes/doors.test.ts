@@ -31,11 +31,10 @@ import {
 } from "@quorumfs/proto";
 import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
-import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { isInstalled, startSecureCluster } from "@quorumfs/test-support";
+import { s3At, sessionOf, startOtherStore, stsAt, until, urlOf } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
-import { startOtherStore } from "../../../connectors/test/support/other-stores.js";
-import { startSecureCluster } from "../../../console/test/support/secure-cluster.js";
 import {
   commandLineDoor,
   consoleDoor,
@@ -46,7 +45,6 @@ import {
   sdkDoor,
   unnamedFile,
 } from "../support/doors.js";
-import { s3At, sessionOf, stsAt, until, urlOf } from "../support/gateway.js";
 import { forMinio, minioDifferences } from "../support/minio-differences.js";
 import { actionsOf, ifLevel, policyCases, storedTagsCase } from "../support/policy-cases.js";
 

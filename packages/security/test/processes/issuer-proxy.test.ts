@@ -11,8 +11,8 @@ import { expect, test } from "@jest/globals";
 import { signOn } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
-import { startSecureCluster } from "../../../console/test/support/secure-cluster.js";
-import { client, startProvider } from "../support/provider.js";
+import { startSecureCluster } from "@quorumfs/test-support";
+import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 
 const host = "id.quorumfs.test";
 const portOf = (server) => (server.address() as AddressInfo).port;

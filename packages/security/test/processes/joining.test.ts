@@ -3,7 +3,7 @@ import { rm } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
 import { crash, type Kind, type LossySuperNode, ready, startLossySuperNode } from "./lossy-supernode.js";
 
 let cluster: LossySuperNode;

@@ -8,12 +8,9 @@ import { finished } from "node:stream/promises";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
-import { waitUpTo } from "@quorumfs/test-support";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { send } from "../../../s3-gateway/test/support/sdk-model.js";
+import { buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { send } from "@quorumfs/test-support/s3";
 import { ready } from "./lossy-supernode.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
 
 let cluster: SecureCluster;
 let admin: QuorumFs;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { type CommandName, commandScript } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
 
 const cwd = mkdtempSync(join(tmpdir(), "quorumfs-test-"));
 

@@ -7,10 +7,9 @@ import { systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { openLmdbDisk } from "@quorumfs/storage";
 import { startSuperNode, superNodeConfig } from "@quorumfs/supernode";
+import { binary, clone, Program } from "@quorumfs/test-support";
 import { authorityFiles } from "../../../supernode/src/authority/adapters/authority-files.js";
 import { SuperNodeTls } from "../../../supernode/src/authority/supernode-tls.js";
-import { binary, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
 
 export type Kind = "datanode" | "gateway" | "supernode";
 

@@ -5,15 +5,19 @@
 import { AssumeRoleCommand } from "@aws-sdk/client-sts";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { type KeyPair, noop, type SigningKey } from "@quorumfs/core";
-import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { type ConsoleCluster, isInstalled, startSecureCluster } from "@quorumfs/test-support";
+import {
+  describeProgram,
+  mc,
+  type OtherStore,
+  sessionOf,
+  startOtherStore,
+  stsAt,
+  urlOf,
+} from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { accountPolicyOf } from "../../../connectors/src/import/policies.js";
 import { SettingsImport } from "../../../connectors/src/import/settings.js";
-import { mc } from "../../../connectors/test/support/minio-settings.js";
-import { type OtherStore, startOtherStore } from "../../../connectors/test/support/other-stores.js";
-import { type SecureCluster, startSecureCluster } from "../../../console/test/support/secure-cluster.js";
-import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
-import { sessionOf, stsAt, urlOf } from "../support/gateway.js";
 import {
   bucketCases,
   buckets,
@@ -55,7 +59,7 @@ const rounds = Array.from({ length: cases.length / userNames.length }, (_, round
 );
 
 describeProgram(isInstalled("minio") ? "mc" : "minio")("beside a real MinIO", () => {
-  let cluster: SecureCluster;
+  let cluster: ConsoleCluster;
   let minio: OtherStore;
   let ours: Store;
   const answersOfMinio = new Map<MinioCase, boolean[]>();

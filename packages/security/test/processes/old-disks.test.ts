@@ -2,9 +2,7 @@ import { cp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { waitUntil, waitUpTo } from "@quorumfs/test-support";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { buildOnce, buildTimeoutMs, SecureCluster, waitUntil, waitUpTo } from "@quorumfs/test-support";
 
 let cluster: SecureCluster;
 let admin: QuorumFs;

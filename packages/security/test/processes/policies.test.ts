@@ -2,10 +2,8 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
-import { allow, arn, deny, textOf } from "../../../core/test/policy/ask.js";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { buildOnce, buildTimeoutMs, SecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { allow, arn, deny, textOf } from "@quorumfs/test-support/policies";
 import { issueSession } from "../../src/index.js";
 
 let cluster, login, admin;

@@ -6,9 +6,7 @@ import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3
 import { Agent } from "node:https";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { privateFile } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { binary, buildOnce, buildTimeoutMs, clone, Program, SecureCluster } from "@quorumfs/test-support";
 
 let cluster: SecureCluster;
 let admin: QuorumFs;

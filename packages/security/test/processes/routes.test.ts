@@ -3,13 +3,11 @@ import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { Login, QuorumFs } from "@quorumfs/client";
 import { type Channel, type ConnectOptions, type Method, QuorumError, silentLog } from "@quorumfs/core";
-import * as proto from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { enrol, knownAuthority, proveAccess } from "@quorumfs/security";
-import { changesSince } from "../../../client/test/integration/changes.js";
-import { ChunkCaller } from "../../../datanode/test/support/chunk-caller.js";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { buildOnce, buildTimeoutMs, changesSince, SecureCluster } from "@quorumfs/test-support";
+import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
+import * as proto from "@quorumfs/proto";
 
 type AnyMethod = Method<unknown, unknown>;
 

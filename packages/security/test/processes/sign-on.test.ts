@@ -5,9 +5,8 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, formatLogin, loginUpdateAt, RenewedLogin, signOn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
-import { startSecureCluster } from "../../../console/test/support/secure-cluster.js";
-import { client, startProvider } from "../support/provider.js";
+import { startSecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 
 let cluster, provider, sso;
 const denied = { code: "permission_denied" };

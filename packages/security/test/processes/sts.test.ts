@@ -13,14 +13,12 @@ import { connect, logIn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { TokenVerifier } from "@quorumfs/security";
+import { clone, isInstalled, SecureCluster } from "@quorumfs/test-support";
+import { client, startProvider } from "@quorumfs/test-support/identity-provider";
+import { awsCredentials, s3At, sessionOf, startGateway, stsAt, until, urlOf } from "@quorumfs/test-support/s3";
 import aws4 from "aws4";
 import { decodeJwt, SignJWT, UnsecuredJWT } from "jose";
-import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { clone } from "../../../local-cluster/test/support/built.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
-import { awsCredentials, s3At, sessionOf, startGateway, stsAt, until, urlOf } from "../support/gateway.js";
 import { startKubernetes } from "../support/kubernetes.js";
-import { client, startProvider } from "../support/provider.js";
 
 jest.setTimeout(180_000);
 

@@ -1,10 +1,7 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { logIn, type SuperNodeInfo } from "@quorumfs/client";
-import { waitUntil } from "@quorumfs/test-support";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
 
 let cluster: SecureCluster;
 

@@ -14,8 +14,8 @@ import {
 } from "@aws-sdk/client-s3";
 import type { QuorumFs } from "@quorumfs/client";
 import { exitCodeOf, type KeyPair, s3TagsAttribute } from "@quorumfs/core";
+import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import type { CliBench } from "../../../cli/test/fakes/cli.js";
-import { ask, askJson } from "../../../console/test/support/ask.js";
 import { errnoOf } from "../../../mount/src/errno.js";
 import { Machine } from "../../../mount/test/integration/machine.js";
 import type { Request } from "./policy-cases.js";

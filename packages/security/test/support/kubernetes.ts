@@ -6,8 +6,8 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freePorts, temporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { askRaw } from "../../../console/test/support/ask.js";
-import { until } from "./gateway.js";
+import { askRaw } from "@quorumfs/test-support/console-requests";
+import { until } from "@quorumfs/test-support/s3";
 
 const host = "127.0.0.1";
 /** The usual one, which has no address outside the cluster. */

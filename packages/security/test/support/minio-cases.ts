@@ -1,8 +1,8 @@
 /** Generates policies as MinIO's users write them, and requests that look the same at any store. */
 import { createHash } from "node:crypto";
 import type { SigningKey } from "@quorumfs/core";
+import { s3At } from "@quorumfs/test-support/s3";
 import fc from "fast-check";
-import { s3At } from "./gateway.js";
 import type { Statement } from "./policy-cases.js";
 
 /** Both have versions. */

@@ -12,13 +12,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type FileLoss, logIn, type QuorumFs } from "@quorumfs/client";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, clone, Program, waitUntil } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import aws4 from "aws4";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
 
 const timeoutMs = 300_000;
 const sectorBytes = 512;

@@ -2,10 +2,7 @@
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
-import { waitUpTo } from "@quorumfs/test-support";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
+import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
 
 const timeoutMs = 240_000;
 

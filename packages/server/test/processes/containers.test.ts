@@ -4,7 +4,7 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
 import { canRunContainers, Container, credentials, imagePaths, newVolume } from "../support/container.js";
 
 jest.setTimeout(600_000);

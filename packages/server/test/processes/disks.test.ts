@@ -7,11 +7,9 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { SecureCluster } from "../../../local-cluster/test/support/secure-cluster.js";
-import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster } from "@quorumfs/test-support";
 
 jest.setTimeout(600_000);
 

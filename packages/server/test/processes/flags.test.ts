@@ -14,12 +14,10 @@ import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import * as aws from "@aws-sdk/client-s3";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { freePorts } from "@quorumfs/local-cluster";
 import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { waitUpTo } from "@quorumfs/test-support";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { buildOnce, buildTimeoutMs, clone, Program, waitUpTo } from "@quorumfs/test-support";
 
 const until = waitUpTo(240_000);
 

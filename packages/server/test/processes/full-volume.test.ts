@@ -11,13 +11,11 @@ import {
   S3Client,
 } from "@aws-sdk/client-s3";
 import { connect, logIn } from "@quorumfs/client";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom, volumeSpace } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { waitUpTo } from "@quorumfs/test-support";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { smallVolume } from "../../../storage/test/content/small-volume.js";
+import { buildOnce, buildTimeoutMs, clone, Program, waitUpTo } from "@quorumfs/test-support";
+import { smallVolume } from "@quorumfs/test-support/disks";
 
 jest.setTimeout(600_000);
 

@@ -5,14 +5,12 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, formatLogin } from "@quorumfs/security";
-import { waitUpTo } from "@quorumfs/test-support";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { binary, buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { type FreezableVolume, freezableVolume } from "../../../storage/test/content/freezable-volume.js";
+import { binary, buildOnce, buildTimeoutMs, clone, Program, waitUpTo } from "@quorumfs/test-support";
+import { type FreezableVolume, freezableVolume } from "@quorumfs/test-support/disks";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(600_000);
 beforeAll(buildOnce, buildTimeoutMs);

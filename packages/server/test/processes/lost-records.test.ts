@@ -5,13 +5,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { waitUpTo } from "@quorumfs/test-support";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
-import { hashesIn, hashOf, salvaged, stateOf } from "../../../local-cluster/test/support/salvaged.js";
+import {
+  buildOnce,
+  buildTimeoutMs,
+  clone,
+  hashesIn,
+  hashOf,
+  Program,
+  salvaged,
+  stateOf,
+  waitUpTo,
+} from "@quorumfs/test-support";
 
 const until = waitUpTo(150_000);
 

@@ -10,13 +10,10 @@ import { json } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { binaryScript, freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
-import { isInstalled } from "../../../../scripts/test-programs.mjs";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+import { buildOnce, buildTimeoutMs, clone, isInstalled, waitUpTo } from "@quorumfs/test-support";
+import { describeProgram } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(400_000);
 

@@ -19,13 +19,12 @@ import {
 } from "@aws-sdk/client-s3";
 import { connect, logIn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { freePorts, waitUntil } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { Secret } from "@quorumfs/service/settings";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+import { buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
+import { describeProgram } from "@quorumfs/test-support/s3";
 import { systemFiles } from "../../src/minio/adapters/system-files.js";
 import { openIdRolesOf, setOpenIdRoles } from "../../src/minio/openid.js";
 import { rootUserOf, setRootUser } from "../../src/minio/root-user.js";

@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, jest, test } from "@jest/globals";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { describeProgram } from "../../../s3-gateway/test/support/s3-program.js";
+import { buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
+import { describeProgram } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(buildTimeoutMs + 300_000);
 

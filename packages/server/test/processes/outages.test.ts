@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
+import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { VerifiedWorkload } from "../../../local-cluster/test/support/workload.js";
+  buildOnce,
+  buildTimeoutMs,
+  type ProcessCluster,
+  startProcessCluster,
+  VerifiedWorkload,
+  waitUpTo,
+} from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;

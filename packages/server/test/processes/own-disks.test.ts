@@ -8,13 +8,11 @@ import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 import { diskToleranceText, emptyDownNodes } from "@quorumfs/diagnostics";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { waitUpTo } from "@quorumfs/test-support";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { buildOnce, buildTimeoutMs, clone, Program, waitUpTo } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(600_000);
 

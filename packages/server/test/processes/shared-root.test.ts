@@ -8,12 +8,10 @@ import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
-import { waitUntil } from "@quorumfs/local-cluster";
+import { freePorts, waitUntil } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { Secret } from "@quorumfs/service/settings";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { buildOnce, buildTimeoutMs, clone } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { buildOnce, buildTimeoutMs, clone, Program } from "@quorumfs/test-support";
 import { SecretExchange } from "../../src/minio/adapters/secret-exchange.js";
 
 jest.setTimeout(400_000);

@@ -5,8 +5,7 @@ import { once } from "node:events";
 import { chmodSync, chownSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { waitUntil } from "@quorumfs/test-support";
-import { clone } from "../../../local-cluster/test/support/built.js";
+import { clone, waitUntil } from "@quorumfs/test-support";
 
 const namespaces = ["--net", "--pid", "--mount", "--uts", "--fork", "--kill-child"];
 export const canRunContainers = spawnSync("unshare", [...namespaces, "true"]).status === 0;

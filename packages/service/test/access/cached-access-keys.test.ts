@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type AccessKeySet, type Log, type LogFields, parseAccessRule, QuorumError } from "@quorumfs/core";
-import { settle, VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { CachedAccessKeys, privateFile } from "../../src/access/index.js";
 
 let directory: string;

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { connect as connectTls, TLSSocket } from "node:tls";
 import { beforeAll, describe, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
-import { TestAuthority, type TestTlsSource } from "../../../rpc/test/support/certificates.js";
+import { TestAuthority, type TestTlsSource } from "@quorumfs/test-support/certificates";
 import { type HttpServing, serveHttp, type ServeHttpOptions } from "../../src/http/adapters/serve-http.js";
 import { isEncrypted, allowsPlaintextDefault, refusePlaintext } from "../../src/http/plaintext.js";
 

@@ -2,14 +2,14 @@ import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { createLog, type LogLevel } from "../../src/log/adapters/process-log.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../../../storage/test/temporary-directory.js";
 
 describe("process log", () => {
   let directory: TemporaryDirectory;
 
   beforeEach(async () => {
-    directory = await temporaryDirectory();
+    directory = await temporaryDirectory("quorumfs-");
   });
 
   afterEach(() => directory.remove());

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { EventLoopDelays } from "../../src/process/adapters/event-loop-delays.js";
 
 /** An event loop on virtual time, which works for the share `utilization` of it and runs its timers `lateMs` late. */

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { beforeAll, expect, test } from "@jest/globals";
 import { commandScript } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
 
 beforeAll(() => buildOnce(), buildTimeoutMs);
 

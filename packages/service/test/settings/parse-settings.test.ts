@@ -1,9 +1,9 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, test } from "@jest/globals";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { type Parsed, parseSettings } from "../../src/settings/adapters/parse-settings.js";
 import type { Settings } from "../../src/settings/settings.js";
-import { temporaryDirectory } from "../../../storage/test/temporary-directory.js";
 
 const settings = {
   port: { type: "number", default: 7000, describe: "Port" },
@@ -26,7 +26,7 @@ async function valuesOf(args: string, environment?: Record<string, string>): Pro
 }
 
 async function withFile(content: string | Uint8Array, use: (path: string) => Promise<void>): Promise<void> {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   try {
     const path = join(directory.path, "config.json");
     await writeFile(path, content);

@@ -2,40 +2,40 @@ import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "@jest/globals";
 import type { ContentFiles } from "@quorumfs/core";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { contentContract, contentOf, placesOf, publish } from "@quorumfs/test-support/content-contract";
+import { smallVolume } from "@quorumfs/test-support/disks";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { type ContentFilesOptions, openContentFiles } from "../../src/adapters/content-files.js";
 import { nodeFileSystem } from "../../src/adapters/node-file-system.js";
 import { nodeFileSystem as exportedFileSystem } from "../../src/adapters/released-file-system.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
-import { testKeys } from "../encryption/test-keys.js";
-import { contentContract, contentOf, placesOf, publish } from "./content-contract.js";
 import { FaultyFileSystem } from "./faulty-file-system.js";
-import { smallVolume } from "./small-volume.js";
 
 contentContract("directory", async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   return { open: () => openContentFiles({ directory: directory.path }), remove: () => directory.remove() };
 });
 
 contentContract("directory with tiny shelves", async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   const options = { directory: directory.path, shelfFilesMax: 3, openFilesMax: 2 };
   return { open: () => openContentFiles(options), remove: () => directory.remove() };
 });
 
 contentContract("directory whose files are opened on the main thread", async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   const options = { directory: directory.path, mayBlock: true, openFilesMax: 2 };
   return { open: () => openContentFiles(options), remove: () => directory.remove() };
 });
 
 contentContract("directory behind the exported file system", async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   const options = { directory: directory.path, fileSystem: exportedFileSystem };
   return { open: () => openContentFiles(options), remove: () => directory.remove() };
 });
 
 contentContract("encrypted directory", async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   const options = { directory: directory.path, keys: testKeys(), openFilesMax: 2 };
   return { open: () => openContentFiles(options), remove: () => directory.remove() };
 });
@@ -52,7 +52,7 @@ afterEach(async () => {
 });
 
 async function opened(options: Partial<ContentFilesOptions> & { in?: TemporaryDirectory } = {}): Promise<Opened> {
-  const directory = options.in ?? (await temporaryDirectory());
+  const directory = options.in ?? (await temporaryDirectory("quorumfs-"));
   const fileSystem = new FaultyFileSystem(nodeFileSystem);
   const files = openContentFiles({ ...options, directory: directory.path, fileSystem });
   ended.push(async () => {
@@ -74,7 +74,7 @@ describe("content files in a directory", () => {
   });
 
   test("open fails with a one-line error if a directory is a regular file", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     await writeFile(join(directory.path, "drafts"), "");
     expect(() => openContentFiles({ directory: directory.path })).toThrow(
       expect.objectContaining({ code: "unavailable", message: expect.stringContaining(directory.path) }),
@@ -83,7 +83,7 @@ describe("content files in a directory", () => {
   });
 
   test("open removes drafts left by a crash and keeps published files", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const at = await publishIn(directory.path, "aa", "whole");
     // Simulates a crash mid-write, and a draft that has outlived its final name.
     await writeFile(join(directory.path, "drafts", "bb.7"), "half");
@@ -134,7 +134,7 @@ describe("content files in a directory", () => {
   });
 
   test("numbered directories are filled one after another, even across reopening, and are removed when empty", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const first = await opened({ in: directory, shelfFilesMax: 4 });
     const places: string[] = [];
     for (let index = 0; index < 10; index += 1) places.push(await publish(first.files, hex(index)));
@@ -158,7 +158,7 @@ describe("content files in a directory", () => {
   });
 
   test("a name that the newest directory has, even from an earlier run, goes to the next one", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const old = await publishIn(directory.path, "aa", "old");
     const { files } = await opened({ in: directory });
     const contents = ["one", "two", "three"];
@@ -168,7 +168,7 @@ describe("content files in a directory", () => {
   });
 
   test("quarantine stays within its limit by deleting the oldest files, across restarts", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const kept = async (): Promise<string[]> =>
       (await readdir(join(directory.path, "quarantine"))).map((name) => name.split("-").at(-1) ?? "").sort();
     for (const names of [

@@ -1,14 +1,14 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { pageBytes } from "@quorumfs/platform";
+import { cachedBytes, testCache } from "@quorumfs/test-support/page-cache";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import fc from "fast-check";
 import { DirectReader } from "../../src/content/direct-reading.js";
 import type { OpenFile } from "../../src/content/file-system.js";
 import { openContentFiles } from "../../src/index.js";
-import { testKeys } from "../encryption/test-keys.js";
-import { cachedBytes, testCache } from "../page-cache.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 
 const mebi = 2 ** 20;
 
@@ -53,7 +53,7 @@ describe.each([
   let place: string;
 
   beforeEach(async () => {
-    directory = await temporaryDirectory();
+    directory = await temporaryDirectory("quorumfs-");
     files = openContentFiles({ directory: directory.path, keys });
     const draft = files.create("ab");
     await draft.write(content);

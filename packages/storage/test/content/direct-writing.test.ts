@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "@jest/globals";
 import { alignedBuffer } from "@quorumfs/platform";
+import { cachedBytes, testCache } from "@quorumfs/test-support/page-cache";
 import { DirectWriter } from "../../src/content/direct-writing.js";
 import { lengthOf, type OpenFile } from "../../src/content/file-system.js";
 import { openContentFiles } from "../../src/index.js";
-import { cachedBytes, testCache } from "../page-cache.js";
 
 const systemError = (code: string) => Object.assign(new Error(code), { code });
 

@@ -2,17 +2,17 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import type { Clock } from "@quorumfs/core";
-import { nodeFileSystem } from "../../src/adapters/node-file-system.js";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
 import { processFacts } from "@quorumfs/service/process";
+import { nodeFileSystem } from "../../src/adapters/node-file-system.js";
 import { diskProbe } from "../../src/content/disk-probe.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 import { FaultyFileSystem } from "./faulty-file-system.js";
 
 let temporary: TemporaryDirectory;
 
 beforeEach(async () => {
-  temporary = await temporaryDirectory();
+  temporary = await temporaryDirectory("quorumfs-");
 });
 
 afterEach(() => temporary.remove());

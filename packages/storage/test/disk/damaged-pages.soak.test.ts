@@ -1,9 +1,7 @@
 import { closeSync, openSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, jest, test } from "@jest/globals";
-import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
-import { checkedAtStartBytesMax, pageFile } from "../../src/adapters/lmdb-page-file.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import {
   absentKeys,
   countBit,
@@ -15,12 +13,14 @@ import {
   rowOf,
   sweep,
   writeStore,
-} from "./paged-store.js";
+} from "@quorumfs/test-support/disks";
+import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
+import { checkedAtStartBytesMax, pageFile } from "../../src/adapters/lmdb-page-file.js";
 
 jest.setTimeout(20 * 60_000);
 
 let directory: TemporaryDirectory;
-beforeEach(async () => void (directory = await temporaryDirectory()));
+beforeEach(async () => void (directory = await temporaryDirectory("quorumfs-")));
 afterEach(() => directory.remove());
 
 test("no single flipped bit on the path to a key makes a key appear absent", async () => {

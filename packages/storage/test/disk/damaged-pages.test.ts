@@ -3,11 +3,7 @@ import { cpSync, existsSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumError } from "@quorumfs/core";
-import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
-import { checkedAtStartBytesMax } from "../../src/adapters/lmdb-page-file.js";
-import { LmdbTables } from "../../src/adapters/lmdb-tables.js";
-import { testKeys } from "../encryption/test-keys.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import {
   absentKeys,
   countBit,
@@ -24,7 +20,11 @@ import {
   type Step,
   sweep,
   writeStore,
-} from "./paged-store.js";
+} from "@quorumfs/test-support/disks";
+import { testKeys } from "@quorumfs/test-support/test-keys";
+import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
+import { checkedAtStartBytesMax } from "../../src/adapters/lmdb-page-file.js";
+import { LmdbTables } from "../../src/adapters/lmdb-tables.js";
 
 const corrupt = expect.objectContaining({ code: "corrupt" });
 const key = keyOf(80);
@@ -34,7 +34,7 @@ let original: Buffer;
 let copies = 0;
 
 beforeAll(async () => {
-  root = await temporaryDirectory();
+  root = await temporaryDirectory("quorumfs-");
   await writeStore(join(root.path, "original"));
   original = readStore(join(root.path, "original"));
 });

@@ -2,7 +2,9 @@ import { closeSync, cpSync, openSync, readFileSync, rmSync, writeFileSync, write
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "@jest/globals";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { type DamagedStore, readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { salvageJournal } from "../../src/adapters/journal-replay.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
@@ -10,8 +12,6 @@ import type { DataKeys } from "../../src/encryption/data-keys.js";
 import { encodeFrame } from "../../src/journal/frame.js";
 import { allKeys, isInRange, soleKeyOf, tableOfLeaves } from "../../src/salvage/salvaged-table.js";
 import { isSealedRow, SealedTable } from "../../src/sealed-table.js";
-import { testKeys } from "../encryption/test-keys.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 
 const rowChecks = { records: isSealedRow, node: isSealedRow };
 const noise = (seed: string, bytes: number) => createHash("shake256", { outputLength: bytes }).update(seed).digest();
@@ -21,7 +21,7 @@ const directories: TemporaryDirectory[] = [];
 afterAll(() => Promise.all(directories.map((directory) => directory.remove())));
 
 async function newDirectory(): Promise<string> {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   directories.push(directory);
   return directory.path;
 }

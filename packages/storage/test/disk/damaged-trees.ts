@@ -3,11 +3,11 @@ import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type Disk, type Log, type LogFields, QuorumError } from "@quorumfs/core";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { inMemory, pathTo, readStore } from "@quorumfs/test-support/disks";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { LmdbTables } from "../../src/adapters/lmdb-tables.js";
 import { findTreeDamage } from "../../src/lmdb/tree-check.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
-import { inMemory, pathTo, readStore } from "./paged-store.js";
 
 const pageBytes = 4096;
 const headerBytes = 24;
@@ -103,7 +103,7 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
   let parents: ReadonlyMap<number, number>;
 
   beforeAll(async () => {
-    original = await temporaryDirectory();
+    original = await temporaryDirectory("quorumfs-");
     await fill(original.path);
     file = await readFile(join(original.path, "data.mdb"));
     parents = childrenIn(file);
@@ -113,7 +113,7 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
 
   /** @returns what the store reported, or what it lost */
   async function withBitFlipped(byte: number, bit: number): Promise<string> {
-    const copy = await temporaryDirectory();
+    const copy = await temporaryDirectory("quorumfs-");
     await cp(original.path, copy.path, { recursive: true });
     const damaged = Buffer.from(file);
     damaged[byte] = (damaged[byte] ?? 0) ^ (1 << bit);

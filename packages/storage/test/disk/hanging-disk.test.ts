@@ -3,12 +3,12 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "@jest/globals";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { freezableVolume } from "@quorumfs/test-support/disks";
 import { openLmdbDisk } from "../../src/index.js";
-import { freezableVolume } from "../content/freezable-volume.js";
-import { temporaryDirectory } from "../temporary-directory.js";
 
 test("a disk that hangs does not stop the process at the first checkpoint of a table that was opened early", async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   const path = join(directory.path, "volume");
   const volume = freezableVolume(path);
   if (!volume) {

@@ -2,28 +2,28 @@ import { cp, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, test } from "@jest/globals";
 import type { Disk } from "@quorumfs/core";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { segmentBytes } from "../../src/adapters/journal-file.js";
 import { type CommittedGroup, openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { hasLostCommits } from "../../src/journal/lost-commits.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
-import { testKeys } from "../encryption/test-keys.js";
 import { diskContract } from "./disk-contract.js";
 
 diskContract("LMDB", async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   return { open: async () => openLmdbDisk({ directory: directory.path }), remove: () => directory.remove() };
 });
 
 diskContract("LMDB, encrypted", async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   const keys = testKeys();
   return { open: async () => openLmdbDisk({ directory: directory.path, keys }), remove: () => directory.remove() };
 });
 
 describe("LMDB", () => {
   test("open refuses a directory that is in use and names its holder", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const disk = openLmdbDisk({ directory: directory.path });
     expect(() => openLmdbDisk({ directory: directory.path })).toThrow(`is in use by process ${process.pid}`);
     await disk.close();
@@ -36,7 +36,7 @@ describe("LMDB", () => {
     ["a truncated store", Buffer.alloc(100)],
     ["nothing but zeros", Buffer.alloc(8192)],
   ])("open refuses %s and releases the directory", async (_what, content) => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const file = join(directory.path, "data.mdb");
     await writeFile(file, content);
     expect(() => openLmdbDisk({ directory: directory.path })).toThrow("is not a store");
@@ -46,7 +46,7 @@ describe("LMDB", () => {
   });
 
   test("commits that share a disk write are reported as one group", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const groups: CommittedGroup[] = [];
     const disk = openLmdbDisk({ directory: directory.path, onCommit: (group) => groups.push(group) });
     const table = disk.table("t");
@@ -60,7 +60,7 @@ describe("LMDB", () => {
   });
 
   (process.platform === "linux" ? test : test.skip)("the map starts small, and grows with the store", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const value = Buffer.alloc(2 ** 20, 7);
     for (const run of [0, 1]) {
       const disk = openLmdbDisk({ directory: directory.path });
@@ -80,7 +80,7 @@ describe("LMDB", () => {
   });
 
   test("open turns an empty file into a store", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     await writeFile(join(directory.path, "data.mdb"), "");
     await openLmdbDisk({ directory: directory.path }).close();
     await directory.remove();
@@ -105,7 +105,7 @@ describe.each([
   }
 
   async function copyOf(image: TemporaryDirectory): Promise<TemporaryDirectory> {
-    const copy = await temporaryDirectory();
+    const copy = await temporaryDirectory("quorumfs-");
     await cp(image.path, copy.path, { recursive: true });
     return copy;
   }
@@ -115,7 +115,7 @@ describe.each([
     disk: Disk;
     put: (key: string) => Promise<void>;
   }> {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const disk = openLmdbDisk({ directory: directory.path, settleMs: never, keys, ...journal });
     const table = disk.table("t");
     return { directory, disk, put: (key) => disk.commit([{ table, key: Buffer.from(key), value: value(key) }]) };

@@ -1,5 +1,5 @@
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { diskContract } from "./disk-contract.js";
-import { MemoryDisk } from "./memory-disk.js";
 
 diskContract("memory", async () => {
   let disk: MemoryDisk | undefined;

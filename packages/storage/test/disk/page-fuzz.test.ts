@@ -1,11 +1,20 @@
 import { beforeAll, expect } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import {
+  inMemory,
+  keyOf,
+  keys,
+  pageBytes,
+  pathTo,
+  readStore,
+  rowChecks,
+  writeStore,
+} from "@quorumfs/test-support/disks";
+import { codeOf, fuzz, overwrite, position } from "@quorumfs/test-support/fuzz";
 import fc from "fast-check";
-import { codeOf, fuzz, overwrite, position } from "../../../platform/test/fuzz.js";
 import { StoreReader } from "../../src/lmdb/store-reader.js";
 import { findTreeDamage, type PageFile } from "../../src/lmdb/tree-check.js";
-import { temporaryDirectory } from "../temporary-directory.js";
-import { inMemory, keyOf, keys, pageBytes, pathTo, readStore, rowChecks, writeStore } from "./paged-store.js";
 
 const sampledKeys = [0, 80, 159].map(keyOf);
 let store: Buffer;
@@ -13,7 +22,7 @@ let store: Buffer;
 let regions: (readonly [number, number])[];
 
 beforeAll(async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   await writeStore(directory.path);
   store = readStore(directory.path);
   await directory.remove();

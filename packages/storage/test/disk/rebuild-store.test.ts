@@ -1,10 +1,20 @@
 import { cpSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import {
+  inMemory,
+  keyOf,
+  keys,
+  pathTo,
+  readStore,
+  recordsIn,
+  rowChecks,
+  rowOf,
+  writeStore,
+} from "@quorumfs/test-support/disks";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { rebuildStore } from "../../src/adapters/rebuild-store.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
-import { inMemory, keyOf, keys, pathTo, readStore, recordsIn, rowChecks, rowOf, writeStore } from "./paged-store.js";
 
 let root: TemporaryDirectory;
 let directory: string;
@@ -12,7 +22,7 @@ const write = { table: "records", key: Buffer.from("new"), value: Buffer.from("r
 const plan = () => ({ writes: [write], areCommitsLost: false });
 
 beforeEach(async () => {
-  root = await temporaryDirectory();
+  root = await temporaryDirectory("quorumfs-");
   directory = join(root.path, "store");
   await writeStore(directory);
 });

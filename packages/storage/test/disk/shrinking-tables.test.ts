@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type Log, silentLog, type Table } from "@quorumfs/core";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { volumeSpace } from "@quorumfs/platform";
+import { type SmallVolume, smallVolume } from "@quorumfs/test-support/disks";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import type { LmdbWrite } from "../../src/adapters/lmdb-tables.js";
 import { ShrinkingTables } from "../../src/adapters/shrinking-tables.js";
-import { type SmallVolume, smallVolume } from "../content/small-volume.js";
-import { testKeys } from "../encryption/test-keys.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 
 const mib = 2 ** 20;
 const rows = 3000;
@@ -32,7 +32,7 @@ if (!probe) console.warn("SKIPPED: shrinking a store. This needs the right to mo
 const testOnVolume = probe ? test : test.skip;
 
 beforeEach(async () => {
-  temporary = await temporaryDirectory();
+  temporary = await temporaryDirectory("quorumfs-");
   volume = smallVolume({ bytes: 64 * mib });
   directory = join(volume?.path ?? temporary.path, "store");
   mkdirSync(directory);

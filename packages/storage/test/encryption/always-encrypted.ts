@@ -1,7 +1,7 @@
 /** Replaces `@quorumfs/storage` in all tests under `QUORUMFS_TEST_ENCRYPTED=1`, so that every store is encrypted. */
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { type ContentFilesOptions, openContentFiles as openFiles } from "../../src/adapters/content-files.js";
 import { type LmdbDiskOptions, openLmdbDisk as openDisk } from "../../src/adapters/lmdb-disk.js";
-import { testKeys } from "./test-keys.js";
 
 export * from "../../src/index.js";
 

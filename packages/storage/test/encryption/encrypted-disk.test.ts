@@ -1,14 +1,14 @@
 import { cp, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, test } from "@jest/globals";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { checkLmdbHeader } from "../../src/adapters/lmdb-header.js";
 import { DataKeys } from "../../src/encryption/data-keys.js";
 import type { Rewritable } from "../../src/encryption/rewrite-step.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 import { filesWith } from "./plain-bytes.js";
 import { expectNoKeyLost, rowsOf, tables, write } from "./sample-store.js";
-import { testKeys } from "./test-keys.js";
 
 // Apply writes to the tables only on a full journal or on close, so that nothing runs in the background.
 const never = 2 ** 30;
@@ -29,14 +29,14 @@ async function rewriteAll(store: Rewritable): Promise<void> {
 }
 
 async function crashImage(directory: TemporaryDirectory): Promise<TemporaryDirectory> {
-  const image = await temporaryDirectory();
+  const image = await temporaryDirectory("quorumfs-");
   await cp(directory.path, image.path, { recursive: true });
   await rm(join(image.path, "LOCK"), { force: true });
   return image;
 }
 
 async function plainStore(): Promise<TemporaryDirectory> {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   const disk = openLmdbDisk({ directory: directory.path });
   for (let index = 0; index < 1500; index += 1) void disk.commit(write(disk, index));
   await disk.close();
@@ -45,7 +45,7 @@ async function plainStore(): Promise<TemporaryDirectory> {
 
 describe("encrypted store", () => {
   test("leaves no plaintext in its files", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const disk = openLmdbDisk({ directory: directory.path, keys: testKeys(), settleMs: 5 });
     for (let index = 0; index < 500; index += 1) await disk.commit(write(disk, index));
     expect(await filesWith(directory.path, [...secrets, "records"])).toEqual([]);
@@ -55,7 +55,7 @@ describe("encrypted store", () => {
   });
 
   test("cannot be opened without keys, or by a release without encryption", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     await openLmdbDisk({ directory: directory.path, keys: testKeys() }).close();
     expect(() => openLmdbDisk({ directory: directory.path })).toThrow(
       expect.objectContaining({ code: "permission_denied", message: expect.stringContaining("--encrypt-with") }),
@@ -137,7 +137,7 @@ describe("encrypted store", () => {
   });
 
   test("the old data key is not needed once all rows are re-encrypted", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const first = openLmdbDisk({ directory: directory.path, keys: testKeys(1) });
     for (let index = 0; index < 800; index += 1) void first.commit(write(first, index));
     await first.commit([]);

@@ -2,15 +2,15 @@ import { cp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, test } from "@jest/globals";
 import { blockBytes } from "@quorumfs/core";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { contentOf, placesOf, publish } from "@quorumfs/test-support/content-contract";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { openContentFiles } from "../../src/adapters/content-files.js";
 import { DataKeys } from "../../src/encryption/data-keys.js";
 import type { Rewritable } from "../../src/encryption/rewrite-step.js";
 import { nodeFileSystem } from "../../src/adapters/node-file-system.js";
 import { FaultyFileSystem } from "../content/faulty-file-system.js";
-import { contentOf, placesOf, publish } from "../content/content-contract.js";
-import { temporaryDirectory } from "../temporary-directory.js";
 import { filesWith } from "./plain-bytes.js";
-import { testKeys } from "./test-keys.js";
 
 const secret = "secret-content";
 
@@ -32,7 +32,7 @@ async function rewriteAll(store: Rewritable): Promise<void> {
 
 describe("encrypted content files", () => {
   test("any range of a file can be read, and no plaintext reaches the disk", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const files = openContentFiles({ directory: directory.path, keys: testKeys() });
     for (const [index, size] of sizes.entries()) {
       const content = contentAt(index);
@@ -51,7 +51,7 @@ describe("encrypted content files", () => {
   });
 
   test("a flipped bit makes only the block that contains it unreadable", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const files = openContentFiles({ directory: directory.path, keys: testKeys() });
     const place = await publish(files, "aa", Buffer.alloc(3 * blockBytes, 1));
     const path = join(directory.path, place);
@@ -67,7 +67,7 @@ describe("encrypted content files", () => {
   });
 
   test("plaintext files, even quarantined ones, are encrypted in place across a restart", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const plain = openContentFiles({ directory: directory.path, shelfFilesMax: 3 });
     const places: string[] = [];
     for (const index of sizes.keys()) places.push(await publish(plain, hex(index), contentAt(index)));
@@ -96,7 +96,7 @@ describe("encrypted content files", () => {
   });
 
   test("rewriting skips no file after a full disk, and keeps a damaged file's intact blocks", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const first = openContentFiles({ directory: directory.path, keys: testKeys(1) });
     const places = [await publish(first, "aa", contentAt(7)), await publish(first, "bb", contentAt(8))];
     await first.close();
@@ -127,7 +127,7 @@ describe("encrypted content files", () => {
     ["write", "EIO"],
     ["create", "ENOENT"],
   ])("a rotation is not complete while a %s fails with %s", async (failing, code) => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const first = openContentFiles({ directory: directory.path, keys: testKeys(1) });
     const place = await publish(first, "aa", contentAt(3));
     await first.close();
@@ -146,7 +146,7 @@ describe("encrypted content files", () => {
   });
 
   test("a file removed while it is being encrypted does not come back", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const plain = openContentFiles({ directory: directory.path });
     const places: string[] = [];
     for (let index = 0; index < 40; index += 1) places.push(await publish(plain, hex(index), contentAt(8)));
@@ -168,7 +168,7 @@ describe("encrypted content files", () => {
   });
 
   test("the old data key is not needed once all files are re-encrypted", async () => {
-    const directory = await temporaryDirectory();
+    const directory = await temporaryDirectory("quorumfs-");
     const first = openContentFiles({ directory: directory.path, keys: testKeys(1) });
     const place = await publish(first, "aa", contentAt(7));
     await first.close();

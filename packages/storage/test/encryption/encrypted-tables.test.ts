@@ -1,11 +1,11 @@
 import { expect, test } from "@jest/globals";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { EncryptedTables } from "../../src/adapters/encrypted-tables.js";
 import { LmdbTables, type Tables } from "../../src/adapters/lmdb-tables.js";
-import { temporaryDirectory } from "../temporary-directory.js";
-import { testKeys } from "./test-keys.js";
 
 test("encrypted tables include the rows of a failed write in the next write", async () => {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   const lmdb = new LmdbTables(directory.path);
   let isFull = false;
   const sometimesFull: Tables = {

@@ -2,9 +2,9 @@ import { readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { Log } from "@quorumfs/core";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { KeyRing } from "../../src/adapters/key-ring.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 
 const [firstKey, secondKey, thirdKey] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte));
 const files = ["data-keys.json", "data-keys.copy.json"];
@@ -12,7 +12,7 @@ const files = ["data-keys.json", "data-keys.copy.json"];
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
 
 let directory: TemporaryDirectory;
-beforeEach(async () => (directory = await temporaryDirectory()));
+beforeEach(async () => (directory = await temporaryDirectory("quorumfs-")));
 afterEach(() => directory.remove());
 
 /** Opens the key ring with these keys and returns its state. */

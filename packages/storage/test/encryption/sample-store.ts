@@ -2,9 +2,9 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "@jest/globals";
 import { type Disk, QuorumError, type TableWrite } from "@quorumfs/core";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
-import { temporaryDirectory } from "../temporary-directory.js";
-import { testKeys } from "./test-keys.js";
 
 export const tables = ["chunks", "contents", "records"];
 
@@ -29,7 +29,7 @@ export function rowsOf(disk: Disk): readonly string[] {
  * value.
  */
 export async function expectNoKeyLost(flips: number): Promise<void> {
-  const directory = await temporaryDirectory();
+  const directory = await temporaryDirectory("quorumfs-");
   const disk = openLmdbDisk({ directory: directory.path, keys: testKeys() });
   for (let index = 0; index < 300; index += 1) void disk.commit(write(disk, index));
   await disk.commit([]);

@@ -1,11 +1,11 @@
 import { crc32 } from "node:zlib";
 import { expect } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
+import { anyEdit, codeOf, edited, fuzz, overwrite, position } from "@quorumfs/test-support/fuzz";
 import fc from "fast-check";
-import { anyEdit, codeOf, edited, fuzz, overwrite, position } from "../../../platform/test/fuzz.js";
 import { encodeFrame, type Frame } from "../../src/journal/frame.js";
 import { framesToReplay } from "../../src/journal/recovery.js";
-import { MemoryDisk } from "../disk/memory-disk.js";
 
 const salt = Buffer.from("8 bytes!");
 const [crcOffset, lengthOffset] = [8, 12];

@@ -1,14 +1,14 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { cachedBytes, testCache } from "@quorumfs/test-support/page-cache";
 import { JournalFile, type JournalOptions, readSegments } from "../../src/adapters/journal-file.js";
 import { frameAlign } from "../../src/journal/frame.js";
-import { cachedBytes, testCache } from "../page-cache.js";
-import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 
 let directory: TemporaryDirectory;
 beforeEach(async () => {
-  directory = await temporaryDirectory();
+  directory = await temporaryDirectory("quorumfs-");
 });
 afterEach(() => directory.remove());
 

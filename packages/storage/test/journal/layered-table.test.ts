@@ -1,10 +1,10 @@
 import { describe, expect, test } from "@jest/globals";
 import type { Table, TableRange } from "@quorumfs/core";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import fc from "fast-check";
 import { encodeFrame, framedWrites } from "../../src/journal/frame.js";
 import { Layer } from "../../src/journal/layer.js";
 import { LayeredTable } from "../../src/journal/layered-table.js";
-import { MemoryDisk } from "../disk/memory-disk.js";
 
 const salt = Buffer.alloc(8);
 const key = fc.uint8Array({ minLength: 1, maxLength: 2, max: 5 }).map((bytes) => Buffer.from(bytes));

@@ -1,8 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { AuditHeads } from "../../src/audit/audit-heads.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;

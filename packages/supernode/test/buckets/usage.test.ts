@@ -1,8 +1,7 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { dayMs, pause, silentLog } from "@quorumfs/core";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { BucketUsage } from "../../src/buckets/usage.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const hourMs = 3_600_000;
 const stops = [];

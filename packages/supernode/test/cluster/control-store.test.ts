@@ -1,8 +1,8 @@
 import { describe, expect, test } from "@jest/globals";
 import { type Disk, nodeId } from "@quorumfs/core";
-import { Bucket, Layout } from "@quorumfs/proto";
 import { systemRandom } from "@quorumfs/platform";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
+import { Bucket, Layout } from "@quorumfs/proto";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { ClusterState } from "../../src/cluster/cluster-state.js";
 import { ControlStore } from "../../src/cluster/control-store.js";
 import type { Change } from "../../src/layout/change.js";

@@ -1,9 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { nodeId, silentLog } from "@quorumfs/core";
 import { type Event, NoticedEvent, Severity } from "@quorumfs/proto";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk, settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { EventLog, eventsKept } from "../../src/events/event-log.js";
-import { settle, VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const all = (): boolean => true;
 const node = nodeId(7);

@@ -4,8 +4,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { temporaryDirectory } from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster, temporaryDirectory } from "@quorumfs/local-cluster";
 
 async function oldestSample(client: QuorumFs): Promise<unknown> {
   for await (const { at } of client.activity({ historySeconds: 900 })) return at;

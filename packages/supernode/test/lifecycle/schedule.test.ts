@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { dayMs, Semaphore, silentLog } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { LifecycleSchedule } from "../../src/lifecycle/schedule.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 const minuteMs = 60_000;
 let stop;

@@ -8,14 +8,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
+import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import {
-  temporaryDirectory,
-  type TemporaryDirectory,
-} from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
+import { buildOnce, buildTimeoutMs, type ProcessCluster, startProcessCluster } from "@quorumfs/test-support";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;

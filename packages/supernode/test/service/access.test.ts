@@ -7,7 +7,7 @@ import {
   SetAccessKeyRequest,
   type WatchAccessKeysResponse,
 } from "@quorumfs/proto";
-import { settle } from "../../../platform/test/virtual-clock.js";
+import { settle } from "@quorumfs/test-support/fakes";
 import { Fixture } from "./fixture.js";
 
 const hourMs = 3_600_000;

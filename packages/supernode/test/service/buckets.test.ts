@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { AdminServiceService } from "@quorumfs/proto";
-import { settle } from "../../../platform/test/virtual-clock.js";
+import { settle } from "@quorumfs/test-support/fakes";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;

@@ -5,14 +5,13 @@ import { expect, test } from "@jest/globals";
 import { type KeyPair, Semaphore, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { AccessKey, AdministerRequest, CreateAccessKeyRequest } from "@quorumfs/proto";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { AccessKeys } from "../../src/access/access-keys.js";
 import { GatewayKeys } from "../../src/access/gateway-keys.js";
 import { KeyStore } from "../../src/access/key-store.js";
 import { authorityFiles } from "../../src/authority/adapters/authority-files.js";
 import { createAuthority } from "../../src/authority/adapters/certificates.js";
 import { userTasks } from "../../src/minio/users.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 function keysOn(disk: MemoryDisk): AccessKeys {
   const changes = new Semaphore({ unitsMax: 1, waitingMax: 10, refusal: { message: "too many" } });

@@ -1,5 +1,4 @@
 import { type Channel, type Log, nodeId, type Random, silentLog, type TableWrite } from "@quorumfs/core";
-import { Metrics } from "@quorumfs/service/metrics";
 import {
   AdminServiceService,
   type Bucket,
@@ -11,12 +10,11 @@ import {
   type LayoutChange,
   type StateSummary,
 } from "@quorumfs/proto";
+import { Metrics } from "@quorumfs/service/metrics";
 import { startSuperNode, type SuperNode, type SuperNodeConfig, superNodeConfig } from "@quorumfs/supernode";
-import { MemoryDisk } from "../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk, MemoryNetwork, VirtualClock } from "@quorumfs/test-support/fakes";
 import { roleToWire } from "../../src/cluster/member.js";
 import { FakeDataNode } from "../support/fake-data-node.js";
-import { MemoryNetwork } from "../../../rpc/test/support/memory-network.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 /** A disk that fails after a set number of commits. */
 class CrashingDisk extends MemoryDisk {

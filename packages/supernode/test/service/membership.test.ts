@@ -9,7 +9,7 @@ import {
   SyncState,
   type WatchLayoutResponse,
 } from "@quorumfs/proto";
-import { settle } from "../../../platform/test/virtual-clock.js";
+import { settle } from "@quorumfs/test-support/fakes";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;

@@ -8,8 +8,8 @@ import {
 } from "@quorumfs/proto";
 import { AccessKeyStream } from "@quorumfs/security";
 import { SealedTable } from "@quorumfs/storage";
-import { allow, arn, deny, textOf } from "../../../core/test/policy/ask.js";
-import { settle } from "../../../platform/test/virtual-clock.js";
+import { settle } from "@quorumfs/test-support/fakes";
+import { allow, arn, deny, textOf } from "@quorumfs/test-support/policies";
 import { ControlStore } from "../../src/cluster/control-store.js";
 import { Fixture } from "./fixture.js";
 

@@ -11,8 +11,8 @@ import {
   Versioning,
 } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
+import { settle } from "@quorumfs/test-support/fakes";
 import { ControlStore } from "../../src/cluster/control-store.js";
-import { settle } from "../../../platform/test/virtual-clock.js";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;

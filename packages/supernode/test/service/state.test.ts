@@ -6,7 +6,7 @@ import {
   GetFileSystemStateRequest,
   ListFilesOnNodeRequest,
 } from "@quorumfs/proto";
-import { settle } from "../../../platform/test/virtual-clock.js";
+import { settle } from "@quorumfs/test-support/fakes";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;

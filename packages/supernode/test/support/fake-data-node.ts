@@ -27,7 +27,7 @@ import {
   type ScanWindowRequest,
   Value,
 } from "@quorumfs/proto";
-import type { VirtualClock } from "../../../platform/test/virtual-clock.js";
+import type { VirtualClock } from "@quorumfs/test-support/fakes";
 
 export interface FakeFile {
   readonly bucket: number;

@@ -1,6 +1,6 @@
 /** Mutation tests for PROTOCOL.md, "Erasure coding": removing any one of its rules must cause a failure. */
 import { describe, expect, test } from "@jest/globals";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { loadPatched } from "../patched-sources.js";
 import { playOneChunk } from "./one-chunk.js";
 import { scripts } from "./scripts.js";

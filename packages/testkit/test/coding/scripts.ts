@@ -1,4 +1,5 @@
 /** Short scripted scenarios for single components of a DataNode. Each returns true if a guarantee was broken. */
+import { settle } from "@quorumfs/test-support/fakes";
 import { Reconciler } from "../../../datanode/src/maintain/reconcile/reconciler.js";
 import { PieceDelivery } from "../../../datanode/src/maintain/reconcile/piece-delivery.js";
 import { buildPieces } from "../../../datanode/src/content/pieces/build-pieces.js";
@@ -11,7 +12,6 @@ import {
   range,
   TestStore,
 } from "../../../datanode/test/store/chunks/fixture.js";
-import { settle } from "../../../platform/test/virtual-clock.js";
 
 const bytes = bytesOf(1, 2000);
 const { checksum } = contentOf(bytes);

@@ -24,8 +24,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe } from "@jest/globals";
-import { debianRoot, isInstalled, pathOf } from "../../../../scripts/test-programs.mjs";
-import { buildOnce, clone } from "../../../local-cluster/test/support/built.js";
+import { buildOnce, clone, debianRoot, isInstalled, pathOf } from "@quorumfs/test-support";
 import { bash, Job, timeoutMs } from "../install/shell.js";
 
 export const baseImage = "node:22-bookworm-slim";

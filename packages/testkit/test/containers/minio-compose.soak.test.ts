@@ -2,8 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, jest, test } from "@jest/globals";
-import { pathOf } from "../../../../scripts/test-programs.mjs";
-import { clone } from "../../../local-cluster/test/support/built.js";
+import { clone, pathOf } from "@quorumfs/test-support";
 import { timeoutMs } from "../install/shell.js";
 import { describeWithEngine, type Engine } from "./engine.js";
 

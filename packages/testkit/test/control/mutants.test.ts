@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { runControl, type ScenarioName } from "../../src/system/control/run-control.js";
 import { mutantLoader, type SourcePatch } from "../patched-sources.js";
 

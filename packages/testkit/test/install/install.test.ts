@@ -4,7 +4,7 @@
  * QUORUMFS_TEST_INSTALLATION.
  */
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { Installation } from "./installation.js";
 import { unclaimedBlocks } from "./manual/blocks.js";
 import { describeContainers } from "./manual/containers.js";

@@ -6,8 +6,7 @@ import { readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { pathOf } from "../../../../scripts/test-programs.mjs";
-import { clone } from "../../../local-cluster/test/support/built.js";
+import { clone, pathOf } from "@quorumfs/test-support";
 import { describeWithEngine, type Engine, version } from "../containers/engine.js";
 import type { Job } from "../install/shell.js";
 

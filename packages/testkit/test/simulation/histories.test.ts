@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import type { QuorumSettings } from "@quorumfs/core";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { Coverage, drawAnyPlan, drawMovingPlan, drawResizingPlan, runHistory } from "../../src/index.js";
 import { buildMutant } from "./mutants/build-mutant.js";
 import { shortRing } from "./mutants/mutants.js";

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { drawSystemPlan } from "../../src/system/plan/system-plan.js";
 import { runSystem } from "../../src/system/run-system.js";
 

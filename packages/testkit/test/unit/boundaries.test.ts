@@ -50,7 +50,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "storage",
     "supernode",
   ],
-  "test-support": ["local-cluster", "platform"],
+  "test-support": ["client", "core", "local-cluster", "platform", "proto", "storage"],
   testkit: [
     "client",
     "core",

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { drive } from "../../src/run/drive.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 
 interface Begun {
   readonly operation: number;

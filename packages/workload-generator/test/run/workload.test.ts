@@ -1,11 +1,11 @@
 import { describe, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { type SettingValues, workloadConfig } from "../../src/config.js";
 import { cleanUp } from "../../src/run/clean-up.js";
 import { FileSpace } from "../../src/run/file-space.js";
 import { LocalSession } from "../../src/run/local-session.js";
 import { Workload, type WorkloadResult } from "../../src/run/workload.js";
-import { VirtualClock } from "../../../platform/test/virtual-clock.js";
 import { MemoryTarget, type Fault } from "./memory-target.js";
 
 const flags: SettingValues = {

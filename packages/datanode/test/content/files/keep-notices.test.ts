@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { type ChunkRange, type NodeId, nodeId, QuorumError, silentLog } from "@quorumfs/core";
+import { settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import type { FileOwner } from "../../../src/store/chunks/chunk-key.js";
 import { KeepNotices } from "../../../src/content/files/keep-notices.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 import { clusterOf, owner, upload } from "../../serve/large-files/fixture.js";
 
 interface Sent {

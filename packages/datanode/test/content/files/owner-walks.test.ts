@@ -1,11 +1,11 @@
 import { describe, expect, test } from "@jest/globals";
 import { bucketId, inlineBytesMax, QuorumError, silentLog, type Value } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import type { FileOwner } from "../../../src/store/chunks/chunk-key.js";
 import type { CurrentFile } from "../../../src/content/files/current-file.js";
 import { OwnerWalks, type WalkResult } from "../../../src/content/files/owner-walks.js";
 import type { SettleRequest } from "../../../src/vote/coordinator/operations.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 import { clusterOf, owner, upload } from "../../serve/large-files/fixture.js";
 
 const version = { counter: 7, node: 1, incarnation: 1 };

@@ -6,8 +6,8 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { type Extent, inlineBytesMax, QuorumError } from "@quorumfs/core";
 import type { PutResponse } from "@quorumfs/proto";
+import { settle } from "@quorumfs/test-support/fakes";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 import { noise, sha256 } from "../../serve/large-files/fixture.js";
 import { LargeClient, type PutLarge } from "../../serve/large-files/large-client.js";
 

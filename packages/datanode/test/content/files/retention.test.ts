@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { inlineBytesMax } from "@quorumfs/core";
 import { NodeState } from "@quorumfs/proto";
+import { settle } from "@quorumfs/test-support/fakes";
 import { SmallCluster, type SmallClusterOptions } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 import { noise, upload } from "../../serve/large-files/fixture.js";
 import { LargeClient } from "../../serve/large-files/large-client.js";
 

@@ -1,10 +1,9 @@
 import { expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { TombstoneCollector } from "../../../src/maintain/gc/tombstone-collector.js";
 import { ask, ballot, openReplica, tombstoneOf } from "../../vote/replica/fixture.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 test("a scan for unlisted tombstones resumes after a restart, and is repeated only after an earlier release", async () => {
   const [disk, clock] = [new MemoryDisk(), new VirtualClock()];

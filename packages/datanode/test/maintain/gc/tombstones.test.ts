@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { inlineBytesMax, type ReplicaReply } from "@quorumfs/core";
 import { NodeState } from "@quorumfs/proto";
+import { settle } from "@quorumfs/test-support/fakes";
 import { noise } from "../../serve/large-files/fixture.js";
 import { LargeClient } from "../../serve/large-files/large-client.js";
 import { ballot, tombstoneOf } from "../../vote/replica/fixture.js";
 import { askNode, recordsOf } from "../../support/node-records.js";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 const graceMs = 10_000;
 /** The first replica collects after the grace period and the others later, each at its next pass. */

@@ -1,7 +1,7 @@
 import type { HeartbeatRequest, SyncStatus } from "@quorumfs/proto";
+import { settle } from "@quorumfs/test-support/fakes";
 import { partitionCount } from "../../support/fake-super-node.js";
 import { type SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 // Far more than any step of a move takes.
 const patienceMs = 60_000;

@@ -1,13 +1,13 @@
 import { describe, expect, test } from "@jest/globals";
 import { type Ballot, bucketId, type NodeId, nodeId, partitionOf, QuorumError, zeroBallot } from "@quorumfs/core";
 import type { PullRecordsRequest, PullRecordsResponse } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import {
   type FileName,
   readWindow,
   type RecordWindowsOptions,
 } from "../../../src/maintain/rebalance/record-windows.js";
 import { layout } from "../../vote/replica/fixture.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const files = bucketId(1);
 const never = new AbortController().signal;

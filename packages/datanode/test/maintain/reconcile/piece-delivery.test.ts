@@ -1,7 +1,7 @@
 import { expect, jest, test } from "@jest/globals";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { PieceDelivery } from "../../../src/maintain/reconcile/piece-delivery.js";
 import { owner, upload } from "../../serve/large-files/fixture.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 test.each([
   ["retires the receiver's other chunks of the file", false],

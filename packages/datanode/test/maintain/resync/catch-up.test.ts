@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { NodeState, SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto";
+import { settle } from "@quorumfs/test-support/fakes";
 import { ballot, tombstoneOf } from "../../vote/replica/fixture.js";
 import { askNode, recordsOf } from "../../support/node-records.js";
 import { filesBucket } from "../../support/fake-super-node.js";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { firstLayout, nodeId, partitionOf, silentLog } from "@quorumfs/core";
-import { isSoak } from "../../../../../scripts/test-suite.mjs";
+import { MemoryDisk, settle, VirtualClock } from "@quorumfs/test-support/fakes";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import { Digests } from "../../../src/maintain/resync/digests.js";
@@ -16,8 +17,6 @@ import {
   tombstoneOf,
   valueOf,
 } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 /** Fewer than in a real cluster, because these tests compare the digests of all of them again and again. */
 const partitionCount = 64;

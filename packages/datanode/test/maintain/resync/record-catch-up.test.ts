@@ -10,6 +10,7 @@ import {
   type Value,
   zeroBallot,
 } from "@quorumfs/core";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import type { SettleResult } from "../../../src/vote/coordinator/operations.js";
 import type { OnAnswer } from "../../../src/vote/coordinator/vote-links.js";
@@ -28,8 +29,6 @@ import {
   tombstoneOf,
   valueOf,
 } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const source = nodeId(2);
 

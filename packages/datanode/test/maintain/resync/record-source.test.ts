@@ -10,6 +10,7 @@ import {
   SubRangeSet,
 } from "@quorumfs/core";
 import { SyncServiceService } from "@quorumfs/proto";
+import { MemoryDisk, MemoryNetwork, VirtualClock } from "@quorumfs/test-support/fakes";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
 import type { ReplicaContext } from "../../../src/vote/replica/replica-context.js";
@@ -24,9 +25,6 @@ import {
 import { RecordSource } from "../../../src/maintain/resync/record-source.js";
 import { resyncRoutes } from "../../../src/maintain/resync/resync.js";
 import { accept, ask, ballot, context, files, layout, openReplica, tombstoneOf } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { MemoryNetwork } from "../../../../rpc/test/support/memory-network.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const everything: readonly PullSelection[] = layout.partitions.map((_, partition) => ({ partition, layout: 1 }));
 

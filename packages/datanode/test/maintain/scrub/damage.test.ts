@@ -2,12 +2,12 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { bucketId, QuorumError } from "@quorumfs/core";
 import { ChunkServiceService, MaintenanceServiceService, ScrubState } from "@quorumfs/proto";
+import { settle } from "@quorumfs/test-support/fakes";
 import { chunkKeyBytes } from "../../../src/store/chunks/chunk-key.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
 import { noise, upload } from "../../serve/large-files/fixture.js";
 import { LargeClient } from "../../serve/large-files/large-client.js";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 const bucket = bucketId(1);
 const uploadNumber = 7;

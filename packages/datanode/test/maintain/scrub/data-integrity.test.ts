@@ -1,15 +1,13 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { bucketId, type Channel, silentLog } from "@quorumfs/core";
 import { type Cluster, MaintenanceServiceService, NodeRole, NodeState, ScrubState } from "@quorumfs/proto";
+import { MemoryDisk, MemoryNetwork, settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import type { ChunkKey } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkEntry } from "../../../src/store/chunks/chunk.js";
 import { ClusterStore } from "../../../src/cluster/cluster-store.js";
 import type { DamagedFile } from "../../../src/store/records/file-table.js";
 import { DataIntegrity } from "../../../src/maintain/scrub/data-integrity.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { MemoryNetwork } from "../../../../rpc/test/support/memory-network.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const chunkKey: ChunkKey = {
   owner: { bucket: bucketId(1), path: "large" },

@@ -1,12 +1,11 @@
 import { expect, test } from "@jest/globals";
 import type { BucketId, Disk } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
+import { MemoryDisk, settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { recordKey } from "../../../src/store/records/record-key.js";
 import { promiseWalk, recordWalk, type ScrubWalk } from "../../../src/maintain/scrub/walks.js";
 import { accept, ask, files, openReplica, prepare, tombstoneOf, valueOf } from "../../vote/replica/fixture.js";
 import { TestStore } from "../../vote/replica/lmdb.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const store = new TestStore();
 

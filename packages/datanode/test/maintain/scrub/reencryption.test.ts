@@ -1,10 +1,10 @@
 import { expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import type { Rewritable } from "@quorumfs/storage";
+import { settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { startReencryption } from "../../../src/maintain/scrub/reencryption.js";
 import { StoreMeter } from "../../../src/observe/store-meter.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const mebibyte = 2 ** 20;
 

@@ -1,10 +1,9 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
+import { MemoryDisk, settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import type { ScrubWalk, WalkStep } from "../../../src/maintain/scrub/walks.js";
 import { bytesPerSecondFloor, bytesPerSecondMin, Scrub } from "../../../src/maintain/scrub/scrub.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const mebibyte = 1024 * 1024;
 const dayMs = 86_400_000;

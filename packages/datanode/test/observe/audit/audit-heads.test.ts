@@ -1,9 +1,9 @@
 import { expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import type { RecordAuditHeadRequest } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { AuditHeads } from "../../../src/observe/audit/audit-heads.js";
 import type { AuditLog } from "../../../src/observe/audit/audit-log.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 function fixture() {
   const clock = new VirtualClock();

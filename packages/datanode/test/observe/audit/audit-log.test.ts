@@ -6,10 +6,10 @@ import { silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { AuditChainReader, firstAuditPoint, type SealedBlock } from "@quorumfs/security";
 import { KeyRing } from "@quorumfs/storage";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { openAuditFiles } from "../../../src/observe/audit/adapters/open-audit-files.js";
 import type { AuditFiles } from "../../../src/observe/audit/audit-files.js";
 import { AuditLog, type AuditLogOptions } from "../../../src/observe/audit/audit-log.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const dayMs = 24 * 60 * 60 * 1000;
 

@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
-import type { Log, LogFields } from "@quorumfs/core";
-import { QuorumError } from "@quorumfs/core";
+import { type Log, type LogFields, QuorumError } from "@quorumfs/core";
 import {
   FileServiceService,
   type FileRequest,
@@ -10,10 +9,10 @@ import {
   type SessionResponse,
   TraceKind,
 } from "@quorumfs/proto";
+import { settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { OperationLog } from "../../../src/observe/tracing/operation-log.js";
 import { TraceSteps } from "../../../src/observe/tracing/trace-steps.js";
 import { putRequest, SmallCluster } from "../../support/small-cluster.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster?.close());

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Admission, Caller, type OperationKind } from "../../../src/serve/admission/admission.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const highLimits = { operationsMax: 4096, contentBytesMax: 1_000_000 };
 

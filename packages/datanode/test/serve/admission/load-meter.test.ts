@@ -1,10 +1,9 @@
 import { expect, test } from "@jest/globals";
 import { SyncStatus } from "@quorumfs/proto";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { Admission, Caller } from "../../../src/serve/admission/admission.js";
 import { LoadMeter } from "../../../src/serve/admission/load-meter.js";
 import { openReplica } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const usage = { chunks: 3, bytes: 400, reclaimableBytes: 20, uploadingBytes: 10 };
 const damage = { recordsDamaged: 1, recordsRepaired: 0, chunksDamaged: 2, chunksRepaired: 2 };

@@ -1,11 +1,11 @@
 import { expect, test } from "@jest/globals";
 import { type Principal, QuorumError } from "@quorumfs/core";
 import { AuditMode } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { bucketView } from "../../../src/cluster/cluster-view.js";
 import type { AuditLog } from "../../../src/observe/audit/audit-log.js";
 import { AuditedCaller, FileAudit } from "../../../src/serve/audit/file-audit.js";
 import type { FileOperationMessage, FileResult } from "../../../src/serve/files/call.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const noBytes = new Uint8Array(0);
 const requestId = Buffer.alloc(16, 0xab);

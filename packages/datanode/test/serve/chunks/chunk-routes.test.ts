@@ -20,6 +20,7 @@ import {
   type WriteChunkResponse,
 } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
+import { settle } from "@quorumfs/test-support/fakes";
 import { calledBy } from "../../support/trusted.js";
 import { chunkRoutes } from "../../../src/serve/chunks/chunk-routes.js";
 import { ClusterView } from "../../../src/cluster/cluster-view.js";
@@ -28,7 +29,6 @@ import { ChunkTraffic } from "../../../src/observe/chunk-traffic.js";
 import type { ReplicaContext } from "../../../src/vote/replica/replica-context.js";
 import { context, layout } from "../../vote/replica/fixture.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, owner, range, TestStore, uploadId } from "../../store/chunks/fixture.js";
 
 const network = grpcNetwork({ log: silentLog });

@@ -1,9 +1,9 @@
 import { expect, jest, test } from "@jest/globals";
 import { noop, Semaphore } from "@quorumfs/core";
+import { settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { ReadCall } from "../../../src/serve/chunks/read-call.js";
 import { slowAfterMs, slowBytesMax, SlowCalls } from "../../../src/serve/chunks/slow-calls.js";
 import { never } from "../../store/chunks/fixture.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 test("a read whose caller takes nothing gives its slot back, and goes on", async () => {
   const clock = new VirtualClock();

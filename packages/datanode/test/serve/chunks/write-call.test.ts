@@ -1,9 +1,9 @@
 import { expect, jest, test } from "@jest/globals";
 import { blockBytes, noop } from "@quorumfs/core";
+import { settle } from "@quorumfs/test-support/fakes";
 import { SlowCalls } from "../../../src/serve/chunks/slow-calls.js";
 import { stallMs, WriteCall } from "../../../src/serve/chunks/write-call.js";
 import { keyOf, never, TestStore } from "../../store/chunks/fixture.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 test("a large piece may take minutes, as long as one of its blocks arrives every 30 s", async () => {
   const { store, clock } = await TestStore.open();

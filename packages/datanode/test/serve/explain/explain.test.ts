@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
 import { CopyState, FileServiceService, Verdict } from "@quorumfs/proto";
+import { settle } from "@quorumfs/test-support/fakes";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { type ReplicaState } from "@quorumfs/core";
 import { CopyState } from "@quorumfs/proto";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { copyToWire, stateFromWire } from "../../../src/serve/explain/wire.js";
 import type { InspectedCopy } from "../../../src/store/records/messages.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
@@ -17,7 +18,6 @@ import {
   tombstoneOf,
 } from "../../vote/replica/fixture.js";
 import { TestStore } from "../../vote/replica/lmdb.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const store = new TestStore();
 const target = { bucket: files, path: "a", layout: 1 };

@@ -1,9 +1,9 @@
 import { expect, test } from "@jest/globals";
 import { type Layout, type NodeId, nodeId, partitionOf } from "@quorumfs/core";
 import { CopyState } from "@quorumfs/proto";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { Inspector } from "../../../src/serve/explain/inspector.js";
 import { files, layout, openReplica } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const [n1, n2, n3, n4] = [nodeId(1), nodeId(2), nodeId(3), nodeId(4)];
 const target = { bucket: files, path: "a", layout: 1 };

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
 import { createHash } from "node:crypto";
 import { inlineBytesMax } from "@quorumfs/core";
+import { settle } from "@quorumfs/test-support/fakes";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 afterEach(() => cluster.close());

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from "@jest/globals";
 import { FileRequest, FileServiceService, type SessionResponse } from "@quorumfs/proto";
+import { settle } from "@quorumfs/test-support/fakes";
 import { type PutMore, putRequest, SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 let cluster: SmallCluster;
 beforeEach(async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "@jest/globals";
 import { type ChunkRange, type Extent, type NodeId, partitionOfChunk, QuorumError } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import type { ChunkContent } from "../../../src/store/chunks/chunk.js";
 import { DurabilityCheck } from "../../../src/serve/large-files/durability-check.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 import { clusterOf, extent } from "./fixture.js";
 
 type States = readonly (ChunkContent | undefined)[];

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { LargePuts, type LargePutRequest } from "../../../src/serve/large-files/large-puts.js";
 import type { UploadVerdict } from "../../../src/serve/large-files/upload-check.js";
 import type { MutateResult, MutateRequest } from "../../../src/vote/coordinator/operations.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 import { clusterOf, extent, upload } from "./fixture.js";
 
 const { view, bucket } = clusterOf(3);

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { inlineBytesMax } from "@quorumfs/core";
+import { settle } from "@quorumfs/test-support/fakes";
 import { SmallCluster } from "../../support/small-cluster.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 import { noise } from "./fixture.js";
 import { LargeClient } from "./large-client.js";
 

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, jest, test } from "@jest/globals";
-import { chunkKeyBytes } from "../../../src/store/chunks/chunk-key.js";
 import { blockBytes, bucketId } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
+import { settle } from "@quorumfs/test-support/fakes";
+import { chunkKeyBytes } from "../../../src/store/chunks/chunk-key.js";
 import fc from "fast-check";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 const open: TestStore[] = [];
 

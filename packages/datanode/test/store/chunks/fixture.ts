@@ -1,11 +1,10 @@
 import { bucketId, type CancelSignal, type ChunkRange, type Random, silentLog } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { type ChunkKey, chunkKeyOf, type FileOwner } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkContent, StoredPiece } from "../../../src/store/chunks/chunk.js";
 import { ChunkStore, type ChunkStoreOptions } from "../../../src/store/chunks/chunk-store.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const leaseMs = 24 * 3_600_000;
 export const retireAfterMs = 600_000;

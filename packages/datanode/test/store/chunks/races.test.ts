@@ -1,8 +1,8 @@
 import { expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { settle } from "@quorumfs/test-support/fakes";
 import fc from "fast-check";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
 
 const uploads = 3;

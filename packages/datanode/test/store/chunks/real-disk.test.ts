@@ -5,10 +5,10 @@ import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type ContentFiles, type Disk, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { openContentFiles, openLmdbDisk } from "@quorumfs/storage";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { cachedBytes, testCache } from "@quorumfs/test-support/page-cache";
+import { testKeys } from "@quorumfs/test-support/test-keys";
 import { ChunkStore } from "../../../src/store/chunks/chunk-store.js";
-import { testKeys } from "../../../../storage/test/encryption/test-keys.js";
-import { cachedBytes, testCache } from "../../../../storage/test/page-cache.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, never, owner, range } from "./fixture.js";
 
 const clock = new VirtualClock();

@@ -1,8 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
+import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import type { ChunkWrite } from "../../../src/store/chunks/chunk.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
 
 const open: TestStore[] = [];

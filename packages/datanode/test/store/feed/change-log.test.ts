@@ -1,14 +1,13 @@
 import { beforeEach, expect, test } from "@jest/globals";
 import { bucketId, silentLog } from "@quorumfs/core";
-import { ballot, live } from "../../../../core/test/register/values.js";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
+import { ballot, live } from "@quorumfs/test-support/register-values";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { ChangeLogTrimmer } from "../../../src/store/feed/change-log-trimmer.js";
 import { ChangeLog } from "../../../src/store/feed/change-log.js";
 import { changeKey, decodeChange } from "../../../src/store/feed/change-row.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
 import { encodeRecord } from "../../../src/store/records/record.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const bucket = bucketId(1);
 const feed = { bucket, epoch: 1 };

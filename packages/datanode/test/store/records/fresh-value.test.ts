@@ -1,9 +1,8 @@
 import { describe, expect, test } from "@jest/globals";
 import { inlineBytesMax, type ReplicaRequest, type Value } from "@quorumfs/core";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { manifestAgeMaxMsDefault } from "../../../src/store/records/fresh-value.js";
 import { accept, ask, ballot, openReplica, prepare, read, tombstoneOf, valueOf } from "../../vote/replica/fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const clock = new VirtualClock();
 

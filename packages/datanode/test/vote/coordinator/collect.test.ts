@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import type { ReplicaReply } from "@quorumfs/core";
+import { settle } from "@quorumfs/test-support/fakes";
 import { accept, ask, contentOf, read, readContent, tombstoneOf } from "../replica/fixture.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 import { VotingGroup, watch } from "./voting-group.js";
 
 const voters = [1, 2, 3];

@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
+import { settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { VoteMeter } from "../../../src/vote/coordinator/vote-meter.js";
 import { FileOperation } from "../../../src/vote/coordinator/file-operation.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 /** Cancels a write while it fetches a newer layout. Its second attempt, if there is one, succeeds. */
 async function cancelDuringLayoutChange({ mayHaveRun }) {

@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import type { Channel, Network } from "@quorumfs/core";
 import { type ExchangeRequest, ReplicaServiceService } from "@quorumfs/proto";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { SmallCluster } from "../../support/small-cluster.js";
 
 const { exchange } = ReplicaServiceService;

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "@jest/globals";
 import type { Ballot, Register, Value } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Deadlines } from "../../../src/vote/coordinator/deadlines.js";
 import { Hedges } from "../../../src/vote/coordinator/hedges.js";
 import { KeptPromises } from "../../../src/vote/coordinator/kept-promises.js";
 import { PeerLatency } from "../../../src/cluster/peer-latency.js";
 import { Pauses } from "../../../src/vote/coordinator/pauses.js";
 import { CountingRandom } from "../../support/small-cluster.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const ballot = (counter: number, node = 1) => ({ counter, node, incarnation: 1 });
 const wrote = (counter: number) => ({ chosen: ballot(counter), next: ballot(counter + 1) });

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { settle } from "../../../../platform/test/virtual-clock.js";
+import { settle } from "@quorumfs/test-support/fakes";
 import { VotingGroup } from "./voting-group.js";
 
 test("reads that start together are sent to the same peer, in one frame", async () => {

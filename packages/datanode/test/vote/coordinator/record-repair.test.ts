@@ -13,6 +13,7 @@ import {
 } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { Durability } from "@quorumfs/proto";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { ClusterView } from "../../../src/cluster/cluster-view.js";
 import type { Done, SettleRequest, SettleResult } from "../../../src/vote/coordinator/operations.js";
 import { RecordRepair } from "../../../src/vote/coordinator/record-repair.js";
@@ -34,7 +35,6 @@ import {
   tombstoneOf,
   valueOf,
 } from "../replica/fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const file = { bucket: files, path: "a" };
 const corrupt = { kind: "corrupt" };

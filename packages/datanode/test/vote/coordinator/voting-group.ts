@@ -1,6 +1,7 @@
 import { nodeId, noTracer, QuorumError, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { type Bucket, type Cluster, NodeRole, NodeState } from "@quorumfs/proto";
+import { MemoryDisk, MemoryNetwork, settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { ClusterStore } from "../../../src/cluster/cluster-store.js";
 import type { BucketView } from "../../../src/cluster/cluster-view.js";
 import { LocalNode } from "../../../src/cluster/local-node.js";
@@ -18,10 +19,7 @@ import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../../src/vote/replica/replica-context.js";
 import { replicaRoutes } from "../../../src/vote/replica/routes.js";
 import { openReplica } from "../replica/fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { filesBucket } from "../../support/fake-super-node.js";
-import { MemoryNetwork } from "../../../../rpc/test/support/memory-network.js";
-import { settle, VirtualClock } from "../../../../platform/test/virtual-clock.js";
 
 const nodes = [1, 2, 3, 4];
 const strict: Bucket = { ...filesBucket, id: 2, name: "strict", readQuorum: 1, writeQuorum: 3 };

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { accept, ask, openReplica, read, tombstoneOf, valueOf } from "./fixture.js";
 
 test("a record is cached once it has been read or overwritten, but not after its first write", async () => {

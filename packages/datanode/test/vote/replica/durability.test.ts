@@ -1,5 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import type { ReplicaReply, ReplicaRequest } from "@quorumfs/core";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import {
   accept,
@@ -16,8 +17,6 @@ import {
   tombstoneOf,
   valueOf,
 } from "./fixture.js";
-import { VirtualClock } from "../../../../platform/test/virtual-clock.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 /** Votes whose answers are collected in the order in which they come. */
 class Ballots {

@@ -1,8 +1,8 @@
 import { expect, test } from "@jest/globals";
 import { bucketId, type Layout, nodeId, type ReplicaRequest } from "@quorumfs/core";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import type { ReplicaContext } from "../../../src/vote/replica/replica-context.js";
 import { accept, ask, ballot, context, doomed, files, layout, openReplica, prepare, read, valueOf } from "./fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 function replicaWith(changes: Partial<ReplicaContext> = {}): ReturnType<typeof openReplica>["replica"] {
   return openReplica(new MemoryDisk(), { context: { ...context, ...changes } }).replica;

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from "@jest/globals";
 import { type Layout, partitionOf, type ReplicaReply, zeroBallot } from "@quorumfs/core";
+import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import { checkRangeLayout } from "../../../src/vote/replica/range-layout.js";
 import type { ReplicaContext } from "../../../src/vote/replica/replica-context.js";
@@ -18,8 +19,6 @@ import {
   sibling,
   valueOf,
 } from "./fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 
 const path = "a";
 const partition = partitionOf(files, path);

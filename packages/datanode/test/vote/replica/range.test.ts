@@ -1,5 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { bucketId, comparePaths, type RangeEntry, type RangePage } from "@quorumfs/core";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import fc from "fast-check";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import { paths } from "../../support/arbitraries.js";
@@ -17,7 +18,6 @@ import {
   valueOf,
 } from "./fixture.js";
 import { TestStore } from "./lmdb.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const store = new TestStore();
 

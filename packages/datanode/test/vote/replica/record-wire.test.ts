@@ -2,11 +2,11 @@ import { crc32 } from "node:zlib";
 import { describe, expect, test } from "@jest/globals";
 import type { ReplicaRequest, Value } from "@quorumfs/core";
 import { ReplicaRequest as Message } from "@quorumfs/proto";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { recordKey } from "../../../src/store/records/record-key.js";
 import { encodeRecord } from "../../../src/store/records/record.js";
 import { recordFromWire, withRecord } from "../../../src/vote/replica/record-wire.js";
 import { requestFromWire, requestToWire } from "../../../src/vote/replica/wire.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { accept, ask, ballot, files, openReplica, tombstoneOf, valueOf } from "./fixture.js";
 
 const target = { bucket: files, path: "a", layout: 1 };

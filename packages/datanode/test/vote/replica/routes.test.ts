@@ -20,6 +20,7 @@ import {
   type ScanWindowResponse,
 } from "@quorumfs/proto";
 import { grpcNetwork, Lane } from "@quorumfs/rpc";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { OperationLog } from "../../../src/observe/tracing/operation-log.js";
 import { LaneMeter } from "../../../src/observe/lane-meter.js";
 import type { ReplicaContext } from "../../../src/vote/replica/replica-context.js";
@@ -38,7 +39,6 @@ import {
   readContent,
   valueOf,
 } from "./fixture.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const network = grpcNetwork({ log: silentLog });
 const clock = systemClock();

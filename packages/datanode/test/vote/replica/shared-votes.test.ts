@@ -1,10 +1,10 @@
 import { expect, test } from "@jest/globals";
 import { partitionOf, type RangeEntry, sameBallot } from "@quorumfs/core";
 import { RangeReadResponse } from "@quorumfs/proto";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import fc from "fast-check";
 import { rangePageFromWire, sharedPageToWire } from "../../../src/vote/replica/range-wire.js";
 import { paths } from "../../support/arbitraries.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 import { accept, ask, decoded, files, openReplica, plain, tombstoneOf, valueOf } from "./fixture.js";
 
 const partitions = 1024;

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { bucketId, comparePaths, fileHashOf, partitionOf, recordHashLow } from "@quorumfs/core";
 import { ScanPart } from "@quorumfs/proto";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import fc from "fast-check";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
@@ -8,7 +9,6 @@ import type { Window, WindowRequest } from "../../../src/store/records/window.js
 import { paths } from "../../support/arbitraries.js";
 import { accept, ask, ballot, context, files, openReplica, scratch, tombstoneOf, valueOf } from "./fixture.js";
 import { TestStore } from "./lmdb.js";
-import { MemoryDisk } from "../../../../storage/test/disk/memory-disk.js";
 
 const partitions = 1024;
 const store = new TestStore();

@@ -1,7 +1,7 @@
 /** Runs the image, and the manual's commands for containers. containers/engine.ts says how to add a test. */
 import { afterEach, expect, test } from "@jest/globals";
-import { isInstalled } from "../../../../../scripts/test-programs.mjs";
-import { isSoak } from "../../../../../scripts/test-suite.mjs";
+import { isInstalled } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { baseImage, describeWithEngine, version } from "../../containers/engine.js";
 import { timeoutMs } from "../shell.js";
 import { block, repository, step } from "./blocks.js";

@@ -8,7 +8,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe } from "@jest/globals";
-import { isInstalled } from "../../../../../scripts/test-programs.mjs";
+import { isInstalled } from "@quorumfs/test-support";
 import type { Installation } from "../installation.js";
 import { bash, commandTimeoutMs, Job, npmSettings, type Ran, timeoutMs } from "../shell.js";
 import { type Block, step } from "./blocks.js";

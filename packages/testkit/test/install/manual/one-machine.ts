@@ -1,6 +1,6 @@
 /** Tests the README on one machine: `npm start` in a clone, and the commands that use that cluster. */
 import { expect, test } from "@jest/globals";
-import { isInstalled } from "../../../../../scripts/test-programs.mjs";
+import { isInstalled } from "@quorumfs/test-support";
 import type { Installation } from "../installation.js";
 import { type Job, timeoutMs } from "../shell.js";
 import { notRun } from "./blocks.js";

@@ -2,7 +2,7 @@
  * Tests `quorumfs-server`: the README's three machines, and the procedures that use the package's systemd unit.
  */
 import { expect, test } from "@jest/globals";
-import { isInstalled } from "../../../../../scripts/test-programs.mjs";
+import { isInstalled } from "@quorumfs/test-support";
 import type { Installation } from "../installation.js";
 import { timeoutMs } from "../shell.js";
 import { type Block, notRun } from "./blocks.js";

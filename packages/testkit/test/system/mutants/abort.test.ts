@@ -3,8 +3,8 @@
  * single commit, so they are scripted on one chunk store instead of being searched for in whole clusters.
  */
 import { expect, test } from "@jest/globals";
+import { settle } from "@quorumfs/test-support/fakes";
 import * as fixture from "../../../../datanode/test/store/chunks/fixture.js";
-import { settle } from "../../../../platform/test/virtual-clock.js";
 import { mutantLoader } from "../../patched-sources.js";
 
 const { bytesOf, contentOf, keyOf, never, owner, range, uploadId } = fixture;

@@ -1,5 +1,5 @@
 import { test } from "@jest/globals";
-import { isSoak } from "../../../../../scripts/test-suite.mjs";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { playRandomDisaster } from "./random-disaster.js";
 import { stories } from "./stories.js";
 

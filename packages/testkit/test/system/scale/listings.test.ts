@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { commonPrefixOf } from "@quorumfs/core";
 import type { RangeReadRequest } from "@quorumfs/proto";
-import { isSoak } from "../../../../../scripts/test-suite.mjs";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { GeneratedBucket, type GeneratedState } from "../../../src/scale/generated-bucket.js";
 import { listingCosts } from "../../../src/scale/listing-costs.js";
 import { Prng } from "../../../src/simulation/prng.js";

@@ -1,8 +1,8 @@
 /** PROTOCOL.md, "Aborting an upload". */
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { bucketId } from "@quorumfs/core";
+import { settle } from "@quorumfs/test-support/fakes";
 import type { ChunkKey } from "../../../../src/store/chunks/chunk-key.js";
-import { settle } from "../../../../../platform/test/virtual-clock.js";
 import { bytesOf, contentOf, keyOf, owner, range, TestStore, uploadId } from "../fixture.js";
 
 const bytes = bytesOf(1, 100);

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { type Ballot, type ChunkRange } from "@quorumfs/core";
+import { settle } from "@quorumfs/test-support/fakes";
 import fc from "fast-check";
-import { settle } from "../../../../../platform/test/virtual-clock.js";
 import { bytesOf, keyOf, owner, range, retireAfterMs, TestStore } from "../fixture.js";
 
 const open: TestStore[] = [];

@@ -1,7 +1,13 @@
+import type {
+  ApplyLayoutOptions,
+  Layout,
+  LayoutChange,
+  LayoutInfo,
+  LayoutPlan,
+  NodeChange,
+  OperationOptions,
+} from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import type { LayoutChange, LayoutInfo, LayoutPlan, NodeChange } from "../../src/model/layout.js";
-import type { ApplyLayoutOptions, OperationOptions } from "../../src/options.js";
-import type { Layout } from "../../src/quorumfs.js";
 
 export const plan: LayoutPlan = {
   baseLayout: 7,

@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 import { binaryScript, temporaryDirectory } from "@quorumfs/local-cluster";
-import { waitUntil } from "@quorumfs/test-support";
-import { binary } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { waitUntil } from "../wait-until.js";
+import { binary } from "../processes/built.js";
+import { Program } from "../processes/program.js";
 
 /** A SuperNode and a DataNode as real processes, with TLS. */
-export interface SecureCluster extends AsyncDisposable {
+export interface ConsoleCluster extends AsyncDisposable {
   /** `http://127.0.0.1:PORT` of the console, which serves `https` there, too. */
   readonly url: string;
   /** `host:port` of the SuperNode. */
@@ -33,7 +33,7 @@ export async function startSecureCluster(
   superNodeArgs: readonly string[] = [],
   disks: readonly string[] = [],
   variables: Readonly<Record<string, string>> = {},
-): Promise<SecureCluster> {
+): Promise<ConsoleCluster> {
   const directory = await temporaryDirectory("quorumfs-console-");
   const home = (name: string) => ["--data-dir", join(directory.path, name), "--log-dir", join(directory.path, "logs")];
   const superNode = new Program(

@@ -4,9 +4,9 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { KeyPair } from "@quorumfs/core";
-import { temporaryDirectory } from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { send } from "../../../s3-gateway/test/support/sdk-model.js";
-import { s3At } from "../../../security/test/support/gateway.js";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { send } from "./sdk-model.js";
+import { s3At } from "./gateway.js";
 import type { OtherStore } from "./other-stores.js";
 
 export const settingsBuckets = ["reports", "site", "guarded", "sealed", "paused"];

@@ -3,18 +3,18 @@ import { join } from "node:path";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
-import { systemRandom } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
 import {
+  binaryScript,
+  freePorts,
+  type ProcessMember,
   temporaryDirectory,
   type TemporaryDirectory,
-} from "../../../local-cluster/src/adapters/temporary-directory.js";
-import { binaryScript } from "../../../local-cluster/src/processes/binary-script.js";
+} from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
+import { waitUntil } from "../wait-until.js";
 import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
-import type { ProcessMember } from "../../../local-cluster/src/processes/process-member.js";
-import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/support/built.js";
-import { Program } from "../../../local-cluster/test/support/program.js";
+import { buildOnce, buildTimeoutMs } from "../processes/built.js";
+import { Program } from "../processes/program.js";
 
 const host = "127.0.0.1";
 

@@ -1,5 +1,5 @@
 import { expect } from "@jest/globals";
-import { waitUntil } from "@quorumfs/test-support";
+import { waitUntil } from "../wait-until.js";
 import { binary } from "./built.js";
 import { Program } from "./program.js";
 

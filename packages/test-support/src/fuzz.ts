@@ -4,7 +4,7 @@
  */
 import { expect, test } from "@jest/globals";
 import fc from "fast-check";
-import { isSoak } from "../../../scripts/test-suite.mjs";
+import { isSoak } from "./suite.js";
 
 const timeoutMs = 30 * 60_000;
 

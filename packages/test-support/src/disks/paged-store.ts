@@ -3,10 +3,10 @@ import { closeSync, openSync, readFileSync, readSync, writeSync } from "node:fs"
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { QuorumError, type Table } from "@quorumfs/core";
-import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
-import { StoreReader } from "../../src/lmdb/store-reader.js";
-import { newestCommit, type PageFile, tablesOf } from "../../src/lmdb/tree-check.js";
-import { compareBytes, TreePage } from "../../src/lmdb/tree-page.js";
+import { openLmdbDisk } from "../../../storage/src/adapters/lmdb-disk.js";
+import { StoreReader } from "../../../storage/src/lmdb/store-reader.js";
+import { newestCommit, type PageFile, tablesOf } from "../../../storage/src/lmdb/tree-check.js";
+import { compareBytes, TreePage } from "../../../storage/src/lmdb/tree-page.js";
 
 export const pageBytes = 4096;
 export const keyOf = (index: number): Buffer => Buffer.from(`${String(index * 10).padStart(6, "0")}/`.padEnd(300, "k"));

@@ -1,4 +1,4 @@
-import { DataKeys } from "../../src/encryption/data-keys.js";
+import { DataKeys } from "../../storage/src/encryption/data-keys.js";
 
 /** Data keys 1 to `count`. */
 export function testKeys(count = 1): DataKeys {

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from "node:crypto";
 import type { CertificateName, OwnCertificate, TlsSource } from "@quorumfs/core";
-import { createAuthority, issueCertificate } from "../../../supernode/src/authority/adapters/certificates.js";
+import { createAuthority, issueCertificate } from "../../supernode/src/authority/adapters/certificates.js";
 
 export const clusterId = "c1";
 

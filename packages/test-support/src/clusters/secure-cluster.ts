@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
-import { binary } from "./built.js";
-import { Program } from "./program.js";
+import { binary } from "../processes/built.js";
+import { Program } from "../processes/program.js";
 
 /** A cluster of real processes on its own ports, for tests of TLS and access keys. */
 export class SecureCluster implements AsyncDisposable {

@@ -1,22 +1,31 @@
 import { createHash } from "node:crypto";
-import { comparePaths, parseFileName, QuorumError } from "@quorumfs/core";
-import type { ActivitySample } from "../../src/model/activity.js";
-import type { ClusterStatus } from "../../src/model/cluster.js";
-import type { NodeScrub } from "../../src/model/scrub.js";
-import type { ClusterEvent, EventPage } from "../../src/model/event.js";
-import type { FileContent, FileInfo, PutResult, ReadResult, StatResult } from "../../src/model/file.js";
-import type { ListEntry } from "../../src/model/list-entry.js";
 import type {
   ActivityOptions,
+  ActivitySample,
   AppendOptions,
+  Buckets,
+  Checkup,
+  ClusterEvent,
+  ClusterStatus,
   DeleteOptions,
+  EventPage,
+  FileContent,
+  FileInfo,
   GetOptions,
+  ListEntry,
   ListEventsOptions,
   ListOptions,
+  NodeScrub,
   PutOptions,
+  PutResult,
+  QuorumFs,
+  ReadResult,
+  Scrub,
+  StatResult,
+  Uploads,
   WatchEventsOptions,
-} from "../../src/options.js";
-import type { Buckets, Checkup, QuorumFs, Scrub, Uploads } from "../../src/quorumfs.js";
+} from "@quorumfs/client";
+import { comparePaths, parseFileName, QuorumError } from "@quorumfs/core";
 import { MemoryLayout } from "./memory-layout.js";
 
 interface Stored {

@@ -11,10 +11,9 @@ import {
   PutObjectCommand,
   S3Client,
 } from "@aws-sdk/client-s3";
+import { freePorts, temporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
-import { freePorts } from "../../../local-cluster/src/adapters/free-ports.js";
-import { temporaryDirectory } from "../../../local-cluster/src/adapters/temporary-directory.js";
+import { waitUntil } from "../wait-until.js";
 
 const host = "127.0.0.1";
 const bucket = "copy";

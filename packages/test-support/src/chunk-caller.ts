@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { type Channel, QuorumError } from "@quorumfs/core";
-import { type ChunkHeader, ChunkServiceService, type WriteChunkRequest } from "@quorumfs/proto";
 import { crc32c } from "@quorumfs/platform";
+import { type ChunkHeader, ChunkServiceService, type WriteChunkRequest } from "@quorumfs/proto";
 
 /** A raw client of one DataNode's ChunkService that is free to break the protocol. */
 export class ChunkCaller {

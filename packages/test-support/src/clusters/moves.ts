@@ -1,7 +1,7 @@
 import type { LayoutChange, QuorumFs } from "@quorumfs/client";
+import type { LocalCluster } from "@quorumfs/local-cluster";
 import { expect } from "@jest/globals";
-import type { LocalCluster } from "../../src/index.js";
-import { mebibyte, readAll, same, sample } from "./sample.js";
+import { mebibyte, readAll, same, sample } from "../sample.js";
 
 const smallFiles = 300;
 const largeFiles = 2;

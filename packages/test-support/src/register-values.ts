@@ -1,4 +1,4 @@
-import type { Ballot, ReplicaState, Value } from "../../src/index.js";
+import type { Ballot, ReplicaState, Value } from "@quorumfs/core";
 
 export function ballot(counter: number, node = 1, incarnation = 1): Ballot {
   return { counter, node, incarnation };

@@ -1,4 +1,4 @@
-import { compilePolicy, decide, parseAccessRule } from "../../src/index.js";
+import { compilePolicy, decide, parseAccessRule } from "@quorumfs/core";
 
 export const arn = (name: string) => `arn:aws:s3:::${name}`;
 export const allow = (Action, Resource, more = {}) => ({ Effect: "Allow", Action, Resource, ...more });

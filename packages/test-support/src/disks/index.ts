@@ -1,0 +1,4 @@
+export * from "./damage.js";
+export * from "./freezable-volume.js";
+export * from "./paged-store.js";
+export * from "./small-volume.js";

@@ -1,0 +1,3 @@
+export * from "./memory-disk.js";
+export * from "./memory-network.js";
+export * from "./virtual-clock.js";
