@@ -91,12 +91,14 @@ describe("one DataNode of three killed", () => {
 
 describe("two DataNodes of three killed", () => {
   test("the quorum_unavailable error reports the votes needed, the votes received and the causes", async () => {
-    await client.put("files/kept", "before");
-    // The relaxed read below asks node 3 alone.
+    // The relaxed read below asks node 3 alone, which has just restarted and may still miss a write.
     await cluster.waitUntil(
-      "node 3 has the file",
-      async () => (await cluster.replicaCount("files/kept")) === 3,
-      60_000,
+      "a write reaches all nodes",
+      async () => {
+        await client.put("files/kept", "before");
+        return (await cluster.replicaCount("files/kept")) === 3;
+      },
+      30_000,
     );
     await Promise.all([cluster.kill(1), cluster.kill(2)]);
     // Until the failures are detected, a put may go to a dead node and end with an unknown outcome.

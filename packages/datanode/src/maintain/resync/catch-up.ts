@@ -225,6 +225,8 @@ export class CatchUp {
       replica.extraDueMs = Infinity;
       if (replica.isOutdated && replica.state === "in-sync") replica.state = "unknown";
       replica.isOutdated = false;
+      // It may be the first to see a missed vote, and must then be followed by a recheck, even if it is one itself.
+      replica.isRecheck = false;
     }
     try {
       const delayMs = await this.#comparison.compare(replica, signal);

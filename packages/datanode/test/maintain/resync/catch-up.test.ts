@@ -221,6 +221,34 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     expect(statusOf(1)?.state).toBe(SyncState.SYNC_STATE_IN_SYNC);
   });
 
+  test("the node also fetches them within seconds if the comparison before has met a write in flight", async () => {
+    await startAndSettle();
+    let [isCut, comparisons] = [false, 0];
+    cluster.network.gate = ({ from, to, path }) => {
+      if (path.endsWith("/Exchange")) return !isCut || to !== addressOf(1);
+      if (from !== String(cluster.nodes[1]?.nodeId) || !path.endsWith("/CompareDigests")) return true;
+      if (to !== addressOf(0)) throw new Error("the other peer would hide the fault");
+      comparisons += 1;
+      return true;
+    };
+    const put = (name) => Promise.all([cluster.files(0).put(name, "a"), cluster.clock.advance(50)]);
+    const miss = async (name) => {
+      isCut = true;
+      await put(name);
+      isCut = false;
+    };
+    // The first difference after a start is pulled at once, so wait for the second regular comparison.
+    while (comparisons < 3) {
+      await miss("in-flight");
+      await cluster.clock.advance(900);
+      await put("in-flight");
+    }
+    await miss("missed");
+    cluster.network.interrupt(addressOf(1));
+    await cluster.clock.advance(6000);
+    expect(Object.keys(await recordsOf(cluster, 1))).toContain("missed");
+  });
+
   test("a break every second causes only one comparison every ten seconds", async () => {
     await startAndSettle();
     const comparisons = countComparisons({ by: 1, with: 0 });
