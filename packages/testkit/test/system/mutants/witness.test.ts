@@ -94,7 +94,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     file: conflicts,
     find: "pageOf(this.#table, prefixRange(ownerKey), 1).length > 0",
     replace: "false",
-    failure: /has the content/,
+    failure: /too few copies or shards of chunk 0/,
   },
   {
     rule: "all retired chunks stay during a fork",
