@@ -39,6 +39,7 @@ if (stockFlag && !vm.SourceTextModule) {
 }
 
 // Signs that a test depends on the real clock, network or disk, or has a time limit of its own.
+// All of test-support counts as one, except for the entries that are named here.
 const realTime =
   /test-support(?!\/(fakes|fuzz|suite|policies|register-values|test-keys|content-contract|chunk-caller))|temporaryDirectory|systemClock|machineClock|performance\.now|Date\.now|hrtime|setTimeout\(|AbortSignal\.timeout|grpcNetwork|Lmdb|"node:(fs|net|http|tls|timers|child_process)|[})], [\d_]{4,}\);|^ +[\d_]{5,},\n *\);/m;
 

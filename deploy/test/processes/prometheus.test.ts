@@ -11,7 +11,7 @@ import {
   clone,
   type ProcessCluster,
   Program,
-  startProcessCluster,
+  startProcesses,
   waitUntil,
 } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
@@ -65,10 +65,8 @@ describe("a real Prometheus scraping a real cluster", () => {
     const workloadPort = await freePorts({ host, count: 1, random });
     const s3Port = await freePorts({ host, count: 1, random });
     const zones = ["rack-1", "rack-2", "rack-3"];
-    cluster = await startProcessCluster({
+    cluster = await startProcesses({
       nodes,
-      replicas: nodes,
-      host,
       port,
       dataDir: directory.path,
       zones,

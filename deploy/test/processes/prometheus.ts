@@ -1,9 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { localPorts, waitUpTo } from "@quorumfs/test-support";
 
 /** One series of a query result, with its current value. */
 export interface Sample {
@@ -39,7 +38,7 @@ export class Prometheus implements AsyncDisposable {
   /** @param configuration the text of prometheus.yml */
   static async start(program: string, configuration: string): Promise<Prometheus> {
     const directory = await temporaryDirectory("quorumfs-prometheus-");
-    const port = await freePorts({ host, count: 1, random: systemRandom() });
+    const port = await localPorts(1);
     const file = join(directory.path, "prometheus.yml");
     await writeFile(file, configuration);
     const args = [
@@ -68,9 +67,7 @@ export class Prometheus implements AsyncDisposable {
     return samplesOf(expression, await response.json());
   }
 
-  async until(what: string, condition: () => Promise<boolean>): Promise<void> {
-    await waitUntil(what, condition, 20_000);
-  }
+  readonly until = waitUpTo(20_000);
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#child.kill("SIGKILL");

@@ -1,9 +1,9 @@
 export { debianRoot, isInstalled, pathOf } from "../../../scripts/test-programs.mjs";
 export { seededRandom } from "../../local-cluster/src/cluster/seeded-random.js";
-export { type ProcessCluster, startProcessCluster } from "../../local-cluster/src/processes/process-cluster.js";
 export * from "./clusters/changes.js";
 export * from "./clusters/console-cluster.js";
 export * from "./clusters/moves.js";
+export * from "./clusters/process-cluster.js";
 export * from "./clusters/secure-cluster.js";
 export * from "./clusters/workers.js";
 export * from "./processes/built.js";

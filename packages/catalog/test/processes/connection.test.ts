@@ -8,16 +8,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { freePorts, type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { commandScript, systemRandom } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, Program } from "@quorumfs/test-support";
+import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { commandScript } from "@quorumfs/platform";
+import { buildOnce, buildTimeoutMs, localPorts, Program } from "@quorumfs/test-support";
 import { connectPostgres } from "../../src/adapters/postgres.js";
 import { hasPostgres, Postgres } from "./postgres.js";
 
 jest.setTimeout(buildTimeoutMs);
 
 const host = "127.0.0.1";
-const freePort = () => freePorts({ host, count: 1, random: systemRandom() });
+const freePort = () => localPorts(1);
 
 let cluster: LocalCluster;
 let client: QuorumFs;

@@ -3,7 +3,7 @@ import { expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
+import { waitUntil } from "@quorumfs/test-support";
 import { CliBench } from "../fakes/cli.js";
 
 test("a rate reaches a node that was down, whose catch-up shows its backlog and resumes after a restart", async () => {
@@ -12,7 +12,6 @@ test("a rate reaches a node that was down, whose catch-up shows its backlog and 
   const bench = new CliBench(fs);
   const connectTo = () => connect({ endpoints: cluster.endpoints });
   const cli = (line: string) => bench.run(line.split(" "), { clock: systemClock(), connectTo });
-  const until = waitUpTo(60_000);
   const third = async () => JSON.parse((await cli("jobs list --node 3 -o json")).out).nodes[0];
   const backlog = async () => (await third()).jobs.find(({ name }) => name === "chunks")?.backlogItems ?? 0;
   try {
@@ -25,14 +24,17 @@ test("a rate reaches a node that was down, whose catch-up shows its backlog and 
     expect(await cli("jobs")).toMatchObject({ code: 9, err: expect.stringContaining("node 3: ") });
 
     await cluster.restart(3);
-    await until("node 3 lacks chunks", async () => (await backlog()) > 0);
+    await waitUntil("node 3 lacks chunks", async () => (await backlog()) > 0);
     expect(await third()).toMatchObject({ state: "reported", limitBytesPerSecond: 2 ** 20 });
     await cluster.kill(3);
     await cluster.restart(3);
-    await until("it goes on", async () => /^3 +1 MiB\/s +chunks +running +\d+ /m.test((await cli("jobs")).out));
+    await waitUntil("it goes on", async () => /^3 +1 MiB\/s +chunks +running +\d+ /m.test((await cli("jobs")).out));
 
     await cli("jobs rate auto");
-    await until("it has them all", async () => (await fs.nodes())[2].load?.chunks === 24 && (await backlog()) === 0);
+    await waitUntil(
+      "it has them all",
+      async () => (await fs.nodes())[2].load?.chunks === 24 && (await backlog()) === 0,
+    );
   } finally {
     bench.close();
   }

@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { relative } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, formatLogin, parseLogin } from "@quorumfs/client";
-import { binary, type ConsoleCluster, Program, startSecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { binary, type ConsoleCluster, Program, startSecureCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 import { CliBench } from "../fakes/cli.js";
 
@@ -15,7 +15,6 @@ let provider: Awaited<ReturnType<typeof startProvider>>;
 let bench: CliBench;
 let fingerprint: string;
 
-const until = waitUpTo(60_000);
 const policyOf = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-17", Statement });
 const readDocs = { Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::docs/*" };
 
@@ -132,7 +131,7 @@ test("a person logs in with the line that role create prints, and S3 tools get a
   const line = /quorumfs (login .*)/.exec(await output("role list"))?.[1]?.replace(" --role sso", "") ?? "";
   provider.people.set("u1", { email: "carol@example.com", groups: ["cn=employees"] });
   const [login, abandoned] = [start("carol", `${line} -o json`), start("dave", line)];
-  await Promise.all([login, abandoned].map((one) => until("it asks", async () => one.stderr.includes("the code"))));
+  await Promise.all([login, abandoned].map((one) => waitUntil("it asks", async () => one.stderr.includes("the code"))));
   abandoned.signal("SIGINT");
   await provider.logIn(/Open (\S+)/.exec(login.stderr)?.[1] ?? "", "u1");
   expect([(await login.ended).code, (await abandoned.ended).code]).toEqual([0, 130]);
@@ -155,7 +154,7 @@ test("a person logs in with the line that role create prints, and S3 tools get a
   expect(await as("sts", `login ${cluster.endpoint}`, environment)).toMatchObject({ code: 0 });
   expect(await as("sts", `put ${bench.path("admin.json")} docs/by-carol`)).toMatchObject({ code: 0 });
   await cluster.admin.put("docs/by-admin", "x");
-  await until("the log has both", async () => (await output("audit show")).includes("by-admin"));
+  await waitUntil("the log has both", async () => (await output("audit show")).includes("by-admin"));
   expect((await output("audit show --person carol@example.com")).match(/.* put .*/g)).toEqual([
     expect.stringMatching(/carol@example.com \(sso\) +put +docs\/by-carol .* session ASIA/),
   ]);
@@ -232,7 +231,7 @@ test("a token is sent only to a known cluster, and its session can be revoked wh
     code: 0,
     err: expect.stringContaining("Not reached: the SuperNode"),
   });
-  await until("the session is refused", () =>
+  await waitUntil("the session is refused", () =>
     fs.get("docs/by-job").then(
       () => false,
       ({ code }) => code === "permission_denied",

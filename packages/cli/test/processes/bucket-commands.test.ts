@@ -5,9 +5,7 @@ import { text } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, localPorts, Program, waitUntil } from "@quorumfs/test-support";
 import { send } from "@quorumfs/test-support/s3";
 
 const host = "127.0.0.1";
@@ -16,7 +14,7 @@ let port, local, endpoint, s3;
 
 beforeAll(async () => {
   buildOnce();
-  port = await freePorts({ host, count: 4, random: systemRandom() });
+  port = await localPorts(4);
   const ports = ["--port", String(port), "--s3-port", String(port + 2), "--website-port", String(port + 3)];
   const keys = { QUORUMFS_KMS_SECRET_KEY: `first:${"01".repeat(32)}\nsecond:${"02".repeat(32)}` };
   const flags = ["--ephemeral", "--nodes", "1", "--encrypt", "--kms-default-key", "second"];

@@ -3,15 +3,15 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
   binary,
   buildOnce,
   buildTimeoutMs,
+  localPorts,
   type ProcessCluster,
   Program,
-  startProcessCluster,
+  startProcesses,
   waitUntil,
 } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
@@ -26,7 +26,7 @@ let port: number;
 beforeAll(async () => {
   buildOnce();
   directory = await temporaryDirectory("quorumfs-test-");
-  port = await freePorts({ host, count: 2, random: systemRandom() });
+  port = await localPorts(2);
   for (const [index, key] of hexKeys.entries()) await writeFile(keyFile(index), `${key}\n`, { mode: 0o600 });
 }, buildTimeoutMs);
 
@@ -37,7 +37,7 @@ const nodeDirectory = (cluster: ProcessCluster): string => cluster.dataNodes[0]?
 
 async function started(...dataNodeArgs: readonly string[]) {
   const dataDir = join(directory.path, "cluster");
-  const cluster = await startProcessCluster({ nodes: 1, replicas: 1, host, port, dataDir, dataNodeArgs });
+  const cluster = await startProcesses({ nodes: 1, port, dataDir, dataNodeArgs });
   const client = await connect({ endpoints: cluster.endpoints });
   return {
     cluster,
@@ -147,11 +147,8 @@ describe("encryption at rest", () => {
   }, 180_000);
 
   test("each node encrypts its shards, and a missing one is decoded from the others", async () => {
-    await using cluster = await startProcessCluster({
+    await using cluster = await startProcesses({
       nodes: 3,
-      replicas: 3,
-      host,
-      port: await freePorts({ host, count: 4, random: systemRandom() }),
       dataDir: join(directory.path, "coded"),
       dataNodeArgs: ["--encrypt-with", keyFile(0)],
     });

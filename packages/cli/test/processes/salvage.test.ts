@@ -6,17 +6,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { freePorts, startCluster } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { startCluster } from "@quorumfs/local-cluster";
 import {
   binary,
   buildOnce,
   buildTimeoutMs,
   hashesIn,
   hashOf,
+  localPorts,
   Program,
   salvaged,
-  startProcessCluster,
+  startProcesses,
   stateOf,
   waitUntil,
 } from "@quorumfs/test-support";
@@ -44,8 +44,8 @@ const named = (written: Record<string, string>) =>
   Object.fromEntries(Object.entries(written).filter(([file]) => !file.startsWith("_")));
 
 async function withCluster(port: number, action: (client: QuorumFs) => Promise<void>): Promise<void> {
-  const options = { nodes: 3, replicas: 3, host: "127.0.0.1", port, dataDir: join(source, "cluster") };
-  await using cluster = await startProcessCluster({ ...options, dataNodeArgs: ["--metadata-dir", ssd] });
+  const options = { nodes: 3, port, dataDir: join(source, "cluster") };
+  await using cluster = await startProcesses({ ...options, dataNodeArgs: ["--metadata-dir", ssd] });
   await using client = await connect({ endpoints: cluster.endpoints });
   nodes = cluster.dataNodes.map(({ directory }) => directory);
   await action(client);
@@ -66,7 +66,7 @@ async function whileDamaged<T>(damage: readonly (readonly [string, number])[], a
 beforeAll(async () => {
   buildOnce();
   mkdirSync(ssd, { recursive: true });
-  const port = await freePorts({ host: "127.0.0.1", count: 4, random: systemRandom() });
+  const port = await localPorts(4);
   await withCluster(port, async (client) => {
     await client.buckets.create("history", { versioning: "enabled" });
     await client.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });

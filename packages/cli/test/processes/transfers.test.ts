@@ -4,8 +4,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
-import { freePorts, temporaryDirectory, type TemporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
   binary,
   buildOnce,
@@ -16,11 +15,11 @@ import {
   same,
   sample,
   sha256,
-  startProcessCluster,
+  startProcesses,
+  waitUntil,
 } from "@quorumfs/test-support";
 
 const seed = Number(process.env["SEED"] ?? 1);
-const host = "127.0.0.1";
 
 let data: TemporaryDirectory;
 let cluster: ProcessCluster;
@@ -30,8 +29,7 @@ let environment: Readonly<Record<string, string>>;
 beforeAll(async () => {
   buildOnce();
   data = await temporaryDirectory("quorumfs-test-");
-  const port = await freePorts({ host, count: 2, random: systemRandom() });
-  cluster = await startProcessCluster({ nodes: 1, replicas: 1, host, port, dataDir: data.path });
+  cluster = await startProcesses({ nodes: 1, dataDir: data.path });
 }, buildTimeoutMs);
 
 afterAll(async () => {
@@ -150,13 +148,8 @@ describe("large files", () => {
       await using program = new Program(binary("client"), ["put", at("large"), `files/killed-${bytes}`], environment);
       let ended = false;
       void program.ended.then(() => (ended = true));
-      await waitUntil({
-        // Up to six chunks, or 18 copies, can be stored before the client knows that any is durable, so wait for more.
-        what: "21 chunk copies are stored, or the put has ended",
-        condition: () => ended || chunkFiles() >= before + 21,
-        timeoutMs: 60_000,
-        clock: systemClock(),
-      });
+      // Up to six chunks, or 18 copies, can be stored before the client knows that any is durable, so wait for more.
+      await waitUntil("21 chunk copies are stored, or the put has ended", () => ended || chunkFiles() >= before + 21);
       program.signal("SIGKILL");
       const { signal } = await program.ended;
       if (signal !== "SIGKILL" && bytes < 512 * mebibyte) continue;
@@ -188,12 +181,7 @@ describe("large files", () => {
       await using program = new Program(binary("client"), ["get", "files/interrupted", target], environment);
       let ended = false;
       void program.ended.then(() => (ended = true));
-      await waitUntil({
-        what: "the download has started or ended",
-        condition: () => ended || readdirSync(directory).length > 0,
-        timeoutMs: 60_000,
-        clock: systemClock(),
-      });
+      await waitUntil("the download has started or ended", () => ended || readdirSync(directory).length > 0);
       program.signal(signal);
       const { code } = await program.ended;
       // After the signal, the command gets half a second in which it may still finish.

@@ -12,8 +12,7 @@ import { fileURLToPath } from "node:url";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { chunkBytesMax, mix32, QuorumError } from "@quorumfs/core";
-import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
   buildOnce,
   buildTimeoutMs,
@@ -22,8 +21,8 @@ import {
   Program,
   sample,
   samplePieces,
-  startProcessCluster,
-  waitUpTo,
+  startProcesses,
+  waitUntil,
 } from "@quorumfs/test-support";
 import { chunkFiles, flipBit } from "@quorumfs/test-support/disks";
 
@@ -31,7 +30,6 @@ const uploadBytes = Number(process.env["QUORUMFS_TEST_UPLOAD_BYTES"] ?? 64 * meb
 const kills = Number(process.env["QUORUMFS_TEST_KILLS"] ?? 6);
 const seed = Number(process.env["SEED"] ?? 1);
 
-const host = "127.0.0.1";
 const transfer = fileURLToPath(new URL("transfer.mjs", import.meta.url));
 
 let directory: TemporaryDirectory;
@@ -42,9 +40,8 @@ beforeAll(buildOnce, buildTimeoutMs);
 
 beforeEach(async () => {
   directory = await temporaryDirectory("quorumfs-test-");
-  const port = await freePorts({ host, count: 4, random: systemRandom() });
   const dataNodeArgs = ["--upload-lease", "20s", "--retire-after", "1s"];
-  cluster = await startProcessCluster({ nodes: 3, replicas: 3, host, port, dataDir: directory.path, dataNodeArgs });
+  cluster = await startProcesses({ nodes: 3, dataDir: directory.path, dataNodeArgs });
   client = await connect({ endpoints: cluster.endpoints });
 });
 
@@ -53,8 +50,6 @@ afterEach(async () => {
   await cluster.close();
   await directory.remove();
 });
-
-const until = waitUpTo(60_000);
 
 const memberOf = (id: number) => {
   const member = cluster.dataNodes.find(({ party }) => party === id);
@@ -85,7 +80,7 @@ function digestOfSample(size: number, sampleSeed: number): string {
 /** Checks that the leftovers of interrupted uploads are gone and every chunk is on its replicas. */
 async function expectSwept(files: number, bytes: number): Promise<void> {
   const chunks = files * Math.ceil(bytes / chunkBytesMax);
-  await until(
+  await waitUntil(
     "orphaned chunks are deleted and all referenced chunks are present",
     async () => {
       const nodes = await client.nodes();

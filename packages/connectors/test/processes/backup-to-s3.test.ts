@@ -13,10 +13,8 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 import { binaryScript } from "@quorumfs/local-cluster";
-import { binary, buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
 import { CuttingProxy, describeProgram, startOtherStore } from "@quorumfs/test-support/s3";
-
-const until = waitUpTo(60_000);
 
 jest.setTimeout(2 * buildTimeoutMs);
 
@@ -33,7 +31,7 @@ async function startSite() {
   await cluster.startNode(1, "--join", cluster.joinToken);
   const login = await cluster.login();
   const fs = await cluster.client(login);
-  await until("the cluster is ready", async () => (await fs.status()).ready);
+  await waitUntil("the cluster is ready", async () => (await fs.status()).ready);
   const directory = join(cluster.directory, "s3");
   const gateway = new Program(binaryScript("s3"), [
     ...["--join", cluster.joinToken, "--port", "0", "--metrics-port", "off"],
@@ -64,7 +62,7 @@ async function startSite() {
       const credentials = { accessKeyId, secretAccessKey };
       const client = new S3({ endpoint: url, region: "us-east-1", forcePathStyle: true, credentials, requestHandler });
       clients.push(client);
-      await until("the gateway knows the key", () => client.listBuckets());
+      await waitUntil("the gateway knows the key", () => client.listBuckets());
       return client;
     },
   };

@@ -8,13 +8,14 @@ import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { mix32, pause } from "@quorumfs/core";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
-import { binary, Program, SecureCluster } from "@quorumfs/test-support";
+import { binary, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
 import { S3Cluster } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 /** How long the target stays down. Set it to 600 for an outage of ten minutes. */
 const outageSeconds = Number(process.env["QUORUMFS_TEST_OUTAGE_SECONDS"] ?? 2);
 const patienceMs = 120_000;
+const until = waitUpTo(patienceMs);
 jest.setTimeout(3 * patienceMs + outageSeconds * 1000);
 
 const mebibyte = 1024 * 1024;
@@ -91,10 +92,6 @@ async function expectEqual(kind: Kind, bucket: string): Promise<void> {
 async function createBucket(bucket: string, paths: readonly string[]): Promise<void> {
   await fs.buckets.create(bucket);
   for (const path of paths) await fs.put(`${bucket}/${path}`, path, { attributes: { owner: "one" } });
-}
-
-function until(what: string, condition: () => boolean | Promise<boolean>, timeoutMs = patienceMs): Promise<void> {
-  return remote.until(what, condition, timeoutMs);
 }
 
 describe.each(kinds)("replication to %s", (kind) => {

@@ -16,7 +16,7 @@ import {
   type ConsoleCluster,
   Program,
   startSecureCluster,
-  waitUpTo,
+  waitUntil,
 } from "@quorumfs/test-support";
 import { ask } from "@quorumfs/test-support/console-requests";
 import { isSoak } from "@quorumfs/test-support/suite";
@@ -74,7 +74,6 @@ const choose = (name: string) => (isSoak ? chooseByKeyboard(field(name)) : field
 // These tests run only in the soak suite, because CI has no time left for more browser tests.
 const soakTest = isSoak ? test : test.skip;
 const textOf = (name: string) => dialog().locator(`[aria-label="${name}"] pre`).innerText();
-const until = waitUpTo(60_000);
 const contentOf = async (name: string) => Buffer.from((await admin.get(name)).content).toString();
 
 async function open(view: string, url = cluster.url): Promise<void> {
@@ -112,7 +111,7 @@ async function logIn({ accessKey, secretKey }: KeyPair): Promise<void> {
   await page.goto(cluster.url);
   await field("Access key").fill(accessKey);
   await field("Secret key").fill(secretKey);
-  await until("the key is logged in", async () => {
+  await waitUntil("the key is logged in", async () => {
     // On a busy machine, the console may give up connecting to the cluster.
     const [answer] = await Promise.all([page.waitForResponse("**/api/login"), page.keyboard.press("Enter")]);
     return answer.ok();
@@ -253,7 +252,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await admin.put(`${bucket}/${longName}`, "x".repeat(3000));
     await admin.put(`${bucket}/press/logo.svg`, "<svg/>");
     await admin.put(`${bucket}/notes.txt`, "notes");
-    await until("the files are counted", async () => (await admin.buckets.usage(bucket)).at(-1)?.files === 4);
+    await waitUntil("the files are counted", async () => (await admin.buckets.usage(bucket)).at(-1)?.files === 4);
     await page.reload();
     await press("2026/", panel("Largest folders"));
     await see("in 2026/");
@@ -294,7 +293,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
       ],
       { QUORUMFS_LOGIN: join(cluster.directory, "supernode/admin-login.json") },
     );
-    await until("it has reported", async () => (await admin.buckets.replications(bucket)).length > 0);
+    await waitUntil("it has reported", async () => (await admin.buckets.replications(bucket)).length > 0);
     await open(`buckets/${bucket}`);
     await see(/s behind$/, panel("Replication"));
     await see(`/${bucket}-copy/`, panel("Replication"));
@@ -356,7 +355,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
 
   test("shows a folder as it was at a time, and restores it", async () => {
     const { file } = await admin.put(`${bucket}/2026/plan.txt`, "as agreed");
-    await until("the clock has moved on", () => Date.now() > file.modifiedAt.getTime());
+    await waitUntil("the clock has moved on", () => Date.now() > file.modifiedAt.getTime());
     await admin.put(`${bucket}/2026/plan.txt`, "by mistake");
     await admin.put(`${bucket}/2026/later.txt`, "later");
     await open(`files/${bucket}/2026/?at=${file.modifiedAt.getTime()}`);
@@ -453,11 +452,11 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await open("keys");
     await press(`Disable ${keyName}`);
     await see("disabled", row(keyName));
-    await until("the link is refused", async () => (await fetchLink(link)) === "403");
+    await waitUntil("the link is refused", async () => (await fetchLink(link)) === "403");
   });
 
   test("shows a key's last use, and rotates and deletes it", async () => {
-    await until("the use is known", async () => (await keyInfo())?.lastUsedAt !== undefined);
+    await waitUntil("the use is known", async () => (await keyInfo())?.lastUsedAt !== undefined);
     await press(`Enable ${keyName}`);
     await see("active", row(keyName));
     if (isSoak) expect(await page.locator(":focus").getAttribute("aria-label")).toBe(`Disable ${keyName}`);
@@ -474,7 +473,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
   });
 
   test("filters the audit log", async () => {
-    await until("the log has the upload", async () => {
+    await waitUntil("the log has the upload", async () => {
       for await (const _entry of admin.audit.entries({ key: keyName, prefix: "2026/answer.txt" })) return true;
       return false;
     });
@@ -483,7 +482,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await look("audit");
     await field("Name of the key").fill(keyName);
     await field("Outcome").selectOption("succeeded");
-    await until("only the upload is shown", async () => {
+    await waitUntil("only the upload is shown", async () => {
       const files = await page.locator("tbody tr:has(.state) .subject").allTextContents();
       return files.length > 0 && files.every((file) => file.includes("2026/answer.txt"));
     });
@@ -500,7 +499,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
   soakTest("a key limited to a prefix can create folders and tag, rename and restore files in it", async () => {
     const folder = `${bucket}/team/`;
     const { file } = await admin.put(`${folder}todo.txt`, "old");
-    await until("the clock has moved on", () => Date.now() > file.modifiedAt.getTime());
+    await waitUntil("the clock has moved on", () => Date.now() > file.modifiedAt.getTime());
     await admin.put(`${folder}todo.txt`, "new");
     await logIn(await cluster.keyFor(`editor-${screen.width}`, `read,write,delete,list:${folder}`));
     await press("New folder");
@@ -606,7 +605,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
       return paths.join();
     };
     await admin.buckets.setSettings(bucket, { objectLock: {} });
-    await until(
+    await waitUntil(
       "new files are not retained",
       async () => !(await admin.put(`${bucket}/probe`, "")).file.lock?.retention,
     );

@@ -4,14 +4,14 @@ import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
-import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
   buildOnce,
   buildTimeoutMs,
   clone,
   type ConsoleCluster,
   isInstalled,
+  localPorts,
   Program,
   startSecureCluster,
 } from "@quorumfs/test-support";
@@ -35,7 +35,7 @@ beforeAll(async () => {
   const secretFile = join(home.path, "secret");
   await writeFile(secretFile, `${secret}\n`, { mode: 0o600 });
   // The ports are laid out as those of quorumfs-server are.
-  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+  port = await localPorts(182);
   const flags = ["--port", `${port}`, "--console-port", `${port + 80}`, "--secret-file", secretFile];
   [cluster, browser] = await Promise.all([startSecureCluster(flags), launchChromium()]);
 }, buildTimeoutMs + chromiumTimeoutMs);

@@ -3,9 +3,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, Program } from "@quorumfs/test-support";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { binary, buildOnce, buildTimeoutMs, localPorts, Program } from "@quorumfs/test-support";
 import type { Browser, Locator, Page } from "playwright-core";
 import { expectAccessibleOnAllScreens, pressByKeyboard } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
@@ -56,7 +55,7 @@ beforeAll(async () => {
   buildOnce();
   browser = await launchChromium();
   directory = await temporaryDirectory("quorumfs-console-");
-  port = await freePorts({ host: "127.0.0.1", count: 2, random: systemRandom() });
+  port = await localPorts(2);
   await startSuperNode();
   await Promise.all(
     ["1", "2", "3"].map((id) => startNode(id, "--node-id", id, "--capacity", "10GiB", "--supernode", endpoint())),

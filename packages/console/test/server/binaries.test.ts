@@ -3,13 +3,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
-import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
   binary,
   buildOnce,
   buildTimeoutMs,
   type ConsoleCluster,
+  localPorts,
   Program,
   startSecureCluster,
   waitUpTo,
@@ -19,7 +19,6 @@ import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import type { About, BucketList, ClusterView, WorkloadView } from "../../src/api/index.js";
 import { EventStream } from "../support/event-stream.js";
 
-const host = "127.0.0.1";
 const token = "a-token-of-some-length";
 let directory: TemporaryDirectory;
 
@@ -111,7 +110,7 @@ describe("quorumfs-supernode", () => {
 
 describe("quorumfs-local", () => {
   test("prints the console's URL, and lists every DataNode as a metrics target", async () => {
-    const port = await freePorts({ host, count: 2, random: systemRandom() });
+    const port = await localPorts(2);
     const args = [
       "--nodes",
       "1",

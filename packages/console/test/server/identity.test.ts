@@ -2,9 +2,8 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { temporaryDirectory, type TemporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
-import { systemClock } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { buildOnce, buildTimeoutMs, waitUpTo } from "@quorumfs/test-support";
 import { ask, askRaw } from "@quorumfs/test-support/console-requests";
 import { EventStream } from "../support/event-stream.js";
 import { startSignOnCluster } from "../support/sign-on-cluster.js";
@@ -14,7 +13,7 @@ let home: TemporaryDirectory;
 let operator: ReturnType<typeof browser>;
 
 const elsewhere = "127.0.0.2";
-const until = (what: string, condition) => waitUntil({ what, condition, timeoutMs: 40_000, clock: systemClock() });
+const until = waitUpTo(40_000);
 const policyOf = (...Statement: object[]) => JSON.stringify({ Statement });
 
 /** Sends requests, and keeps the cookies of their answers. */

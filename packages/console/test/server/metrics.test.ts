@@ -1,8 +1,9 @@
 import { describe, expect, test } from "@jest/globals";
-import { freePorts, startCluster } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { startCluster } from "@quorumfs/local-cluster";
 import { Metrics } from "@quorumfs/service/metrics";
+import { localPorts } from "@quorumfs/test-support";
 import { askRaw } from "@quorumfs/test-support/console-requests";
+import { turnUntil } from "@quorumfs/test-support/fakes";
 import { consoleFor, noCluster } from "../support/own-console.js";
 
 const host = "127.0.0.1";
@@ -27,7 +28,7 @@ describe("metrics", () => {
   });
 
   test("answers a scrape completely or not at all during startup and shutdown", async () => {
-    const port = await freePorts({ host, count: 1, random: systemRandom() });
+    const port = await localPorts(1);
     const metrics = new Metrics();
     metrics.counter({ name: "quorumfs_test_scrapes_total", help: "Nothing." }).of().add(1);
     const seen = { whole: 0, refused: 0 };
@@ -48,15 +49,12 @@ describe("metrics", () => {
     })();
     let failed = false;
     scraping.catch(() => (failed = true));
-    const until = async (condition: () => boolean): Promise<void> => {
-      while (!condition() && !failed) await new Promise((resolve) => setImmediate(resolve));
-    };
-    await until(() => seen.refused > 0);
+    await turnUntil(() => failed || seen.refused > 0);
     const page = await consoleFor(noCluster, { config: { port }, metrics: () => [metrics] });
-    await until(() => seen.whole > 5);
+    await turnUntil(() => failed || seen.whole > 5);
     const before = seen.refused;
     await page.close();
-    await until(() => seen.refused > before);
+    await turnUntil(() => failed || seen.refused > before);
     over = true;
     await scraping;
   });

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
-import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
 import { inMemory, pathTo } from "@quorumfs/test-support/disks";
 import { all, lostFiles, noise, overwriteSector } from "../support/bad-sectors.js";
 
@@ -46,8 +46,7 @@ test.each(["plain", "encrypted"] as const)(
     for (const position of found.filter((_, index) => index % 4 === 0)) overwriteSector(path, position);
     await cluster.startNode(1, ...flags);
     await cluster.ready();
-    const until = waitUpTo(60_000);
-    await until("the status shows the loss", async () => !!(await client.nodes())[0]?.load?.damage.lost);
+    await waitUntil("the status shows the loss", async () => !!(await client.nodes())[0]?.load?.damage.lost);
     const lost = await lostFiles(client, files);
     expect(lost.length).toBeGreaterThan(0);
     expect(lost.length).toBeLessThan(kind === "plain" ? 4 : 70);

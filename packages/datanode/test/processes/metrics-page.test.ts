@@ -6,7 +6,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/
 import { connect } from "@quorumfs/client";
 import { binaryScript, freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, Program, startProcessCluster, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, Program, startProcesses, waitUpTo } from "@quorumfs/test-support";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;
@@ -105,9 +105,8 @@ describe("a DataNode's metrics page", () => {
 describe("an S3 gateway's metrics page", () => {
   test("counts client requests by the worker that served them", async () => {
     const random = systemRandom();
-    const port = await freePorts({ host, count: 2, random });
     const dataDir = join(directory.path, "data");
-    await using cluster = await startProcessCluster({ nodes: 1, replicas: 1, host, port, dataDir });
+    await using cluster = await startProcesses({ nodes: 1, dataDir });
     await using client = await connect({ endpoints: cluster.endpoints });
     await client.keys.create("anonymous", { allow: ["read,list:files"] });
     await client.put("files/small", "content");

@@ -4,18 +4,18 @@ import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { systemRandom } from "@quorumfs/platform";
 import {
   binary,
   buildOnce,
   buildTimeoutMs,
   isAlive,
+  localPorts,
   Program,
   VerifiedWorkload,
   waitUpTo,
 } from "@quorumfs/test-support";
 import { prepareDataDirectory } from "../../src/adapters/data-directory.js";
-import { freePorts, isPortFree } from "../../src/adapters/free-ports.js";
+import { isPortFree } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
 
 const host = "127.0.0.1";
@@ -25,7 +25,7 @@ let port: number;
 beforeAll(async () => {
   buildOnce();
   directory = await temporaryDirectory("quorumfs-test-");
-  port = await freePorts({ host, count: 8, random: systemRandom() });
+  port = await localPorts(8);
 }, buildTimeoutMs);
 
 afterAll(() => directory.remove());
@@ -110,7 +110,7 @@ describe("quorumfs-local", () => {
   });
 
   test("starts even if the gateway's metrics port is in use", async () => {
-    const s3Port = await freePorts({ host, count: 101, random: systemRandom() });
+    const s3Port = await localPorts(101);
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(s3Port + 100, host, resolve));
     try {
@@ -283,7 +283,7 @@ describe("quorumfs-local refuses", () => {
   test("a data directory in use", async () => {
     await using program = local(...oneNode("small"), ...noGateway);
     await program.said(/^ready /m);
-    const second = await freePorts({ host, count: 4, random: systemRandom() });
+    const second = await localPorts(4);
     const { code, line } = await refusal(...oneNode("small"), "--port", String(second));
     expect(code).toBe(5);
     expect(line).toContain("in use");

@@ -12,7 +12,7 @@ import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, type S3Client }
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { Client as MinioClient } from "minio";
 import { pack } from "tar-stream";
-import { sample, sha256 } from "@quorumfs/test-support";
+import { sample, sha256, waitUntil } from "@quorumfs/test-support";
 import { describeProgram, S3Cluster, S3Program, send, startTimeoutMs } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 
@@ -515,7 +515,6 @@ describe("minio-js listens to a bucket", () => {
     poller.on("notification", (record) => objects.push(record.s3.object)).on("error", (error) => errors.push(error));
     return { objects, errors, [Symbol.dispose]: () => poller.stop() };
   };
-  const until = (what: string, condition) => cluster.until(what, async () => condition(), 60_000);
 
   test("it gets what matches, and metadata only if it may read; it is refused outside its rights", async () => {
     const key = await cluster.fs.keys.create("listener", {
@@ -523,18 +522,18 @@ describe("minio-js listens to a bucket", () => {
     });
     const isKnown = () =>
       cluster.client({ credentials: { accessKeyId: key.accessKey, secretAccessKey: key.secretKey } });
-    await until("the key is known", () =>
+    await waitUntil("the key is known", () =>
       isKnown()
         .send(new ListBucketsCommand({}))
         .then(Boolean, () => false),
     );
     using listener = listen(key, "heard/");
-    await until("it listens", async () => (await put("heard/first.jpg", "a"), listener.objects.length > 0));
+    await waitUntil("it listens", async () => (await put("heard/first.jpg", "a"), listener.objects.length > 0));
     for (const name of ["unheard.jpg", "heard/a.txt", "heard/closed.jpg", "heard/open/a.jpg"]) {
       await put(name, "a", { Metadata: { owner: "zoe" } });
     }
     const others = () => listener.objects.filter((object) => !object.key.includes("first"));
-    await until("both are heard", () => others().length >= 2);
+    await waitUntil("both are heard", () => others().length >= 2);
     expect(
       Object.fromEntries(others().map((one) => [decodeURIComponent(one.key), one.userMetadata?.["X-Amz-Meta-Owner"]])),
     ).toStrictEqual({
@@ -544,7 +543,7 @@ describe("minio-js listens to a bucket", () => {
 
     using outside = listen(key, "");
     using ofReads = listen(key, "heard/", ["s3:ObjectAccessed:*"]);
-    await until("both are refused", () => outside.errors.length > 0 && ofReads.errors.length > 0);
+    await waitUntil("both are refused", () => outside.errors.length > 0 && ofReads.errors.length > 0);
     expect([outside.errors[0].code, ofReads.errors[0].code]).toEqual(["AccessDenied", "InvalidArgument"]);
   }, 180_000);
 
@@ -561,7 +560,7 @@ describe("minio-js listens to a bucket", () => {
     });
     const url = await client.presignedUrl("GET", Bucket, "", 600, { events: "s3:ObjectCreated:*" });
     let response: Response;
-    await until("it listens", async () => (response = await fetch(url)).ok);
+    await waitUntil("it listens", async () => (response = await fetch(url)).ok);
     const cut = expect(response.text()).rejects.toThrow();
     await cluster.fs.keys.set("brief", { allow: [`read:${Bucket}`] });
     await cut;

@@ -12,9 +12,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { clone, mebibyte, type Program, sample, sha256 } from "@quorumfs/test-support";
+import { clone, localPorts, mebibyte, type Program, sample, sha256 } from "@quorumfs/test-support";
 import { describeProgram, S3Cluster, send, startTimeoutMs } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 
@@ -165,7 +163,7 @@ for (const [name, configure] of Object.entries(proxies)) {
     beforeAll(async () => {
       const home = join(cluster.directory, name);
       mkdirSync(home);
-      const port = await freePorts({ host: "127.0.0.1", count: 1, random: systemRandom() });
+      const port = await localPorts(1);
       const env = { PATH: process.env["PATH"], HOME: home };
       proxy = spawn(name, configure(join(home, "config"), port), { env, stdio: ["ignore", "ignore", "pipe"] });
       ended = once(proxy, "close");

@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, SecureCluster, VerifiedWorkload, waitUpTo } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, SecureCluster, VerifiedWorkload, waitUntil } from "@quorumfs/test-support";
 
 beforeAll(buildOnce, buildTimeoutMs);
 
@@ -17,7 +17,6 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
 }
 
 test("a reseed disables the keys that were withdrawn after the snapshot, but not the last operator's", async () => {
-  const until = waitUpTo(60_000);
   await using cluster = await SecureCluster.start({ nodes: 1 });
   const login = await cluster.login();
   const store = join(cluster.directory, "supernode");
@@ -45,7 +44,7 @@ test("a reseed disables the keys that were withdrawn after the snapshot, but not
   await keys.set("widened", { allow: ["read,write:*"] });
   for (const name of ["admin", "rotated"]) await keys.rotate(name, { graceMs: 3_600_000 });
   for (const name of ["anonymous", "deleted"]) await keys.delete(name);
-  await until("the DataNode knows", async () => (await codeOf(thief.stat("files/a"))) === "permission_denied");
+  await waitUntil("the DataNode knows", async () => (await codeOf(thief.stat("files/a"))) === "permission_denied");
 
   await cluster.stop("supernode");
   await rm(store, { recursive: true });

@@ -31,8 +31,8 @@ import {
 } from "@quorumfs/proto";
 import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
-import { isInstalled, startSecureCluster } from "@quorumfs/test-support";
-import { s3At, sessionOf, startOtherStore, stsAt, until, urlOf } from "@quorumfs/test-support/s3";
+import { isInstalled, startSecureCluster, waitUntil } from "@quorumfs/test-support";
+import { s3At, sessionOf, startOtherStore, stsAt, urlOf } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
 import {
@@ -104,7 +104,7 @@ async function install(template, settings?) {
   await admin.buckets.create(last.name);
   const probe = { bucket: last.name, path: "probe" };
   await using fs = await open(last);
-  await until(
+  await waitUntil(
     "the changes have arrived",
     async () => (await sdkDoor(fs).put(probe)) && s3Door(s3At(url, last)).put(probe),
   );
@@ -332,7 +332,7 @@ describe.each([
   await admin.access.setPolicy("mounted", textOf(denials));
   const key = await admin.keys.create("mounter", { allow: ["all:mounted"], policies: ["mounted"] });
   await using fs = await open(key);
-  await until("the DataNode knows the key", () => sdkDoor(fs).get({ bucket: "mounted", path: "open" }));
+  await waitUntil("the DataNode knows the key", () => sdkDoor(fs).get({ bucket: "mounted", path: "open" }));
   const { accessKey, secretKey } = key;
   await writeFile(cli.path("login"), formatLogin({ ...login, key: { accessKey, secretKey } }), { mode: 0o600 });
   const script = `mkdir mount; "$0" "$1" mount mounted mount --daemon >&2; cd mount

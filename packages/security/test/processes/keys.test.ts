@@ -8,7 +8,7 @@ import { finished } from "node:stream/promises";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
-import { buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
 import { send } from "@quorumfs/test-support/s3";
 import { ready } from "./lossy-supernode.js";
 
@@ -59,13 +59,11 @@ function s3({ accessKey, secretKey }: NewAccessKey, operation: string, input: ob
     .finally(() => client.destroy());
 }
 
-const until = waitUpTo(60_000);
-
 const untilGatewaySays = (key: NewAccessKey, code: string) =>
-  until(`the gateway says ${code}`, async () => (await s3(key, "ListBuckets", {})) === code);
+  waitUntil(`the gateway says ${code}`, async () => (await s3(key, "ListBuckets", {})) === code);
 
 const untilStatus = (name: string, status: number) =>
-  until(
+  waitUntil(
     `${name} has status ${status}`,
     async () => (await fetch(`${url}/${name}`, { method: "HEAD" })).status === status,
   );
@@ -73,7 +71,7 @@ const untilStatus = (name: string, status: number) =>
 /** Waits until the bucket's log has this many different entries of the key. */
 async function audited(query: { bucket: string; key: string }, count: number): Promise<readonly string[]> {
   const entries = new Set<string>();
-  await until("the entries are recorded", async () => {
+  await waitUntil("the entries are recorded", async () => {
     for await (const { operation, outcome } of admin.audit.entries(query)) {
       if (operation !== "note") entries.add(`${operation} ${outcome}`);
     }

@@ -2,14 +2,13 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { systemRandom } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, SecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, SecureCluster, waitUntil } from "@quorumfs/test-support";
 import { allow, arn, deny, textOf } from "@quorumfs/test-support/policies";
 import { issueSession } from "../../src/index.js";
 
 let cluster, login, admin;
 const denied = { code: "permission_denied" };
 const large = Buffer.alloc(300_000, 7);
-const until = waitUpTo(60_000);
 const succeeds = (work) =>
   work.then(
     () => true,
@@ -42,7 +41,7 @@ test("tags and ACLs are attributes, which need their own actions to be set or se
   await admin.put("tagged/a", "x", { attributes });
   const seen = [(await fs.stat("tagged/a")).file, (await fs.get("tagged/a")).file];
   for await (const file of fs.list("tagged")) seen.push(file);
-  await until("the feed has the write", async () => seen.push(...(await batches.next()).value.changes) > 3);
+  await waitUntil("the feed has the write", async () => seen.push(...(await batches.next()).value.changes) > 3);
   await batches.return();
   expect(seen.map((file) => file.attributes)).toEqual(Array(4).fill({ color: "red" }));
   await expect(fs.put("tagged/b", "x", { attributes: { "s3:tags": "a=b" } })).rejects.toThrow("s3:PutObjectTagging");
@@ -149,6 +148,6 @@ test("a bucket's policy holds as soon as it is saved, for operators and for ever
   await cluster.stop("supernode");
   for (const node of [1, 2, 3]) await cluster.stop(node);
   await Promise.all([1, 2, 3].map((node) => cluster.startNode(node)));
-  await until("the DataNodes serve again", () => succeeds(nobody.get("site/open")));
+  await waitUntil("the DataNodes serve again", () => succeeds(nobody.get("site/open")));
   await expectPolicy();
 }, 180_000);

@@ -13,9 +13,9 @@ import { connect, logIn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { TokenVerifier } from "@quorumfs/security";
-import { clone, isInstalled, SecureCluster } from "@quorumfs/test-support";
+import { clone, isInstalled, SecureCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
-import { awsCredentials, s3At, sessionOf, startGateway, stsAt, until, urlOf } from "@quorumfs/test-support/s3";
+import { awsCredentials, s3At, sessionOf, startGateway, stsAt, urlOf } from "@quorumfs/test-support/s3";
 import aws4 from "aws4";
 import { decodeJwt, SignJWT, UnsecuredJWT } from "jose";
 import { startKubernetes } from "../support/kubernetes.js";
@@ -57,7 +57,7 @@ async function restartGateway() {
 
 /** Keys and roles reach the gateway in the order of their creation. */
 async function untilGatewayKnows(key) {
-  await until("the gateway knows the key", () => whoIs(key).then(Boolean));
+  await waitUntil("the gateway knows the key", () => whoIs(key).then(Boolean));
 }
 
 const whoIs = (key) => stsAt(urlOf(gateway), key).send(new GetCallerIdentityCommand({}));
@@ -170,7 +170,7 @@ describe("AssumeRole", () => {
     expect(expiresAt.getTime()).toBeLessThanOrEqual(Date.now() + 900_000);
     expect(await statusOf(url)).toBe(200);
     await admin.access.revokeSessions({ session: session.accessKey });
-    await until("the link is refused", async () => (await statusOf(url)) === 403);
+    await waitUntil("the link is refused", async () => (await statusOf(url)) === 403);
   });
 
   test("it takes what Trino and Hadoop send, and a session of 24 hours works at both doors", async () => {
@@ -277,7 +277,7 @@ describe("AssumeRoleWithWebIdentity", () => {
     const session = await jobSession("job-1", "named");
     expect(await read(session)).toBe("AccessDenied");
     await admin.keys.set("named", { trust: { ...trust, audience: "new" } });
-    await until("the session has ended", async () => (await read(session)) === "InvalidAccessKeyId");
+    await waitUntil("the session has ended", async () => (await read(session)) === "InvalidAccessKeyId");
   });
 
   test("a token that the provider has not signed is refused", async () => {
@@ -422,7 +422,7 @@ test("without a SuperNode, sessions are issued, work and are revoked, and they s
   await expectRevoked();
   for (const [session] of revocations) {
     const isRefused = ({ code }) => code === denied.code;
-    await until("the SuperNode refuses the session", () =>
+    await waitUntil("the SuperNode refuses the session", () =>
       logIn(cluster.endpoint, session).then(() => false, isRefused),
     );
   }

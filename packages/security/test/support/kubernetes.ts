@@ -4,10 +4,9 @@ import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { freePorts, temporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { localPorts, waitUntil } from "@quorumfs/test-support";
 import { askRaw } from "@quorumfs/test-support/console-requests";
-import { until } from "@quorumfs/test-support/s3";
 
 const host = "127.0.0.1";
 /** The usual one, which has no address outside the cluster. */
@@ -15,7 +14,7 @@ const issuer = "https://kubernetes.default.svc.cluster.local";
 
 export async function startKubernetes() {
   const directory = await temporaryDirectory("quorumfs-kubernetes-");
-  const port = await freePorts({ host, count: 3, random: systemRandom() });
+  const port = await localPorts(3);
   const etcdUrl = `http://${host}:${port + 1}`;
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   await writeFile(join(directory.path, "accounts.key"), privateKey.export({ format: "pem", type: "pkcs1" }));
@@ -49,7 +48,7 @@ export async function startKubernetes() {
   };
   const namespace = "/api/v1/namespaces/default";
   try {
-    await until("the API server has its namespace", () => ask(namespace).then(Boolean));
+    await waitUntil("the API server has its namespace", () => ask(namespace).then(Boolean));
   } catch (thrown) {
     await close();
     throw thrown;

@@ -1,18 +1,16 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
   buildOnce,
   buildTimeoutMs,
   type ProcessCluster,
-  startProcessCluster,
+  startProcesses,
   VerifiedWorkload,
   waitUpTo,
 } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
-const host = "127.0.0.1";
 let directory: TemporaryDirectory;
 let cluster: ProcessCluster;
 let client: QuorumFs;
@@ -21,8 +19,7 @@ beforeAll(buildOnce, buildTimeoutMs);
 
 beforeAll(async () => {
   directory = await temporaryDirectory("quorumfs-test-");
-  const port = await freePorts({ host, count: 4, random: systemRandom() });
-  cluster = await startProcessCluster({ nodes: 3, replicas: 3, host, port, dataDir: directory.path });
+  cluster = await startProcesses({ nodes: 3, dataDir: directory.path });
   client = await connect({ endpoints: cluster.endpoints });
 });
 

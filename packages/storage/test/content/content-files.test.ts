@@ -5,6 +5,7 @@ import type { ContentFiles } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { contentContract, contentOf, placesOf, publish } from "@quorumfs/test-support/content-contract";
 import { smallVolume } from "@quorumfs/test-support/disks";
+import { turnUntil } from "@quorumfs/test-support/fakes";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { type ContentFilesOptions, openContentFiles } from "../../src/adapters/content-files.js";
 import { nodeFileSystem } from "../../src/adapters/node-file-system.js";
@@ -119,7 +120,7 @@ describe("content files in a directory", () => {
     let syncingMost = 0;
     fileSystem.waitWhen(async ({ operation }) => {
       // Hold the first file's directory sync until all the others are ready.
-      if (operation === "syncDirectory") await until(() => fileSystem.count("sync") === 401 && syncing === 0);
+      if (operation === "syncDirectory") await turnUntil(() => fileSystem.count("sync") === 401 && syncing === 0);
       if (operation !== "sync") return;
       syncing += 1;
       syncingMost = Math.max(syncingMost, syncing);
@@ -196,7 +197,7 @@ describe("content files in a directory", () => {
     );
     const idle = fileSystem.descriptors;
     for (const place of places) await contentOf(files, place);
-    await until(() => fileSystem.descriptors - idle === 5);
+    await turnUntil(() => fileSystem.descriptors - idle === 5);
     const opens = fileSystem.count("open");
     for (const place of places.slice(-5)) await contentOf(files, place);
     expect(fileSystem.count("open")).toBe(opens);
@@ -213,14 +214,14 @@ describe("content files in a directory", () => {
     fileSystem.waitWhen((step) => (step.operation === "read" ? released : undefined));
     const target = Buffer.alloc(7);
     const reading = files.read(at, 0, target);
-    await until(() => fileSystem.count("read") === 1);
+    await turnUntil(() => fileSystem.count("read") === 1);
     await files.remove([at]);
     expect(await files.size(at)).toBeUndefined();
     expect(await files.read(at, 0, Buffer.alloc(1))).toBeUndefined();
     release();
     expect(await reading).toBe(7);
     expect(target.toString()).toBe("content");
-    await until(() => fileSystem.descriptors === idle);
+    await turnUntil(() => fileSystem.descriptors === idle);
   });
 
   test("concurrent reads and removals of the same files are safe", async () => {
@@ -283,7 +284,7 @@ describe("content files in a directory", () => {
     const released = new Promise<void>((resolve) => (release = resolve));
     fileSystem.waitWhen((step) => (step.operation === "syncDirectory" ? released : undefined));
     const waiting = publish(files, "bb", Buffer.from("x"));
-    await until(() => fileSystem.steps.at(-1)?.operation === "syncDirectory");
+    await turnUntil(() => fileSystem.steps.at(-1)?.operation === "syncDirectory");
     fileSystem.failWhen((step) => (step.operation === "sync" ? "EIO" : undefined));
     await expect(publish(files, "cc", Buffer.from("x"))).rejects.toMatchObject({ code: "internal" });
     release();
@@ -365,7 +366,7 @@ describe("content files in a directory", () => {
     const running = publish(files, "aa", Buffer.alloc(100_000));
     const draft = files.create("bb");
     await draft.write(Buffer.from("x"));
-    await until(async () => (await readdir(join(directory, "drafts"))).length === 2);
+    await turnUntil(async () => (await readdir(join(directory, "drafts"))).length === 2);
     const publishing = running.catch(() => undefined);
     await files.close();
     await publishing;
@@ -383,6 +384,3 @@ async function publishIn(directory: string, name: string, content: string): Prom
 }
 
 /** Yields to the event loop until the condition holds. */
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setImmediate(resolve));
-}

@@ -1,10 +1,10 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type Log, silentLog, type Table } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { volumeSpace } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { type SmallVolume, smallVolume } from "@quorumfs/test-support/disks";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
@@ -44,20 +44,12 @@ afterEach(async () => {
   await tables?.close();
   tables = undefined;
   // The file that was replaced is closed in the background.
-  await until(() => {
-    try {
-      volume?.remove();
-      return true;
-    } catch {
-      return false;
-    }
+  await waitUntil("the volume is removed", () => {
+    volume?.remove();
+    return true;
   });
   await temporary.remove();
 });
-
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await setTimeout(20);
-}
 
 const keyOf = (index: number) => String(index).padStart(5, "0");
 const fileBytes = (...path: string[]) => statSync(join(directory, ...path, "data.mdb")).size;
@@ -172,9 +164,9 @@ testOnVolume(
     const commit = (writes: readonly LmdbWrite[]) =>
       disk.commit(writes.map((row) => ({ ...row, table: disk.table(row.table) })));
     await commit(indexes(1500).map((index) => write("b", index, "a secret")));
-    await until(() => fileBytes("encrypted") > 4 * mib);
+    await waitUntil("the file has grown", () => fileBytes("encrypted") > 4 * mib);
     await commit(indexes(1490).map((index) => write("b", index, undefined)));
-    await until(() => fileBytes("encrypted") < mib);
+    await waitUntil("the file has shrunk", () => fileBytes("encrypted") < mib);
     await commit([write("a", 1, "afterwards")]);
     await disk.close();
     expect(readFileSync(join(directory, "encrypted", "data.mdb")).includes("a secret")).toBe(false);

@@ -8,11 +8,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, type ProcessCluster, startProcessCluster } from "@quorumfs/test-support";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { buildOnce, buildTimeoutMs, type ProcessCluster, startProcesses } from "@quorumfs/test-support";
 
-const host = "127.0.0.1";
 let directory: TemporaryDirectory;
 let cluster: ProcessCluster;
 let client: QuorumFs;
@@ -21,11 +19,8 @@ beforeAll(async () => {
   buildOnce();
   directory = await temporaryDirectory("quorumfs-test-");
   execFileSync("tar", ["xzf", fileURLToPath(new URL("encrypted-store.tar.gz", import.meta.url)), "-C", directory.path]);
-  cluster = await startProcessCluster({
+  cluster = await startProcesses({
     nodes: 1,
-    replicas: 1,
-    host,
-    port: await freePorts({ host, count: 2, random: systemRandom() }),
     dataDir: join(directory.path, "cluster"),
     dataNodeArgs: ["--encrypt-with", join(directory.path, "key"), "--audit-keep", "3650d"],
   });

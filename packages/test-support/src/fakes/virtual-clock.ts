@@ -144,3 +144,8 @@ export async function settle(activity: () => number = () => 0): Promise<void> {
     turn = 0;
   }
 }
+
+/** Turns the event loop until the condition holds, without a timer. Only the test's own time limit ends it. */
+export async function turnUntil(condition: () => unknown): Promise<void> {
+  while (!(await condition())) await new Promise((resolve) => setImmediate(resolve));
+}

@@ -4,10 +4,7 @@ import { S3Client } from "@aws-sdk/client-s3";
 import { type Credentials, STSClient } from "@aws-sdk/client-sts";
 import type { SigningKey } from "@quorumfs/core";
 import { binaryScript } from "@quorumfs/local-cluster";
-import { waitUpTo } from "../wait-until.js";
 import { Program } from "../processes/program.js";
-
-export const until = waitUpTo(60_000);
 
 export function urlOf({ stdout }: Program): string {
   return `http://${/^ready (\S+)$/m.exec(stdout)?.[1]}`;

@@ -12,7 +12,7 @@ import {
 } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { waitUntil } from "../wait-until.js";
-import { type ProcessCluster, startProcessCluster } from "../../../local-cluster/src/processes/process-cluster.js";
+import { type ProcessCluster, startProcesses } from "../clusters/process-cluster.js";
 import { buildOnce, buildTimeoutMs } from "../processes/built.js";
 import { Program } from "../processes/program.js";
 
@@ -46,11 +46,9 @@ export class S3Cluster implements AsyncDisposable {
     const dataDir = join(directory.path, "data");
     const s3Port = port + nodes + 1;
     const timeoutMs = 60_000;
-    const processes = await startProcessCluster({
+    const processes = await startProcesses({
       nodes,
       superNodes,
-      replicas: nodes,
-      host,
       port,
       dataDir,
       s3Port,

@@ -1,8 +1,8 @@
 import { cpSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { freePorts, type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { localPorts } from "@quorumfs/test-support";
 import { Job, npmSettings } from "./shell.js";
 
 const programs = fileURLToPath(new URL("programs", import.meta.url));
@@ -39,7 +39,7 @@ export class Folder implements AsyncDisposable {
 
   /** Runs `quorumfs-local` until the folder is removed. @returns the SuperNode's address */
   async startCluster(node = process.execPath): Promise<string> {
-    const port = await freePorts({ host: "127.0.0.1", count: 2, random: systemRandom() });
+    const port = await localPorts(2);
     const args = [
       "--ephemeral",
       "--nodes",

@@ -3,9 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { buildOnce, isInstalled } from "@quorumfs/test-support";
+import { buildOnce, isInstalled, localPorts } from "@quorumfs/test-support";
 import { version } from "../containers/engine.js";
 import { block, repository } from "./manual/blocks.js";
 import { bash, Job, timeoutMs } from "./shell.js";
@@ -62,7 +60,7 @@ export function describeRelease(): void {
       test(
         "the archive stores an object with no Node.js on the PATH",
         async () => {
-          const port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+          const port = await localPorts(182);
           const ports = { QUORUMFS_PORT: String(port), QUORUMFS_S3_PORT: String(port + 181) };
           expect(await run(`${repository}scripts/smoke-test.sh release`, home, ports).succeed()).toContain(
             `${name}.tar.gz works`,

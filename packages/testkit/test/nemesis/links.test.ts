@@ -3,9 +3,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
-import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { waitUpTo } from "@quorumfs/test-support";
+import { localPorts, waitUpTo } from "@quorumfs/test-support";
 import { ConnectingProcesses } from "../../src/nemesis/adapters/connecting-process.js";
 import { LinkProxy } from "../../src/nemesis/adapters/link-proxy.js";
 import { Links } from "../../src/nemesis/bed/links.js";
@@ -28,7 +26,7 @@ const yieldTwice = () => new Promise<void>((resolve) => setImmediate(() => setIm
 beforeEach(async () => {
   [atServer, atClient] = ["", ""];
   links = new Links();
-  const port = await freePorts({ host, count: 2, random: systemRandom() });
+  const port = await localPorts(2);
   server = createServer((accepted) => {
     serverSide = accepted.on("error", () => undefined).setEncoding("utf8");
     serverSide.on("data", (text: string) => (atServer += text));

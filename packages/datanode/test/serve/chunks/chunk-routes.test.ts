@@ -20,7 +20,7 @@ import {
   type WriteChunkResponse,
 } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { settle } from "@quorumfs/test-support/fakes";
+import { settle, turnUntil } from "@quorumfs/test-support/fakes";
 import { calledBy } from "../../support/trusted.js";
 import { chunkRoutes } from "../../../src/serve/chunks/chunk-routes.js";
 import { ClusterView } from "../../../src/cluster/cluster-view.js";
@@ -156,13 +156,10 @@ async function read(channel: Channel, more: Partial<ReadChunkRequest> = {}): Pro
 }
 
 /** Polls a condition that depends on a real connection; `what` documents the wait. */
-async function until(_what: string, condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise<void>((resolve) => setImmediate(resolve));
-}
 
 /** Expects no stored files, no reserved bytes and no waiting writers. */
 async function expectNothingLeft({ node }: Server): Promise<void> {
-  await until("all resources are released", () => node.store.incomingBytes === 0 && node.store.waitingWrites === 0);
+  await turnUntil(() => node.store.incomingBytes === 0 && node.store.waitingWrites === 0);
   expect(node.files.places).toEqual([]);
   expect(node.store.usage().chunks).toBe(0);
   expect(node.failures).toEqual([]);
@@ -344,7 +341,7 @@ describe.each([
     writer.stream.write(headerOf(bytesOf(1, 4 * 1024 * kib)));
     await writer.step();
     writer.stream.write(dataOf(bytesOf(1, pieceBytes)));
-    await until("buffer space is reserved", () => server.node.store.incomingBytes > 0);
+    await turnUntil(() => server.node.store.incomingBytes > 0);
     writer.stream.cancel();
     await expectNothingLeft(server);
   });
@@ -378,7 +375,7 @@ describe.each([
     for (let at = 0; at < bytes.length; at += 64 * kib) {
       await server.node.clock.advance(20_000);
       writer.stream.write(dataOf(bytes.subarray(at, at + 64 * kib)));
-      await until("the block has arrived", () => server.node.files.space().freeBytes <= 2 ** 40 - at);
+      await turnUntil(() => server.node.files.space().freeBytes <= 2 ** 40 - at);
       await settle();
     }
     expect(await writer.ended).toBeUndefined();
@@ -429,7 +426,7 @@ describe.each([
     writer.stream.write(headerOf(bytes));
     await writer.step();
     writer.sendAll(bytes);
-    await until("the first write waits", () => waiting.length === 1);
+    await turnUntil(() => waiting.length === 1);
     // The wait must not count as a stall of the sender.
     await server.node.clock.advance(60_000);
     expect([taken, writer.hasEnded]).toEqual([0, false]);
@@ -449,7 +446,7 @@ describe.each([
     writer.stream.write(headerOf(bytes));
     await writer.step();
     writer.sendAll(bytes);
-    await until("the row waits for the disk", () => server.node.disk.heldCommits > 0);
+    await turnUntil(() => server.node.disk.heldCommits > 0);
     await server.node.clock.advance(120_000);
     expect(writer.hasEnded).toBe(false);
     server.node.disk.release();
@@ -467,7 +464,7 @@ describe("stalled callers", () => {
     const mute = channel.duplex(ChunkServiceService.readChunk, {});
     const idle = new Writer(channel);
     await read(channel);
-    await until("the server is waiting for both callers", () => server.node.clock.timers >= 3);
+    await turnUntil(() => server.node.clock.timers >= 3);
     await server.node.clock.advance(31_000);
     expect(await idle.ended).toMatchObject({ code: "unavailable" });
     expect(await new Promise((resolve) => mute.onEnd(resolve))).toMatchObject({ code: "unavailable" });
@@ -494,7 +491,7 @@ describe("stalled callers", () => {
       return stream;
     });
     let before = -1;
-    await until("the transfer has stalled", () => {
+    await turnUntil(() => {
       const moved = readBytes !== before;
       before = readBytes;
       return !moved && readBytes > 0;
@@ -596,9 +593,9 @@ describe("stalled callers", () => {
     for (const [index, writer] of waiting.entries()) {
       writer.stream.write(headerOf(bytes, { index: 100 + index }));
     }
-    await until("all writers are queued", () => server.node.store.waitingWrites === 100);
+    await turnUntil(() => server.node.store.waitingWrites === 100);
     for (const writer of waiting) writer.stream.cancel();
-    await until("the queue is empty", () => server.node.store.waitingWrites === 0);
+    await turnUntil(() => server.node.store.waitingWrites === 0);
     for (const writer of holding) writer.stream.cancel();
     await expectNothingLeft(server);
   });
@@ -675,7 +672,7 @@ test("at most sixteen concurrent reads get large pieces", async () => {
     override async read(place: string, offset: number, target: Uint8Array) {
       if (offset === 0) {
         firstPiecesKib.push(target.length / kib);
-        await until("all reads have started", () => firstPiecesKib.length === readers);
+        await turnUntil(() => firstPiecesKib.length === readers);
       }
       return super.read(place, offset, target);
     }
