@@ -33,6 +33,15 @@ test("the newest copy counts, but a disk of another cluster does not take over",
   expect(newestCopy([copy("a", 1), copy("b", 9)], "")).toBe("tie");
 });
 
+test("a disk from a peer does not give this machine the peer's name", () => {
+  const of = (machine: string, generation: number) => ({
+    ...copy("a", generation),
+    files: { "datanode/machine": machine },
+  });
+  expect(newestCopy([of("own", 1), of("peer", 9), of("own", 2)], "a")).toEqual(of("own", 2));
+  expect(newestCopy([copy("a", 1), copy("a", 1), of("own", 2)], "a")).toEqual(of("own", 2));
+});
+
 test.each<[string, Partial<DiskState>, Partial<EmptyDiskContext>, boolean]>([
   ["a swapped disk", { isMountPoint: true }, { usedAs: "mount", areDrives: false }, true],
   ["a disk that is not mounted", {}, { usedAs: "mount" }, false],

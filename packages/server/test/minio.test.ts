@@ -6,6 +6,7 @@ import { afterAll, expect, test } from "@jest/globals";
 import { parseSettings } from "@quorumfs/service/settings";
 import { commandLine, roleEnvironment } from "../src/command-lines.js";
 import { serverConfigOf } from "../src/config.js";
+import { formatServerCopy } from "../src/disks/server-copy.js";
 import { flags } from "../src/flags.js";
 import { systemFiles } from "../src/minio/adapters/system-files.js";
 import { expandRanges, parseMinioCommand } from "../src/minio/command.js";
@@ -34,10 +35,11 @@ const contents = {
   "returned/disk2/_server/data/cluster-id": "1",
   "before1/_quorumfs/cluster-id": "1",
 };
-for (const [name, text] of Object.entries(contents)) {
+function write(name: string, text: string): void {
   mkdirSync(dirname(join(root, name)), { recursive: true });
   writeFileSync(join(root, name), text);
 }
+for (const [name, text] of Object.entries(contents)) write(name, text);
 for (const name of ["empty", "lost+found"]) mkdirSync(join(root, "folders", name));
 afterAll(() => rmSync(root, { recursive: true }));
 
@@ -100,6 +102,50 @@ test.each([
     hasWorkingDirectory: false,
     keepsCopiesOnDisks: true,
   });
+});
+
+const copyOf = (clusterId: string, machine: string, generation = 1) =>
+  formatServerCopy({ clusterId, generation, isAlone: false, files: { "datanode/machine": machine } });
+const driveFiles = {
+  own: { "_server/files": copyOf("1", "a") },
+  home: { "_server/files": copyOf("1", "a"), "_server/data/cluster-id": "1" },
+  foreign: { "_server/files": copyOf("2", "b", 9) },
+  foreignHome: { "_server/files": copyOf("2", "b", 9), "_server/data/cluster-id": "2" },
+  peerHome: { "_server/files": copyOf("1", "b", 9), "_server/data/cluster-id": "1" },
+  adoptedHome: {
+    "_server/files": copyOf("1", "a"),
+    "_server/data/cluster-id": "1",
+    "_server/data/_server/files": copyOf("1", "b"),
+  },
+  unreadable: { "_server/files/is-a-directory": "" },
+  single: { "_quorumfs/cluster-id": "2" },
+};
+
+/** @param kinds keys of `driveFiles`, joined by dashes */
+function configWithDrives(kinds: string, hosts = "http://minio{1...4}") {
+  const drives = kinds.split("-").map((kind) => Object.entries<string>(driveFiles[kind]));
+  for (const [index, drive] of drives.entries())
+    for (const [name, text] of drive) write(`${kinds}/disk${index + 1}/${name}`, text);
+  return configOf(`server ${hosts}~/${kinds}/disk{1...${drives.length}}`);
+}
+
+test.each([
+  ["foreignHome-own-own", 2],
+  ["foreignHome-own-home", 3],
+  ["foreign-own-own", 2],
+  ["peerHome-own-own", 2],
+  ["adoptedHome-home-own", 2],
+  ["unreadable-own", 2],
+])("of the drives %s, number %d has the data directory", async (kinds, number) => {
+  expect((await configWithDrives(kinds)).dataDirectory).toBe(`${root}/${kinds}/disk${number}/_server/data`);
+});
+
+test.each([
+  ["foreignHome-own", undefined],
+  ["own-own-single", undefined],
+  ["own-own-single", ""],
+])("the drives %s stop the start, so that the foreign one is not served", async (kinds, hosts) => {
+  await expect(configWithDrives(kinds, hosts)).rejects.toThrow("belong to different clusters");
 });
 
 test("with certificates, other machines must use HTTPS", async () => {

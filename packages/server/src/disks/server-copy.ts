@@ -3,6 +3,7 @@
  * tells the disks who they are. With them and the copy of the SuperNode's store, any one disk can rebuild the data
  * directory. Pure.
  */
+import { join } from "node:path";
 import { crc32 } from "node:zlib";
 
 /** The directory of the copies on each disk. No bucket can have this name. */
@@ -29,6 +30,17 @@ export function parseServerCopy(text: string): ServerCopy | undefined {
   return text === `${crc32(json).toString(16)}\n${json}` ? (JSON.parse(json) as ServerCopy) : undefined;
 }
 
+/** Whether more of the copies name another machine of the same cluster. Generations of two machines do not compare. */
+export function isFromPeer(copy: ServerCopy, copies: readonly ServerCopy[]): boolean {
+  const machineOf = ({ files }: ServerCopy) => files[join("datanode", "machine")];
+  const machines = copies
+    .filter(({ clusterId }) => clusterId === copy.clusterId)
+    .flatMap((one) => machineOf(one) ?? []);
+  const votesFor = (machine: string): number => machines.filter((other) => other === machine).length;
+  const own = machineOf(copy);
+  return own !== undefined && machines.some((other) => votesFor(other) > votesFor(own));
+}
+
 /**
  * The newest copy of the cluster that most disks belong to, so that one disk from another machine cannot take over.
  *
@@ -37,7 +49,9 @@ export function parseServerCopy(text: string): ServerCopy | undefined {
 export function newestCopy(copies: readonly ServerCopy[], ownClusterId: string): ServerCopy | "tie" | undefined {
   const votesFor = ({ clusterId }: ServerCopy): number =>
     copies.filter((copy) => copy.clusterId === clusterId).length + (clusterId === ownClusterId ? 0.5 : 0);
-  const [best, ...others] = copies.toSorted((a, b) => votesFor(b) - votesFor(a) || b.generation - a.generation);
+  const [best, ...others] = copies
+    .filter((copy) => !isFromPeer(copy, copies))
+    .sort((a, b) => votesFor(b) - votesFor(a) || b.generation - a.generation);
   const isTie = best && others.some((copy) => copy.clusterId !== best.clusterId && votesFor(copy) === votesFor(best));
   return isTie ? "tie" : best;
 }

@@ -7,8 +7,8 @@
  */
 import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { checkBucketName, invalidArgument } from "@quorumfs/core";
-import { copyDirectoryName } from "../disks/server-copy.js";
+import { assert, checkBucketName, invalidArgument } from "@quorumfs/core";
+import { copyDirectoryName, isFromPeer, newestCopy, parseServerCopy, type ServerCopy } from "../disks/server-copy.js";
 import { expandRanges } from "./command.js";
 import type { LocalFiles } from "./local-files.js";
 
@@ -77,20 +77,20 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   const drive = single ?? first;
   const folders = hasOwnFiles ? [] : foldersIn(drive, files);
   const unserved = folders.filter(({ isEmpty }) => !isEmpty);
-  const homeOn = (path: string) => join(path, copyDirectoryName, "data");
-  const homes = paths.map(homeOn).filter((home) => has(home, "cluster-id"));
-  if (homes.length > 1) {
-    throw invalidArgument(
-      `${homes.join(" and ")} are each a data directory; keep the one that this machine has used last, and move the others away`,
+  const store = single === undefined || isDataDirectory ? single : join(single, storeName);
+  if (store !== undefined)
+    refuseMixedDrives(
+      store,
+      paths.filter((path) => path !== single),
+      files,
     );
-  }
-  // If its drive is gone, it is rebuilt on one that is in use, since an empty path may lack its mount.
-  const directoryForDisks =
-    peers.length >= peersToRebuildMin
-      ? (homes[0] ?? homeOn(used ?? first))
-      : join(files.stateDirectory(homeDirectory), `quorumfs-server-${hash("sha256", first).slice(0, 12)}`);
+  const dataDirectory =
+    store ??
+    (peers.length >= peersToRebuildMin
+      ? dataDirectoryAmong(paths, files)
+      : join(files.stateDirectory(homeDirectory), `quorumfs-server-${hash("sha256", first).slice(0, 12)}`));
   return {
-    dataDirectory: single === undefined ? directoryForDisks : isDataDirectory ? single : join(single, storeName),
+    dataDirectory,
     disks: single === undefined ? paths : [],
     peers,
     port: drives[0]?.port || undefined,
@@ -108,6 +108,53 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
         : []),
     ],
   };
+}
+
+/** Otherwise a spare drive with an old server's store would be served in place of all the others. */
+function refuseMixedDrives(store: string, others: readonly string[], files: LocalFiles): void {
+  for (const path of others) {
+    const copy = copyIn(path, files);
+    if (!copy || copy.clusterId === files.read(join(store, "cluster-id"))?.trim()) continue;
+    throw invalidArgument(`${store} and ${path} belong to different clusters; remove or empty the foreign drive`);
+  }
+}
+
+/** For one of several machines. Most drives decide which machine this is, so that a foreign one cannot take over. */
+function dataDirectoryAmong(paths: readonly string[], files: LocalFiles): string {
+  const drives = paths.map((path) => {
+    const home = join(path, copyDirectoryName, "data");
+    const isUsed = files.list(path)?.includes(copyDirectoryName) === true;
+    const hasHome = files.list(home)?.includes("cluster-id") === true;
+    // The copy on a peer's drive is overwritten here, but the one in its data directory still tells whose it was.
+    return { home, isUsed, hasHome, copy: copyIn(home, files) ?? copyIn(path, files) };
+  });
+  const copies = drives.flatMap(({ copy }) => copy ?? []);
+  const newest = newestCopy(copies, "");
+  // Without a data directory to mistake, the disks' own check reports a tie, unless --data-dir decides it.
+  if (newest === "tie" && drives.some(({ hasHome }) => hasHome))
+    throw invalidArgument(`${paths.join(", ")} belong to different clusters; remove or empty the foreign drive`);
+  const own = drives.filter(
+    ({ copy }) => !copy || newest === "tie" || (copy.clusterId === newest?.clusterId && !isFromPeer(copy, copies)),
+  );
+  const homes = own.flatMap(({ home, hasHome }) => (hasHome ? home : []));
+  if (homes.length > 1) {
+    throw invalidArgument(
+      `${homes.join(" and ")} are each a data directory; keep the one that this machine has used last, and move the others away`,
+    );
+  }
+  // If its drive is gone, it is rebuilt on one that is in use, since an empty path may lack its mount.
+  const drive = own.find(({ copy }) => copy) ?? own.find(({ isUsed }) => isUsed) ?? own[0];
+  assert(drive !== undefined, "the drive with the newest copy is this machine's");
+  return homes[0] ?? drive.home;
+}
+
+/** A drive that cannot be read has no copy, and must not stop the start. */
+function copyIn(directory: string, files: LocalFiles): ServerCopy | undefined {
+  try {
+    return parseServerCopy(files.read(join(directory, copyDirectoryName, "files")) ?? "");
+  } catch {
+    return undefined;
+  }
 }
 
 /** The directories that have the name of a bucket. Hidden files such as `.gitkeep` are only placeholders. */
