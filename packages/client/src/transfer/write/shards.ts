@@ -133,6 +133,8 @@ export class ShardUpload implements ChunkStorage {
   #fallBack(reason: string): void {
     this.#context.log.debug("chunk.shards-abandoned", { chunk: this.#chunk.title, reason });
     this.#stop();
+    // The parity is not reused, since a cancelled write may still refer to it.
+    this.#shards = new Map();
     this.#writeCopies();
   }
 

@@ -21,7 +21,7 @@ import {
   shardsByScheme,
   sizeOfShard,
 } from "@quorumfs/core";
-import { computeShards, crc32c, plainBuffers } from "@quorumfs/platform";
+import { computeShards, crc32c, plainBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
@@ -33,7 +33,7 @@ import { copyAt, type PiecePeers, type ReportedPiece } from "./piece-peers.js";
 import { isReadable, searchPieces } from "./piece-search.js";
 
 /** The most chunks assembled at once. Each takes up to 8 MiB. */
-const assembliesMax = 8;
+const assembliesMax = withinMemoryLimit(8);
 
 /** The search is repeated, because pieces may move or turn out to be damaged before they are read. */
 const searchesMax = 3;

@@ -1,5 +1,6 @@
 /** Stores copies and shards on the nodes that lack them. */
 import { compareBallots, includesPiece, type NodeId, type PiecePlace, sameShard, Semaphore } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 import type { NeededChunks } from "../../content/files/needed-chunks.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
 import { buildPieces } from "../../content/pieces/build-pieces.js";
@@ -12,7 +13,7 @@ import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
 import type { Finding, SurveyOptions } from "./survey.js";
 
 /** Each chunk takes up to 12 MiB. Handling several at once overlaps their waits for the network and the disks. */
-const chunksAtOnce = 4;
+const chunksAtOnce = withinMemoryLimit(4);
 
 const readTimeoutMs = 10_000;
 

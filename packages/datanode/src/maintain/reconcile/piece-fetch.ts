@@ -1,5 +1,6 @@
 /** Gets the pieces that this node lacks, or has damaged, from the other holders of their chunks. */
-import { type Log, QuorumError, sameShard, Semaphore } from "@quorumfs/core";
+import { chunkBytesMax, type Log, QuorumError, sameShard, Semaphore } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 import { lacksPages } from "../../content/files/manifest-pages.js";
 import { wasOvertaken } from "../../content/files/needed-chunks.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
@@ -14,7 +15,7 @@ import type { DataIntegrity } from "../scrub/data-integrity.js";
 import type { Finding, SurveyOptions } from "./survey.js";
 
 /** Four chunks of the full size at once, or up to 32 smaller ones. */
-const inFlightBytesMax = 16 * 2 ** 20;
+const inFlightBytesMax = withinMemoryLimit(4) * chunkBytesMax;
 const chunkBytesMin = inFlightBytesMax / 32;
 
 /** `done`: the piece is here, or not needed. `lost`: no running node can deliver it. */
@@ -132,8 +133,8 @@ export class PieceFetch {
     return assembler.restore(key, { ...options, into });
   }
 
-  async #withMemory<Result>(bytes = inFlightBytesMax / 4, work: () => Promise<Result>): Promise<Result> {
-    const release = await this.#inFlight.acquire(Math.max(bytes, chunkBytesMin));
+  async #withMemory<Result>(bytes = chunkBytesMax, work: () => Promise<Result>): Promise<Result> {
+    const release = await this.#inFlight.acquire(Math.min(Math.max(bytes, chunkBytesMin), inFlightBytesMax));
     return work().finally(release);
   }
 }
