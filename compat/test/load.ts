@@ -20,7 +20,13 @@ export class Load {
   failures = [];
   readonly #rounds = new Map();
   readonly #loops: Promise<void>[] = [];
+  readonly #largeEvery: number;
   #isStopped = false;
+
+  /** @param largeEvery only one in so many rounds writes the largest size, which takes most of the work */
+  constructor({ largeEvery = 1 } = {}) {
+    this.#largeEvery = largeEvery;
+  }
 
   add(name, client) {
     this.clients.set(name, client);
@@ -28,7 +34,7 @@ export class Load {
     this.#loops.push(this.#loop(name, client));
   }
 
-  /** Resolves when each client has begun and completed another round of all sizes. */
+  /** Resolves when each client has begun and completed another round. */
   async progress() {
     const before = [...this.#rounds];
     await until(
@@ -58,7 +64,7 @@ export class Load {
 
   async #loop(name, client) {
     for (let round = 1; !this.#isStopped; round += 1) {
-      for (const size of sizes) {
+      for (const size of (round - 1) % this.#largeEvery === 0 ? sizes : sizes.slice(0, -1)) {
         const file = { path: `files/${name}/${round}-${size}`, size };
         try {
           await client.put(file.path, contentOf(file));

@@ -51,9 +51,11 @@ export class Engine {
     const release = join(this.directory, "release");
     if (!existsSync(join(release, "SHA256SUMS"))) {
       const node = realBase ? "" : join(realpathSync(pathOf("node@22") ?? ""), "../..");
+      // The certificates for a further build slow down every start of Node.js in the image.
+      const mayDownload = prepare !== "" || kept !== undefined;
       const makeBase = realBase
         ? `docker load --input '${realBase}'`
-        : `bash '${baseScript}' '${debianRoot}' '${node}'`;
+        : `${mayDownload ? "" : "NODE_EXTRA_CA_CERTS= "}bash '${baseScript}' '${debianRoot}' '${node}'`;
       await this.#online(`
         docker image inspect ${baseImage} &> /dev/null || ${makeBase}
         rm -rf '${release}'

@@ -6,14 +6,14 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { buildOnce, isInstalled, localPorts } from "@quorumfs/test-support";
 import { version } from "../containers/engine.js";
 import { block, repository } from "./manual/blocks.js";
-import { bash, Job, timeoutMs } from "./shell.js";
+import { bash, Job, timeoutMs, withoutRegistry } from "./shell.js";
 
 const name = `quorumfs-${version}-${process.platform}-${process.arch}`;
 const release = `node ${repository}scripts/release.mjs`;
 const run = (script: string, cwd = repository, variables = {}) =>
   new Job(bash[0], [...bash.slice(1), script], {
     cwd,
-    env: { ...process.env, INIT_CWD: cwd, NODE_OPTIONS: "", ...variables },
+    env: { ...process.env, INIT_CWD: cwd, NODE_OPTIONS: "", ...withoutRegistry, ...variables },
   });
 
 export function describeRelease(): void {
@@ -30,7 +30,8 @@ export function describeRelease(): void {
       beforeAll(async () => {
         buildOnce();
         home = mkdtempSync(join(tmpdir(), "quorumfs-release-"));
-        await run(`${release} --only npm,chart,archive release`, home).succeed();
+        // The fastest compression will do here.
+        await run(`${release} --only npm,chart,archive release`, home, { GZIP: "-1" }).succeed();
       }, timeoutMs);
       afterAll(() => rmSync(home, { recursive: true, force: true }));
 

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ownEnvironment } from "../../../../compat/test/clone.js";
-import { Job } from "./shell.js";
+import { Job, withoutRegistry } from "./shell.js";
 
 /** A `quorumfs-server` on a loopback address of its own, with a disk that has snapshots and a clock that can be wrong. */
 export class ServerMachine {
@@ -29,7 +29,13 @@ export class ServerMachine {
   /** @param bin the directory with the commands of an installation */
   start(bin: string, ...flags: string[]): Job {
     const clock = { NODE_OPTIONS: "--require ./wrong-clock.cjs", CLOCK_OFFSET_FILE: `${this.#data}.clock` };
-    const env = { ...ownEnvironment(), ...clock, QUORUMFS_EXIT_WITH_PARENT: "1", XDG_CONFIG_HOME: this.#folder };
+    const env = {
+      ...ownEnvironment(),
+      ...withoutRegistry,
+      ...clock,
+      QUORUMFS_EXIT_WITH_PARENT: "1",
+      XDG_CONFIG_HOME: this.#folder,
+    };
     this.#job = new Job(join(bin, "quorumfs-server"), [...this.#args, ...flags], { cwd: this.#folder, env });
     return this.#job;
   }

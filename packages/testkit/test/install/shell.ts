@@ -98,6 +98,9 @@ export class Job {
 /** The shell for scripts, which stops at the first failing command. */
 export const bash = ["bash", "-e", "-o", "pipefail", "-c"] as const;
 
+/** Node.js spends 0.1 s on these certificates at each start, and only a download needs them. */
+export const withoutRegistry = { NODE_EXTRA_CA_CERTS: undefined };
+
 /** npm settings: skip requests that the tests do not need, and refuse git dependencies as npm 12 does by default. */
 export const npmSettings = {
   npm_config_prefer_offline: "true",

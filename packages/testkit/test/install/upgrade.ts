@@ -5,6 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, test } from "@jest/globals";
 import { connect, parseLogin, type QuorumFs } from "@quorumfs/client";
 import { dayMs } from "@quorumfs/core";
@@ -26,7 +27,9 @@ const ready = /^ready /m;
 
 const binOf = ({ path }: Folder): string => join(path, "node_modules/.bin");
 const allReady = (jobs: readonly Job[]) => Promise.all(jobs.map((job) => job.said(ready)));
-const eventually = (what: string, condition: () => Promise<boolean>) => until(what, condition, commandTimeoutMs);
+/** Most conditions start a command, so that asking without a pause would take a whole core. */
+const eventually = (what: string, condition: () => Promise<boolean>) =>
+  until(what, async () => (await condition()) || sleep(1000, false), commandTimeoutMs);
 
 export function describeUpgrade(installation: Installation): void {
   if (spawnSync("git", ["cat-file", "-e", release], { cwd: repository }).status !== 0) {
@@ -48,7 +51,7 @@ async function installRelease(folder: Folder): Promise<void> {
 }
 
 function scenario(released: () => Promise<Folder>, newBin: () => Promise<string>): void {
-  const load = new Load();
+  const load = new Load({ largeEvery: isSoak ? 1 : 4 });
   /** The files under a compliance lock. */
   const locked = [];
   let machines: ServerMachine[] = [];

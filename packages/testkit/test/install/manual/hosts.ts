@@ -20,6 +20,8 @@ const canMakeHosts =
   ["curl", "jq", "openssl", "script", "systemd-sysusers"].every((name) => isInstalled(name)) &&
   spawnSync("unshare", [...namespaces, "ip", "link", "add", "lan", "type", "bridge"]).status === 0;
 
+let sharedEnvironment: ReturnType<typeof hostEnvironment> | undefined;
+
 type Script = Block | string;
 
 type Step = typeof step;
@@ -117,7 +119,7 @@ export function describeHosts<Numbers extends number>(
       const script = fileURLToPath(new URL("host.sh", import.meta.url));
       const memory = join(installation.directory, "memory");
       mkdirSync(memory, { recursive: true });
-      const environment = hostEnvironment();
+      const environment = (sharedEnvironment ??= hostEnvironment());
       const shared = [installation.directory, environment.npm_config_cache];
       for (const number of numbers) {
         const own = [memory, `host-${number}`, installation.prefix, process.execPath];
