@@ -93,15 +93,12 @@ async function storeEncrypted(
   const name = `${call.bucket}/${object.key}`;
   const mutation = object.mutation ?? call.mutation(object.key);
   const earlier = await findEncryptedAttempt(call, name, mutation);
-  const key = await (earlier
-    ? ObjectKey.unwrap(call, earlier, customerKeyOf(call, headers))
-    : ObjectKey.wrap(call, wrapping));
+  const keyOf = (file: FileInfo) => ObjectKey.unwrap(call, file, customerKeyOf(call, headers));
+  const key = await (earlier ? keyOf(earlier) : ObjectKey.wrap(call, wrapping));
   const body = object.openBody({ isSha256Given: false });
   if (earlier) {
     await body.writeTo(noop);
-    const facts = key.factsOf(earlier);
-    if (facts.etag === key.etagOf(body.check().md5)) return { file: earlier, facts };
-    throw new S3Error("InvalidRequest", "An earlier request with this amz-sdk-invocation-id had other content.");
+    return asEarlierAttempt(earlier, key, body);
   }
   const content = (body.size ?? Infinity) <= inlineBytesMax ? await body.readAll(inlineBytesMax) : undefined;
   const repeatable = content && {
@@ -109,14 +106,32 @@ async function storeEncrypted(
     check: () => body.check(),
     writeTo: async (sink: ByteSink) => sink(content),
   };
+  let isBodyRead = content !== undefined;
   return runConditional(call, {
     name,
     ifMatch: headers["if-match"],
     ifNoneMatch: headers["if-none-match"],
     mutation: { ...mutation, mayHaveRun: false },
     isRepeatable: repeatable !== undefined,
-    run: (writeOptions) => putEncrypted(call, name, { key, body: repeatable ?? body, ...writeOptions, ...options }),
+    run: (writeOptions) => {
+      isBodyRead = true;
+      return putEncrypted(call, name, { key, body: repeatable ?? body, ...writeOptions, ...options });
+    },
+  }).catch(async (thrown: unknown) => {
+    // The writer that has won may be an earlier attempt, which was still under way when this one began.
+    const hasLost = ["PreconditionFailed", "ConditionalRequestConflict"].includes(S3Error.from(thrown).code);
+    const winner = hasLost && (await findEncryptedAttempt(call, name, mutation));
+    if (!winner) throw thrown;
+    if (!isBodyRead) await body.writeTo(noop);
+    return asEarlierAttempt(winner, await keyOf(winner), body);
   });
+}
+
+/** @param body must have been read to its end */
+function asEarlierAttempt(file: FileInfo, key: ObjectKey, body: RequestBody): Written {
+  const facts = key.factsOf(file);
+  if (facts.etag === key.etagOf(body.check().md5)) return { file, facts };
+  throw new S3Error("InvalidRequest", "An earlier request with this amz-sdk-invocation-id had other content.");
 }
 
 /**

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { inspect } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { GetObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
@@ -297,6 +297,26 @@ test("a retry finds the write of its first attempt, unless it has other content"
     expect(await attempt(2)(...request)).toMatchObject(first);
   }
   await expect(attempt(2)("PutObject", { ...put, Body: randomBytes(segment) })).rejects.toThrow("other content");
+});
+
+test.each([
+  [100, "IfNoneMatch"],
+  [100, "IfMatch"],
+  [segment, "IfNoneMatch"],
+  [segment, "IfMatch"],
+])("a retry of %d bytes with %s succeeds if its first attempt overtakes it", async (size, condition) => {
+  const Key = `overtaken-${size}-${condition}`;
+  const value = condition === "IfMatch" ? (await s3("PutObject", { Key, Body: "old" })).ETag : "*";
+  const put = { Key, Body: randomBytes(size), [condition]: value, ...customer };
+  const attempt = (number, id = Key) =>
+    sending({ ...https, "amz-sdk-invocation-id": id, "amz-sdk-request": `attempt=${number}` })("PutObject", put);
+  let first;
+  const stat = jest.spyOn(fs, "stat").mockImplementationOnce((...call) => {
+    stat.mockRestore();
+    return fs.stat(...call).finally(async () => (first = await attempt(1)));
+  });
+  expect((await attempt(2)).ETag).toBe(first.ETag);
+  await expect(attempt(2, "another")).rejects.toMatchObject({ name: "PreconditionFailed" });
 });
 
 test("a flipped bit ends a download before the first byte of its segment", async () => {
