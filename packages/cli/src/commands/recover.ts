@@ -132,12 +132,15 @@ const cat = command({
   operands: "<name> <id>",
   shape: "NAME ID",
   describe: "Print the content of a version that `recover conflicts` lists",
-  options: {},
+  options: {
+    encrypted: { type: "boolean", default: false, describe: "Print an encrypted object as put --salvaged takes it" },
+  },
   stopsWhenOutputCloses: true,
   examples: [["$0 recover cat files/log 9f86d081884c7d65 > log.lost", "Save the version that lost"]],
-  async run({ operands: [name = "", id = ""] }, context) {
+  async run({ operands: [name = "", id = ""], values }, context) {
     const { recovery } = await context.cluster();
-    for await (const bytes of recovery.conflicts.read({ name, id }, operationOptions(context))) {
+    const options = { ...operationOptions(context), ciphertext: values.encrypted };
+    for await (const bytes of recovery.conflicts.read({ name, id }, options)) {
       await context.terminal.write(bytes);
     }
   },

@@ -3,7 +3,7 @@ import { RecoveryServiceService } from "@quorumfs/proto";
 import { wallDate } from "../adapters/wall-date.js";
 import type { Conflict, Conflicts } from "../model/conflicts.js";
 import { toCallOptions } from "../operation/call-options.js";
-import type { OperationOptions } from "../options.js";
+import type { GetOptions, OperationOptions } from "../options.js";
 
 // A kept version may be of any size.
 const streamTimeoutMs = 24 * 3_600_000;
@@ -31,8 +31,11 @@ export class ClusterConflicts implements Conflicts {
     }
   }
 
-  async *read({ name, id }: Pick<Conflict, "name" | "id">, options: OperationOptions = {}): AsyncGenerator<Uint8Array> {
-    const request = { ...parseFileName(name), id };
+  async *read(
+    { name, id }: Pick<Conflict, "name" | "id">,
+    options: OperationOptions & Pick<GetOptions, "ciphertext"> = {},
+  ): AsyncGenerator<Uint8Array> {
+    const request = { ...parseFileName(name), id, acceptCiphertext: options.ciphertext };
     const call = toCallOptions({ ...options, timeoutMs: streamTimeoutMs });
     for (const channel of await this.#channels(options)) {
       let hasBegun = false;

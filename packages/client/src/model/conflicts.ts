@@ -1,5 +1,5 @@
 import type { WallDate } from "../adapters/wall-date.js";
-import type { OperationOptions } from "../options.js";
+import type { GetOptions, OperationOptions } from "../options.js";
 
 /**
  * The versions that lost because a DataNode voted with an old copy of its store; see docs/RECOVERY.md. Every call needs
@@ -10,11 +10,16 @@ export interface Conflicts {
   list(options?: OperationOptions): AsyncIterable<Conflict>;
 
   /**
-   * The content of a kept version. `timeoutMs` does not limit the transfer.
+   * The content of a kept version. `timeoutMs` does not limit the transfer. An encrypted object needs `ciphertext`,
+   * and then comes as its attributes in a line of JSON, followed by its stored bytes.
    *
-   * @throws QuorumError `not_found` if there is no such conflict, or a part of its content is gone
+   * @throws QuorumError `not_found` if there is no such conflict, or a part of its content is gone;
+   *   `permission_denied` if it is encrypted
    */
-  read(conflict: Pick<Conflict, "name" | "id">, options?: OperationOptions): AsyncIterable<Uint8Array>;
+  read(
+    conflict: Pick<Conflict, "name" | "id">,
+    options?: OperationOptions & Pick<GetOptions, "ciphertext">,
+  ): AsyncIterable<Uint8Array>;
 
   /** Deletes a kept version for good. The file stays as it is. Idempotent. */
   drop(conflict: Pick<Conflict, "name" | "id">, options?: OperationOptions): Promise<void>;

@@ -1,10 +1,10 @@
 /**
  * The format number of a DataNode's store. A store has none until it learns of a versioned bucket or a change of N, and
- * then has format 2. It has format 3 once a bucket may have shards.
+ * then has format 2. It has format 3 once a bucket may have shards, and 4 once objects may have keys of their own.
  *
- * Earlier releases must not open such a store: they would mistake versioned records for damage and miscount votes. They
- * do not check a format number. They do refuse to start on a row of unknown length in the table `holdings`, so the
- * number is kept there.
+ * Earlier releases must not open such a store: they would mistake versioned records for damage, miscount votes, or
+ * serve ciphertext as content. The first ones do not check a format number. They do refuse to start on a row of unknown
+ * length in the table `holdings`, so the number is kept there.
  */
 import { type Disk, QuorumError, type TableWrite } from "@quorumfs/core";
 import type { Cluster } from "@quorumfs/proto";
@@ -12,6 +12,7 @@ import { SealedTable } from "@quorumfs/storage";
 
 const versionsFormat = 2;
 const shardsFormat = 3;
+const envelopesFormat = 4;
 const formatKey = Buffer.from("format");
 
 export function isFormatKey(key: Uint8Array): boolean {
@@ -29,7 +30,8 @@ export function formatWrite(disk: Pick<Disk, "table">, cluster: Cluster): TableW
   return tableOn(disk).write(formatKey, format > 0 ? Uint8Array.of(format) : undefined);
 }
 
-function formatFor({ buckets, layout }: Cluster): number {
+function formatFor({ buckets, layout, hasEnvelopes }: Cluster): number {
+  if (hasEnvelopes) return envelopesFormat;
   const hasVersions = buckets.some(({ versioning }) => versioning) || layout?.resizedAt !== undefined;
   return buckets.some(({ store }) => store) ? shardsFormat : hasVersions ? versionsFormat : 0;
 }
@@ -37,8 +39,8 @@ function formatFor({ buckets, layout }: Cluster): number {
 /** @throws QuorumError `precondition_failed` if a later release has written the store */
 export function checkStoreFormat(disk: Disk): void {
   const format = formatOf(disk);
-  if (format <= shardsFormat) return;
-  const message = `this DataNode's store has format ${format}, and this release knows only ${shardsFormat}; start a newer release`;
+  if (format <= envelopesFormat) return;
+  const message = `this DataNode's store has format ${format}, and this release knows only ${envelopesFormat}; start a newer release`;
   throw new QuorumError({ code: "precondition_failed", message });
 }
 

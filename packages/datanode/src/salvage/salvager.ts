@@ -13,14 +13,13 @@ import {
   isInternalBucket,
   isTwinBucketId,
   QuorumError,
-  s3EnvelopeAttribute,
   type Value,
   versionIdText,
   visibleEntry,
-  withoutBlock,
 } from "@quorumfs/core";
 import { decodeManifest } from "@quorumfs/rpc";
 import { type FileOwner, ownerOfRecord, uploadKeyBytes } from "../store/chunks/chunk-key.js";
+import { attributesLineOf } from "../store/records/conflicts.js";
 import { originOf } from "../store/chunks/chunk-name.js";
 import { bucketOfKey, pathOfKey, recordKey } from "../store/records/record-key.js";
 import type { StoredRecord } from "../store/records/record.js";
@@ -152,10 +151,9 @@ export class Salvager {
 
     const draft = await newDraft();
     try {
-      // Ciphertext is worthless without its attributes, so they go first, as a line of JSON.
-      const isEncrypted = file.attributes.has(s3EnvelopeAttribute);
-      if (isEncrypted)
-        await draft.append(Buffer.from(`${JSON.stringify(Object.fromEntries(withoutBlock(file.attributes)))}\n`));
+      const attributesLine = attributesLineOf(file);
+      const isEncrypted = attributesLine !== undefined;
+      if (isEncrypted) await draft.append(Buffer.from(attributesLine));
       const hash = createHash("sha256");
       const holes: Holes = { ranges: [], bytes: 0 };
       if (content.kind === "inline") await draft.append(content.bytes).then(() => hash.update(content.bytes));

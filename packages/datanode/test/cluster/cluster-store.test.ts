@@ -22,7 +22,7 @@ describe("cluster store", () => {
     expect(open(disk.crash()).view).toMatchObject({ revision: 4, layoutNumber: 2 });
   });
 
-  it("raises the store's format for good once a bucket is versioned or coded, and refuses a newer one", async () => {
+  it("raises the store's format for good with versions, shards or encrypted objects, and refuses a newer one", async () => {
     const disk = new MemoryDisk();
     const holdings = new SealedTable(disk.table("holdings"));
     const bucket = Bucket.fromPartial({ id: 1, name: "docs", readQuorum: 2, writeQuorum: 2 });
@@ -35,8 +35,10 @@ describe("cluster store", () => {
     await open(disk).install({ ...cluster(7), buckets: [{ ...bucket, store: { afterMs: 0, classes: [] } }] });
     await open(disk).install({ ...cluster(8), buckets: [{ ...bucket, versioning: Versioning.VERSIONING_ENABLED }] });
     expect([...holdings.get(key)]).toEqual([3]);
+    await open(disk).install({ ...cluster(9), hasEnvelopes: true });
+    expect([...holdings.get(key)]).toEqual([4]);
     checkStoreFormat(disk);
-    await disk.commit([holdings.write(key, Uint8Array.of(4))]);
+    await disk.commit([holdings.write(key, Uint8Array.of(5))]);
     expect(() => checkStoreFormat(disk)).toThrow("start a newer release");
   });
 

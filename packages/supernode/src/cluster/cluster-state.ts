@@ -39,7 +39,7 @@ import { type Change, isUnderWay } from "../layout/change.js";
 import type { Health } from "../membership/membership.js";
 import { Notifier } from "../notifier.js";
 import type { ControlChange, ControlStore } from "./control-store.js";
-import { outdatedMessage, revisionsPerChange } from "./identity.js";
+import { envelopesFormat, outdatedMessage, revisionsPerChange } from "./identity.js";
 import { layoutFromWire } from "./layout-wire.js";
 import { distantBucketId, mostMachines } from "./lineage.js";
 import { type FormerNode, type Member, roleToWire } from "./member.js";
@@ -417,6 +417,7 @@ export class ClusterState {
       shardTables: this.#shardTables,
       lineage: this.#store.lineage,
       jobBytesPerSecond: this.#store.jobBytesPerSecond || undefined,
+      hasEnvelopes: this.storeFormat >= envelopesFormat || undefined,
       overruled: this.#isOverruled || undefined,
       tombstones: {
         buckets: [...this.#store.deletedBuckets],

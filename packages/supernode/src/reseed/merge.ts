@@ -61,6 +61,7 @@ export function mergedView(memories: readonly NodeMemory[], own: Cluster | undef
   const tables = views.flatMap((view) => view.shardTables?.tables ?? []);
   return {
     ...main,
+    hasEnvelopes: views.some((view) => view.hasEnvelopes) || undefined,
     nodes,
     formerNodes: [...new Set(views.flatMap((view) => view.formerNodes))].filter((id) =>
       nodes.every((node) => node.id !== id),

@@ -12,7 +12,13 @@ import { assignmentsOf, type NodeId, nodeId, QuorumError } from "@quorumfs/core"
 import type { Bucket, Cluster, IdRange, Layout, Node, ShardTables } from "@quorumfs/proto";
 import { isAnyAudited } from "../buckets/audit-mode.js";
 import type { StoredCluster } from "../cluster/control-store.js";
-import { type Identity, identityFormat, revisionsPerChange, settingsFormat } from "../cluster/identity.js";
+import {
+  envelopesFormat,
+  type Identity,
+  identityFormat,
+  revisionsPerChange,
+  settingsFormat,
+} from "../cluster/identity.js";
 import { type FormerNode, type Member, roleFromWire } from "../cluster/member.js";
 import type { NodeMemory } from "./memory.js";
 import { descendsFrom, knowsAll, mergedView } from "./merge.js";
@@ -66,7 +72,11 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
   return {
     identity: {
       ...(isResized && { isResized }),
-      format: Math.max(identity?.format ?? 0, hasSettings ? settingsFormat : identityFormat),
+      format: Math.max(
+        identity?.format ?? 0,
+        hasSettings ? settingsFormat : identityFormat,
+        newest.hasEnvelopes ? envelopesFormat : 0,
+      ),
       clusterId: newest.clusterId,
       replicas: newest.replicas,
       starts: identity?.starts ?? 0,

@@ -202,5 +202,16 @@ test("once a DataNode reports an encrypted object, an earlier one cannot join", 
   fixture.node(1).reports = { hasEnvelopes: true };
   await fixture.clock.advance(1000);
   expect(format()).toBe(8);
+  expect(await fixture.cluster()).toMatchObject({ hasEnvelopes: true });
+  await expect(joinAs(fixture.node(2), 6)).rejects.toThrow("does not know encrypted objects");
+});
+
+test("a bucket gets a named key as its default only once all DataNodes are upgraded, and then keeps earlier ones out", async () => {
+  const setDefault = () =>
+    call(AdminServiceService.setBucketSettings, { name: "files", documents: '{"encryption":"aws:kms"}' });
+  for (const id of [1, 3]) await joinAs(fixture.node(id), 7);
+  await expect(setDefault()).rejects.toThrow("cannot have named keys yet: upgrade DataNode 2");
+  await joinAs(fixture.node(2), 7);
+  await Promise.all([setDefault(), fixture.clock.advance(5000)]);
   await expect(joinAs(fixture.node(2), 6)).rejects.toThrow("does not know encrypted objects");
 });

@@ -55,6 +55,12 @@ describe("the SuperNode's store is lost", () => {
     expect(seed?.formers).toMatchObject([{ id: 9, lostCertificateId: "n9" }]);
   });
 
+  test("reseeding remembers that there are encrypted objects, which keep earlier releases out", async () => {
+    const cluster = { ...(await fixture.cluster()), hasEnvelopes: true };
+    const memories = fixture.nodes.map(({ id, storeId }) => ({ node: id, storeId, incarnation: 1, cluster }));
+    expect(seedFrom(memories, { members: [], formers: [], leftAtMs: 0 })?.identity.format).toBe(8);
+  });
+
   test("without reseeding, the DataNodes are refused as belonging to another cluster", async () => {
     fixture.replaceDisk();
     await fixture.restart();

@@ -64,13 +64,20 @@ export function conflictRoutes(options: ConflictRoutesOptions): readonly Route[]
     serverStreamRoute(RecoveryServiceService.readConflict, async function* (request, call) {
       const [conflict] = find(request);
       if (!conflict) throw new QuorumError({ code: "not_found", message: "this DataNode keeps no such version" });
+      const kept = conflict.read();
+      if (kept.attributesLine !== undefined && !request.acceptCiphertext) {
+        const message =
+          "this version is encrypted; save it with recover cat --encrypted, upload that with put --salvaged, and read it through S3";
+        throw new QuorumError({ code: "permission_denied", message });
+      }
       const asGet = {
         $case: "get",
         value: GetRequest.fromPartial({ bucket: request.bucket, path: request.path }),
       } as const;
       const record = fileAudit.begin(new AuditedCaller(call), asGet, { operationId: noRequestId });
       record?.(undefined, { $case: "get", value: GetResponse.fromPartial({}) });
-      for await (const content of contentOf(conflict.owner, conflict.read(), call.signal)) yield { content };
+      if (kept.attributesLine !== undefined) yield { content: Buffer.from(kept.attributesLine) };
+      for await (const content of contentOf(conflict.owner, kept, call.signal)) yield { content };
     }),
     unaryRoute(RecoveryServiceService.dropConflict, async (request) => {
       await Promise.all(find(request).map(({ drop }) => drop()));

@@ -16,10 +16,12 @@ import {
   isRefusal,
   type Log,
   noop,
+  s3EnvelopeAttribute,
   sameBytes,
   type Table,
   type TableWrite,
   type Value,
+  withoutBlock,
 } from "@quorumfs/core";
 import { KeptVersion } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
@@ -55,6 +57,16 @@ export function overrules(next: Value, previous: Value): boolean {
   const mark = previous.ring.filter((each) => !isRefusal(each)).at(-1);
   // The entries of older versions have no marks. They may be removed, but never change their content.
   return mark ? !findMark(next, mark.requestId) : next.kind === "live";
+}
+
+/**
+ * Ciphertext is worthless without its attributes, so outside a record they precede it, as `put --salvaged` expects.
+ *
+ * @returns undefined unless the version is encrypted
+ */
+export function attributesLineOf({ attributes }: Pick<Value, "attributes">): string | undefined {
+  if (!attributes.has(s3EnvelopeAttribute)) return undefined;
+  return `${JSON.stringify(Object.fromEntries(withoutBlock(attributes)))}\n`;
 }
 
 export class Conflicts {
@@ -107,7 +119,7 @@ export class Conflicts {
     else if (this.#suspects.push(key) === suspectsMax) this.#log.error("conflicts.too-many-suspects", { suspectsMax });
     const isManifest = content.kind === "manifest";
     const kept = { version: version.counter, size, modifiedAtMs, content: content.bytes, isManifest };
-    return [this.#rows.write(key, KeptVersion.encode(kept).finish())];
+    return [this.#rows.write(key, KeptVersion.encode({ ...kept, attributesLine: attributesLineOf(value) }).finish())];
   }
 
   setForkPossible(isPossible: boolean): void {

@@ -49,10 +49,10 @@ async function expectServed(it): Promise<void> {
 }
 
 /** The kept versions: the content for each file name. */
-async function conflictsOf({ fs }): Promise<Record<string, string>> {
+async function conflictsOf({ fs }, options = {}): Promise<Record<string, string>> {
   const kept = {};
   for await (const conflict of fs.recovery.conflicts.list()) {
-    kept[conflict.name] = Buffer.concat(await all(fs.recovery.conflicts.read(conflict))).toString();
+    kept[conflict.name] = Buffer.concat(await all(fs.recovery.conflicts.read(conflict, options))).toString();
   }
   return kept;
 }
@@ -170,6 +170,20 @@ export const stories = {
       assert.deepEqual(await conflictsOf(it), {});
       await it.world.sleep(10_000);
       assert.equal(it.node(2).volume.files.size, 0);
+    }),
+
+  "an encrypted version that loses keeps its data key, and is not handed out as content": () =>
+    play(hasty, async (it) => {
+      const attributes = { "s3:envelope": "wrapped" };
+      const meanwhile = () => it.fs.put(log, "ciphertext", { attributes, ciphertext: true });
+      await forgetAnAppend(it, { withSuperNode: true, meanwhile });
+      await it.restart(1, 3);
+      for (let count = 0; count < 4; count += 1) await it.fs.put(log, "after");
+      await expectReplacement(it);
+      await it.untilLayoutSettled();
+      await assert.rejects(conflictsOf(it), /is encrypted/);
+      const kept = await conflictsOf(it, { ciphertext: true });
+      assert.deepEqual(kept, { [log]: `${JSON.stringify(attributes)}\nciphertext` });
     }),
 
   "versions that lose before the fork is known are kept too": () =>

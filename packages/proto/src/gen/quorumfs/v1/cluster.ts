@@ -539,7 +539,11 @@ export interface Cluster {
     | boolean
     | undefined;
   /** The rate that the background jobs of each DataNode share. Absent means that they take what clients leave. */
-  jobBytesPerSecond?: number | undefined;
+  jobBytesPerSecond?:
+    | number
+    | undefined;
+  /** Objects may have keys of their own, so earlier releases must not open a store of this cluster. */
+  hasEnvelopes?: boolean | undefined;
 }
 
 /** The views that a view continues; see PROTOCOL.md, "Lineage". */
@@ -3273,6 +3277,7 @@ function createBaseCluster(): Cluster {
     tombstones: undefined,
     overruled: undefined,
     jobBytesPerSecond: undefined,
+    hasEnvelopes: undefined,
   };
 }
 
@@ -3323,6 +3328,9 @@ export const Cluster: MessageFns<Cluster> = {
     }
     if (message.jobBytesPerSecond !== undefined) {
       writer.uint32(640).uint64(message.jobBytesPerSecond);
+    }
+    if (message.hasEnvelopes !== undefined) {
+      writer.uint32(648).bool(message.hasEnvelopes);
     }
     return writer;
   },
@@ -3462,6 +3470,14 @@ export const Cluster: MessageFns<Cluster> = {
             message.jobBytesPerSecond = reader.safeUint64();
             continue;
           }
+          case 81: {
+            if (tag !== 648) {
+              break;
+            }
+
+            message.hasEnvelopes = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3503,6 +3519,7 @@ export const Cluster: MessageFns<Cluster> = {
       : undefined;
     message.overruled = object.overruled ?? undefined;
     message.jobBytesPerSecond = object.jobBytesPerSecond ?? undefined;
+    message.hasEnvelopes = object.hasEnvelopes ?? undefined;
     return message;
   },
 };

@@ -160,6 +160,8 @@ export interface ReadConflictRequest {
   bucket: string;
   path: string;
   id: string;
+  /** An encrypted object is refused without this. With it, `KeptVersion.attributes_line` precedes the ciphertext. */
+  acceptCiphertext?: boolean | undefined;
 }
 
 export interface ReadConflictResponse {
@@ -183,6 +185,8 @@ export interface KeptVersion {
   /** The file's bytes, or its manifest. */
   content: Uint8Array;
   isManifest: boolean;
+  /** Only for an encrypted object: its attributes, which hold its data key, as a line of JSON. */
+  attributesLine?: string | undefined;
 }
 
 function createBasePlanRecoveryRequest(): PlanRecoveryRequest {
@@ -1543,7 +1547,7 @@ export const ListConflictsResponse: MessageFns<ListConflictsResponse> = {
 };
 
 function createBaseReadConflictRequest(): ReadConflictRequest {
-  return { bucket: "", path: "", id: "" };
+  return { bucket: "", path: "", id: "", acceptCiphertext: undefined };
 }
 
 export const ReadConflictRequest: MessageFns<ReadConflictRequest> = {
@@ -1556,6 +1560,9 @@ export const ReadConflictRequest: MessageFns<ReadConflictRequest> = {
     }
     if (message.id !== "") {
       writer.uint32(26).string(message.id);
+    }
+    if (message.acceptCiphertext !== undefined) {
+      writer.uint32(32).bool(message.acceptCiphertext);
     }
     return writer;
   },
@@ -1597,6 +1604,14 @@ export const ReadConflictRequest: MessageFns<ReadConflictRequest> = {
             message.id = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.acceptCiphertext = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1617,6 +1632,7 @@ export const ReadConflictRequest: MessageFns<ReadConflictRequest> = {
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
     message.id = object.id ?? "";
+    message.acceptCiphertext = object.acceptCiphertext ?? undefined;
     return message;
   },
 };
@@ -1799,7 +1815,14 @@ export const DropConflictResponse: MessageFns<DropConflictResponse> = {
 };
 
 function createBaseKeptVersion(): KeptVersion {
-  return { version: 0, size: 0, modifiedAtMs: 0, content: noBytes, isManifest: false };
+  return {
+    version: 0,
+    size: 0,
+    modifiedAtMs: 0,
+    content: noBytes,
+    isManifest: false,
+    attributesLine: undefined,
+  };
 }
 
 export const KeptVersion: MessageFns<KeptVersion> = {
@@ -1818,6 +1841,9 @@ export const KeptVersion: MessageFns<KeptVersion> = {
     }
     if (message.isManifest !== false) {
       writer.uint32(40).bool(message.isManifest);
+    }
+    if (message.attributesLine !== undefined) {
+      writer.uint32(50).string(message.attributesLine);
     }
     return writer;
   },
@@ -1875,6 +1901,14 @@ export const KeptVersion: MessageFns<KeptVersion> = {
             message.isManifest = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.attributesLine = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1897,6 +1931,7 @@ export const KeptVersion: MessageFns<KeptVersion> = {
     message.modifiedAtMs = object.modifiedAtMs ?? 0;
     message.content = object.content ?? noBytes;
     message.isManifest = object.isManifest ?? false;
+    message.attributesLine = object.attributesLine ?? undefined;
     return message;
   },
 };
