@@ -2,7 +2,7 @@
  * Wraps every object's data key with the current version of its named key. It keeps no state: the envelopes in the
  * listings tell what is left, so a run can be stopped and repeated.
  */
-import type { QuorumFs, VersionInfo } from "@quorumfs/client";
+import type { QuorumFs, SetAttributesOptions, VersionInfo } from "@quorumfs/client";
 import {
   attributeOfEnvelope,
   type Envelope,
@@ -10,11 +10,13 @@ import {
   type KeyService,
   keyVersionOf,
   QuorumError,
+  s3EnvelopeAttribute,
   s3UploadRecords,
   withAddedWrapping,
 } from "@quorumfs/core";
 import { unwrapWithNamedKey } from "@quorumfs/platform";
 import { inParallel } from "./backup/run.js";
+import { unlessMissing } from "./unless-missing.js";
 
 export interface RewrapOptions {
   readonly cluster: QuorumFs;
@@ -47,6 +49,8 @@ interface Wrapped {
 }
 
 const batchSize = 1000;
+/** The rewrap of a file's current version can fail the condition for its null version once. */
+const nullVersionAttempts = 2;
 
 /** @returns the versions of named keys that a listing after the work has found in use */
 export async function rewrapObjects(options: RewrapOptions): Promise<readonly KeyVersionUse[]> {
@@ -124,21 +128,46 @@ async function rewrap(object: Wrapped, options: RewrapOptions): Promise<void> {
   }
 }
 
-async function store({ file, isVersioned }: Wrapped, envelope: Envelope, options: RewrapOptions): Promise<void> {
+/** Skips what was deleted or changed since the listing. The count shows whether anything is left of it. */
+async function store(object: Wrapped, envelope: Envelope, options: RewrapOptions): Promise<void> {
+  const { file } = object;
   const attributes = { ...file.attributes, ...attributeOfEnvelope(envelope) };
-  const only = isVersioned ? { versionId: file.versionId } : { ifVersion: file.version };
-  try {
-    await options.cluster.setAttributes(file.name, attributes, {
-      ...options.call,
-      ...only,
-      rewrap: true,
-      inPlace: true,
-    });
-    options.progress.rewrapped += 1;
-  } catch (thrown) {
-    // It was deleted or changed since the listing. The count shows whether anything is left of it.
-    if (!["not_found", "precondition_failed"].includes(QuorumError.from(thrown).code)) throw thrown;
+  for (let left = file.versionId === "null" ? nullVersionAttempts : 1; left > 0; left -= 1) {
+    try {
+      const only = await onlyAsListed(object, options);
+      if (!only) return;
+      await options.cluster.setAttributes(file.name, attributes, {
+        ...options.call,
+        ...only,
+        rewrap: true,
+        inPlace: true,
+      });
+      options.progress.rewrapped += 1;
+      return;
+    } catch (thrown) {
+      if (!["not_found", "precondition_failed"].includes(QuorumError.from(thrown).code)) throw thrown;
+    }
   }
+}
+
+/**
+ * While versioning is suspended, a copy onto itself makes a new null version with the same content and another key. So
+ * that id needs a condition, which always refers to the current version.
+ *
+ * @returns undefined if the version has another envelope by now
+ */
+async function onlyAsListed(
+  { file, isVersioned }: Wrapped,
+  { cluster, call }: RewrapOptions,
+): Promise<SetAttributesOptions | undefined> {
+  const { name, versionId, version } = file;
+  if (!isVersioned) return { ifVersion: version };
+  if (versionId !== "null") return { versionId };
+  if (file.isLatest) return { versionId, ifVersion: version };
+  const current = await unlessMissing(cluster.stat(name, call));
+  const { attributes } = (await cluster.stat(name, { ...call, versionId })).file;
+  if (attributes[s3EnvelopeAttribute] !== file.attributes[s3EnvelopeAttribute]) return undefined;
+  return { versionId, ...(current && { ifVersion: current.file.version }) };
 }
 
 /** An outage ends the run, since it would fail every other object too. */

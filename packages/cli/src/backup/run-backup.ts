@@ -124,7 +124,7 @@ export async function restore(
   const part = remote && { bucket: remote.bucket, path: remote.rest, to: checkBucketName(to ?? remote.bucket) };
   const options = { snapshot, part, files, keys, overwrite, dryRun, secretsKey: await secretsKeyOf(values) };
   const result = await withRun(context, values, async (run) => restoreSnapshot(run, await context.cluster(), options));
-  const { restored, bytes, unchanged, conflicts, damaged } = result;
+  const { restored, bytes, unchanged, conflicts, damaged, refused } = result;
   const verb = dryRun ? "would restore" : "restored";
   const lines = [
     ...result.buckets.map((name) => `${verb} bucket ${name}`),
@@ -132,10 +132,11 @@ export async function restore(
     ...result.groups.map((name) => `${verb} group ${name}`),
     ...result.keys.map((name) => `${verb} access key ${name}`),
     `${verb} ${countText(restored, "file")} (${formatBytes(bytes)}); ${unchanged} unchanged` +
-      `${conflicts > 0 ? `, ${conflicts} different and left alone` : ""}${damaged > 0 ? `, ${damaged} damaged` : ""}`,
+      `${conflicts > 0 ? `, ${conflicts} different and left alone` : ""}${damaged > 0 ? `, ${damaged} damaged` : ""}` +
+      (refused > 0 ? `, ${refused} not encrypted and left out` : ""),
   ];
   await context.printer.one({ ...result, dryRun }, lines.join("\n"));
-  if (conflicts + damaged === 0) return;
+  if (conflicts + damaged + refused === 0) return;
   throw reportedError(
     damaged > 0 ? "corrupt" : "precondition_failed",
     restored > 0 && !dryRun ? partialSuccess : undefined,

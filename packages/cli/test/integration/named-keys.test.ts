@@ -1,7 +1,7 @@
 /** Named keys from a file: a bucket's default, policies, backups and rotation, with gateways in this process. */
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { AccessKeys, attributeOfEnvelope, envelopeOf, silentLog, withAddedWrapping } from "@quorumfs/core";
 import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
@@ -90,6 +90,27 @@ test("a bucket's default encrypts writes through S3, refuses other plaintext, an
   expect(envelopeOf((await fs.stat("secret/earlier")).file)).toMatchObject({ key: "other" });
   await s3.deleteBucketEncryption({ Bucket });
   await fs.put("secret/native", "plain");
+});
+
+test("a restore into a bucket with a default names the unencrypted files, and restores the others", async () => {
+  await fs.buckets.create("mixed", { versioning: "enabled" });
+  for (const [Key, versions] of Object.entries({ a: [{}], b: [{}, kms], c: [kms, {}], d: [kms] }))
+    for (const more of versions) await s3.putObject({ Bucket: "mixed", Key, Body: Key, ...more });
+  await run(`backup create ${bench.path("mixed")} mixed`);
+  await fs.buckets.create("strict", { versioning: "enabled" });
+  await run("bucket set strict --encryption aws:kms");
+  for (const [flags, code] of [
+    [" --dry-run", 4],
+    ["", 9],
+  ]) {
+    expect(await run(`backup restore ${bench.path("mixed")} mixed --to strict${flags}`)).toMatchObject({
+      code,
+      out: expect.stringMatching(/2 files.*3 not encrypted/),
+      err: expect.stringContaining("strict/a was not restored: it is not encrypted"),
+    });
+  }
+  expect((await s3.listObjectsV2({ Bucket: "strict" })).Contents).toMatchObject([{ Key: "b" }, { Key: "d" }]);
+  expect(await read({ Bucket: "strict", Key: "b" })).toBe("b");
 });
 
 test("bucket set and apply set the default, and SSE-S3 refuses plaintext too unless the disks are encrypted", async () => {
@@ -207,4 +228,37 @@ test("a wrong rewrap cannot make a locked version unreadable", async () => {
   await run(`kms rewrap held --kms-key-file ${keyFile(main)}`);
   expect(await envelope()).not.toHaveProperty("former");
   expect(await read({ Bucket: "held", Key: "a" })).toBe("a");
+});
+
+test.each(["current", "older"])(
+  "a rewrap of the %s null version does not undo a concurrent change of key",
+  async (Bucket) => {
+    const copyOntoItself = (Key, SSEKMSKeyId) =>
+      s3.copyObject({ Bucket, Key, CopySource: `${Bucket}/${Key}`, ...kms, SSEKMSKeyId });
+    await s3.createBucket({ Bucket });
+    for (const Key of ["raced", "quiet"]) await s3.putObject({ Bucket, Key, Body: "a", ...kms });
+    await fs.buckets.setSettings(Bucket, { versioning: "enabled" });
+    if (Bucket === "older") for (const Key of ["raced", "quiet"]) await copyOntoItself(Key, "main");
+    await fs.buckets.setSettings(Bucket, { versioning: "suspended" });
+
+    const client = await cluster.client();
+    const setAttributes = client.setAttributes.bind(client);
+    let copy;
+    jest.spyOn(client, "setAttributes").mockImplementation(async (name: string, ...rest) => {
+      if (name.endsWith("raced")) await (copy ??= copyOntoItself("raced", "other"));
+      return setAttributes(name, ...rest);
+    });
+    const line = ["kms", "rewrap", Bucket, "--kms-key-file", keyFile(newMain, main, other)];
+    expect(await bench.run(line, { connectTo: async () => client })).toMatchObject({ code: 0 });
+    expect(await s3.headObject({ Bucket, Key: "raced" })).toMatchObject({ SSEKMSKeyId: "other" });
+  },
+);
+
+test("recover cat asks for ciphertext only with --encrypted", async () => {
+  for (const flags of [[], ["--encrypted"]]) {
+    const client = await cluster.client();
+    const reads = jest.spyOn(client.recovery.conflicts, "read");
+    await bench.run(["recover", "cat", "files/a", "1", ...flags], { connectTo: async () => client });
+    expect(reads.mock.lastCall[1]).toMatchObject({ ciphertext: flags.length > 0 });
+  }
 });

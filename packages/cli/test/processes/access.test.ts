@@ -203,6 +203,28 @@ test("a restore gets past the bucket's own Deny and keeps it, also under another
   });
 });
 
+test("a restore sets the default encryption after the files, and before a policy that forbids that", async () => {
+  const { buckets } = cluster.admin;
+  const policyFor = (bucket: string) =>
+    policyOf({
+      Effect: "Deny",
+      Principal: "*",
+      Action: "s3:PutEncryptionConfiguration",
+      Resource: `arn:aws:s3:::${bucket}`,
+    });
+  await buckets.create("fixed");
+  await cluster.admin.put("fixed/plain", "x");
+  await buckets.setSettings("fixed", { encryption: "aws:kms", policy: policyFor("fixed") });
+  await output(`backup create ${bench.path("fixed")} fixed`);
+  expect(await admin(`backup restore ${bench.path("fixed")} fixed --to again`)).toMatchObject({ code: 0 });
+  expect((await buckets.settings("again")).settings).toMatchObject({
+    encryption: "aws:kms",
+    policy: policyFor("again"),
+  });
+  expect(await cluster.admin.stat("again/plain")).toMatchObject({ file: { size: 1 } });
+  expect(await admin("bucket set again --encryption AES256")).toMatchObject({ code: 8 });
+});
+
 test("a token is sent only to a known cluster, and its session can be revoked while no SuperNode is up", async () => {
   await output(
     `role create ci --issuer ${provider.issuer} --audience ${client.audience} --subject job-* --allow all:docs`,

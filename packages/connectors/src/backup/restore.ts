@@ -14,6 +14,7 @@ import {
   checkAttributes,
   comparePaths,
   envelopeOf,
+  hasEnvelope,
   isInternalBucket,
   isPolicyPublic,
   publicAccessBlock,
@@ -74,9 +75,11 @@ export interface RestoreResult {
   conflicts: number;
   /** Files that are damaged or missing in the backup. */
   damaged: number;
+  /** Files that are not encrypted, while their bucket takes only encrypted content. */
+  refused: number;
 }
 
-/** Conflicts and damaged files are reported and counted. Any other failure ends the restore. */
+/** Conflicts, damaged and refused files are reported and counted. Any other failure ends the restore. */
 export async function restoreSnapshot(
   run: BackupRun,
   cluster: QuorumFs,
@@ -106,6 +109,7 @@ export async function restoreSnapshot(
     unchanged: 0,
     conflicts: 0,
     damaged: 0,
+    refused: 0,
   };
   if (options.keys && !snapshot.keys) throw notFound(`snapshot ${id} has no access keys`);
   if (snapshot.keys && (options.keys ?? isRebuild)) {
@@ -121,8 +125,9 @@ export async function restoreSnapshot(
     );
   for (const { name, settings, documents = {}, pages } of buckets) {
     const bucket = part?.to ?? name;
-    const restorer = new BucketRestorer({ run, cluster, repository, options, result, bucket });
     const before = await unlessMissing(cluster.buckets.info(bucket, run.call));
+    const refusesPlaintext = needsNamedKey(cluster, before?.encryption);
+    const restorer = new BucketRestorer({ run, cluster, repository, options, result, bucket, refusesPlaintext });
     const mayChangeSettings = !before || isRebuild;
     // Before the bucket is created, since it may refuse.
     if (bucket !== name && !before) policyOfCopy(documents.policy, { from: name, to: bucket });
@@ -192,6 +197,7 @@ interface RestorerDeps {
   readonly result: RestoreResult;
   /** The target bucket in the cluster. */
   readonly bucket: string;
+  readonly refusesPlaintext: boolean;
 }
 
 class BucketRestorer {
@@ -310,7 +316,7 @@ class BucketRestorer {
     if (present || !mayChange)
       return run.reporter.note(`${bucket} keeps its settings; the backup has encryption ${encryption}`);
     await this.#setDocuments({ encryption });
-    if (encryption !== "AES256" || !cluster.buckets.areEncrypted())
+    if (needsNamedKey(cluster, encryption))
       run.reporter.note(`${bucket} asks for encryption, so it takes writes only through gateways that have its key`);
   }
 
@@ -385,7 +391,9 @@ class BucketRestorer {
     const { run, options, bucket } = this.#deps;
     const { saved, existing } = history;
     const current = existing.at(-1)?.isDeleteMarker ? undefined : existing.at(-1);
-    const canContinue = target.versioning === "enabled" && isPartlyRestored(history, isSame);
+    // Without the current version, an older one would pass for it.
+    const lacksCurrent = existing.length < saved.length && saved.slice(-1).some((entry) => this.#isRefused(entry));
+    const canContinue = target.versioning === "enabled" && !lacksCurrent && isPartlyRestored(history, isSame);
     const getsHistory = canContinue && (!current || options.overwrite || isNewerThanSnapshot);
     if (canContinue && !getsHistory && existing.length < saved.length) {
       run.reporter.note(`${bucket}/${current?.path} may be partly restored; --overwrite adds its later versions`);
@@ -428,9 +436,14 @@ class BucketRestorer {
       this.#reportFailure(entry, corruptError(`it was unreadable during the backup: ${entry.error}`));
     else if (existing && !options.overwrite)
       this.#reportFailure(entry, conflict("the cluster has another version; --overwrite replaces it"));
+    else if (this.#isRefused(entry)) this.#reportFailure(entry, plaintextError(this.#deps.bucket));
     else if (options.dryRun) this.#countRestored(entry, "would restore");
     else return true;
     return false;
+  }
+
+  #isRefused(entry: Entry): boolean {
+    return this.#deps.refusesPlaintext && entry.size > 0 && !hasEnvelope(entry);
   }
 
   async #write(
@@ -479,7 +492,7 @@ class BucketRestorer {
   #reportFailure({ path }: Entry, { code, message }: QuorumError): void {
     const { run, result, bucket } = this.#deps;
     run.reporter.problem(new QuorumError({ code, message: `${bucket}/${path} was not restored: ${message}` }));
-    result[code === "corrupt" ? "damaged" : "conflicts"] += 1;
+    result[code === "corrupt" ? "damaged" : code === "permission_denied" ? "refused" : "conflicts"] += 1;
   }
 }
 
@@ -530,6 +543,15 @@ function hasSameNamedKey(entry: Entry, file: ListedFile): boolean {
     saved.kind === current.kind &&
     saved.context === current.context
   );
+}
+
+function needsNamedKey(cluster: QuorumFs, encryption: SettingsDocuments["encryption"]): boolean {
+  return encryption !== undefined && (encryption !== "AES256" || !cluster.buckets.areEncrypted());
+}
+
+function plaintextError(bucket: string): QuorumError {
+  const message = `it is not encrypted, and ${bucket} takes only encrypted content; restore it --to a new bucket, and copy it through S3`;
+  return new QuorumError({ code: "permission_denied", message });
 }
 
 function conflict(message: string): QuorumError {
