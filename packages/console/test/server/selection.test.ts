@@ -60,3 +60,15 @@ test.each([
 ])("POST /api/%s refuses %j", async (path, body, status) => {
   expect((await askJson(url, `/api/${path}`, "POST", body)).status).toBe(status);
 });
+
+test("refuses to download, preview or pack an encrypted object, and says why", async () => {
+  const attributes = { "s3:envelope": '{"kind":"customer"}' };
+  await client.put("files/sealed/a.txt", "ciphertext", { attributes, ciphertext: true });
+  await client.put("files/sealed/b.txt", "plain");
+  for (const { status, json } of [
+    await askJson(url, "/api/files/content?bucket=files&path=sealed/a.txt", "GET"),
+    await askJson(url, "/api/files/preview?bucket=files&path=sealed/a.txt", "GET"),
+    await askJson(url, "/api/files/archive", "POST", { bucket: "files", names: ["sealed/"] }),
+  ])
+    expect([status, JSON.stringify(json)]).toEqual([403, expect.stringContaining("SSE-C")]);
+});

@@ -58,7 +58,10 @@ beforeAll(async () => {
     break;
   }
   const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
-  gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs, credentials, ...ports });
+  const config = s3GatewayConfig({
+    kms: { kind: "local", keys: { text: { reveal: () => `main:${"07".repeat(32)}` } } },
+  });
+  gateway = await startS3Gateway({ config, fs, credentials, ...ports });
   const options = { credentials: { accessKeyId, secretAccessKey }, forcePathStyle: true, region: "us-east-1" };
   client = new S3Client({ endpoint: `http://${gateway.address}`, ...options });
 
@@ -70,7 +73,8 @@ beforeAll(async () => {
     Promise.all(parts.map(async (Body, at) => (await s3("UploadPart", { ...upload, Body, PartNumber: at + 1 })).ETag)),
   );
   for (const Key of ["log-0", `log-${parity}`]) await s3("PutObject", { Key, Body: oldDraft });
-  await untilCoded(9);
+  await s3("PutObject", { Key: "encrypted", Body: newDraft, ServerSideEncryption: "aws:kms" });
+  await untilCoded(10);
 }, 2 * patienceMs);
 
 afterAll(async () => {
@@ -107,14 +111,15 @@ describe.each([
   beforeAll(() => Promise.all(down.map((node) => cluster.kill(node))));
 
   test(
-    "whole files, parts and older versions can be read",
+    "whole files, parts, older versions and encrypted objects can be read",
     async () => {
       expect([
         same((await fs.get(`${Bucket}/film`)).content, film),
         same(await getObject({ Key: "parts" }), Buffer.concat(parts)),
         same(await getObject({ Key: "parts", PartNumber: 2 }), parts[1]),
         same(await getObject({ Key: "draft", VersionId: oldVersion }), oldDraft),
-      ]).toEqual(Array(4).fill("same"));
+        same(await getObject({ Key: "encrypted" }), newDraft),
+      ]).toEqual(Array(5).fill("same"));
     },
     patienceMs,
   );
@@ -166,6 +171,19 @@ test(
     expect(chunkHolders.filter(({ failure }) => failure).map(({ node }) => node)).toEqual(victims);
     expect(reasons.join(" ")).toContain(`${2 * data} of ${2 * width} shards are where they should be`);
     expect(spareNodes).toBe(0);
+  },
+  patienceMs,
+);
+
+test(
+  "the DataNodes supply the missing shards of an encrypted object without its key",
+  async () => {
+    await s3("PutObject", { Key: "repaired", Body: newDraft, ServerSideEncryption: "aws:kms" });
+    await Promise.all(victims.map((node) => cluster.restart(node)));
+    const isWhole = async () => total((await explain("repaired")).chunkHolders, "shardsHeld") === width;
+    await cluster.waitUntil("every node has its shard", isWhole, patienceMs);
+    await cluster.kill(1);
+    expect(same(await getObject({ Key: "repaired" }), newDraft)).toBe("same");
   },
   patienceMs,
 );

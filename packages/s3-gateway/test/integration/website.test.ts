@@ -60,6 +60,7 @@ beforeAll(async () => {
     domains: ["api.web.test"],
     transfersMax: 2,
     trustedProxies: [host],
+    kms: { kind: "local", keys: { text: { reveal: () => `main:${"07".repeat(32)}` } } },
   });
   const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
   gateway = await startS3Gateway({ config, fs, credentials, tlsNames: ["console.example"], ...ports });
@@ -222,6 +223,13 @@ test("a condition on tags decides about pages, redirects and the error document"
   expect([await outcomeOf("/news"), await outcomeOf("/news/")]).toEqual(["302 /news/", "200 news"]);
   for (const path of ["/", "/moved"]) expect(await outcomeOf(path)).toBe("403 AccessDenied");
   await s3("PutBucketPolicy", { Policy });
+});
+
+test("a file with a named key is served decrypted, but only if it is public", async () => {
+  for (const Key of ["named/index.html", "private/named"])
+    await s3("PutObject", { Key, Body: "clear", ServerSideEncryption: "aws:kms" });
+  expect([await outcomeOf("/named"), await outcomeOf("/named/")]).toEqual(["302 /named/", "200 clear"]);
+  expect(await outcomeOf("/private/named")).toMatch(/^403 (?!clear)/);
 });
 
 test("a file that is encrypted with its owner's key is refused", async () => {

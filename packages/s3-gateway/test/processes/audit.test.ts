@@ -1,4 +1,7 @@
-import { createHmac } from "node:crypto";
+import { createHmac, hash, randomBytes } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { inspect } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import {
   CopyObjectCommand,
@@ -11,6 +14,8 @@ import {
 } from "@aws-sdk/client-s3";
 import type { AuditEntry } from "@quorumfs/client";
 import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { otlpReceiver } from "../../../service/test/processes/otlp-receiver.js";
+import { changing } from "../support/changed-requests.js";
 
 let cluster: S3Cluster;
 
@@ -107,4 +112,36 @@ test("unauthenticated callers get a limited number of entries, and further reque
   expect(entries.at(-1)?.note).toBe(
     "too many requests of callers without a valid key were refused; 40 more have no entry",
   );
+}, 60_000);
+
+test("no audit entry, trace or debug log has a customer's key, whether its request succeeds or fails", async () => {
+  await cluster.fs.buckets.create("keyed", { audit: "all" });
+  await using collector = await otlpReceiver();
+  process.env["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector.endpoint;
+  const { url, program } = await cluster
+    .startGateway("traced", "--trusted-proxy=127.0.0.1", "--log-level=debug")
+    .finally(() => delete process.env["OTEL_EXPORTER_OTLP_ENDPOINT"]);
+  const viaProxy = (options = {}) =>
+    changing(cluster.client({ endpoint: url, ...options }), ({ headers }) => (headers["x-forwarded-proto"] = "https"));
+  const [right, wrong] = [randomBytes(32), randomBytes(32)];
+  const withKey = (SSECustomerKey) => ({ Bucket: "keyed", Key: "a", SSECustomerAlgorithm: "AES256", SSECustomerKey });
+  const read = async (client, key) => (await client.send(new GetObjectCommand(withKey(key)))).Body.transformToString();
+  await viaProxy().send(new PutObjectCommand({ ...withKey(right), Body: "hidden" }));
+  expect(await read(viaProxy(), right)).toBe("hidden");
+  await expect(read(viaProxy(), wrong)).rejects.toThrow("another key");
+  const credentials = { accessKeyId: cluster.key.accessKey, secretAccessKey: "mistyped" };
+  await expect(read(viaProxy({ credentials }), right)).rejects.toMatchObject({ name: "SignatureDoesNotMatch" });
+  await program[Symbol.asyncDispose]();
+
+  const logs = join(cluster.directory, "traced/logs");
+  const logged = readdirSync(logs).map((name) => readFileSync(join(logs, name), "utf8"));
+  const secrets = [right, wrong].flatMap((key) => [
+    key.toString("base64"),
+    key.toString("hex"),
+    hash("md5", key, "base64"),
+  ]);
+  for (const place of [await entriesOf("keyed"), collector.spans, [...logged, program.stdout, program.stderr]]) {
+    const text = inspect(place, { depth: null, maxArrayLength: null, maxStringLength: null });
+    expect(["keyed", ...secrets].filter((wanted) => text.includes(wanted))).toEqual(["keyed"]);
+  }
 }, 60_000);
