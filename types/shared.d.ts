@@ -3419,11 +3419,16 @@ interface Conflicts {
   /** Each kept version once, in no particular order. `timeoutMs` does not limit the listing. */
   list(options?: OperationOptions): AsyncIterable<Conflict>;
   /**
-   * The content of a kept version. `timeoutMs` does not limit the transfer.
+   * The content of a kept version. `timeoutMs` does not limit the transfer. An encrypted object needs `ciphertext`,
+   * and then comes as its attributes in a line of JSON, followed by its stored bytes.
    *
-   * @throws QuorumError `not_found` if there is no such conflict, or a part of its content is gone
+   * @throws QuorumError `not_found` if there is no such conflict, or a part of its content is gone;
+   *   `permission_denied` if it is encrypted
    */
-  read(conflict: Pick<Conflict, "name" | "id">, options?: OperationOptions): AsyncIterable<Uint8Array>;
+  read(
+    conflict: Pick<Conflict, "name" | "id">,
+    options?: OperationOptions & Pick<GetOptions, "ciphertext">,
+  ): AsyncIterable<Uint8Array>;
   /** Deletes a kept version for good. The file stays as it is. Idempotent. */
   drop(conflict: Pick<Conflict, "name" | "id">, options?: OperationOptions): Promise<void>;
 }

@@ -6,6 +6,7 @@ export * from "./clusters/moves.js";
 export * from "./clusters/process-cluster.js";
 export * from "./clusters/secure-cluster.js";
 export * from "./clusters/workers.js";
+export * from "./otlp-receiver.js";
 export * from "./processes/built.js";
 export * from "./processes/program.js";
 export * from "./processes/salvaged.js";

@@ -13,8 +13,8 @@ import {
   PutObjectCommand,
 } from "@aws-sdk/client-s3";
 import type { AuditEntry } from "@quorumfs/client";
+import { otlpReceiver } from "@quorumfs/test-support";
 import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
-import { otlpReceiver } from "../../../service/test/processes/otlp-receiver.js";
 import { changing } from "../support/changed-requests.js";
 
 let cluster: S3Cluster;
@@ -140,8 +140,12 @@ test("no audit entry, trace or debug log has a customer's key, whether its reque
     key.toString("hex"),
     hash("md5", key, "base64"),
   ]);
-  for (const place of [await entriesOf("keyed"), collector.spans, [...logged, program.stdout, program.stderr]]) {
+  for (const [place, control] of [
+    [await entriesOf("keyed"), "SignatureDoesNotMatch"],
+    [collector.spans, "keyed/a"],
+    [[...logged, program.stdout, program.stderr], "s3.stopped"],
+  ]) {
     const text = inspect(place, { depth: null, maxArrayLength: null, maxStringLength: null });
-    expect(["keyed", ...secrets].filter((wanted) => text.includes(wanted))).toEqual(["keyed"]);
+    expect([control, ...secrets].filter((wanted) => text.includes(wanted))).toEqual([control]);
   }
 }, 60_000);

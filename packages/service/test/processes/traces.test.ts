@@ -3,7 +3,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { openTracing, type Tracing } from "@quorumfs/service/tracing";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { type OtlpReceiver, otlpReceiver, type ReceivedSpan } from "./otlp-receiver.js";
+import { type OtlpReceiver, otlpReceiver, type ReceivedSpan } from "@quorumfs/test-support";
 
 describe("traces and explanations in a real cluster (N=3 R=2 W=2)", () => {
   let receiver: OtlpReceiver;

@@ -176,6 +176,9 @@ export const stories = {
     play(hasty, async (it) => {
       const attributes = { "s3:envelope": "wrapped" };
       const meanwhile = () => it.fs.put(log, "ciphertext", { attributes, ciphertext: true });
+      // The first one changes the SuperNode's store, whose snapshot would then need a reseed.
+      await meanwhile();
+      await it.world.sleep(3000);
       await forgetAnAppend(it, { withSuperNode: true, meanwhile });
       await it.restart(1, 3);
       for (let count = 0; count < 4; count += 1) await it.fs.put(log, "after");
