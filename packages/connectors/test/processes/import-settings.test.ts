@@ -5,7 +5,7 @@ import { AccessKeys, type KeyPair, publicAccessBlock, silentLog } from "@quorumf
 import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
-import { buildOnce, buildTimeoutMs, SecureCluster } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, SecureCluster, waitUntil } from "@quorumfs/test-support";
 import {
   allowedRequests,
   describeProgram,
@@ -17,7 +17,6 @@ import {
   startGateway,
   startOtherStore,
   statement,
-  until,
   urlOf,
 } from "@quorumfs/test-support/s3";
 import { type Remark, SettingsImport } from "../../src/import/settings.js";
@@ -35,7 +34,7 @@ beforeAll(async () => {
   await cluster.startSuperNode("--tls", "required", "--replicas", "1");
   await cluster.startNode(1, "--join", cluster.joinToken);
   fs = await cluster.client(await cluster.login());
-  await until("the cluster is ready", async () => (await fs.status()).ready);
+  await waitUntil("the cluster is ready", async () => (await fs.status()).ready);
   const gateway = await startGateway(cluster.directory, cluster.joinToken);
   started.push(gateway);
   gatewayUrl = urlOf(gateway);
@@ -123,7 +122,7 @@ describeProgram("minio")("from MinIO", () => {
       anonymous: ["readGuarded"],
       inDisabledGroup: [],
     });
-    await until("the gateway has the last key", async () => (await allowedRequests(gatewayUrl)).ofRoot.length > 0);
+    await waitUntil("the gateway has the last key", async () => (await allowedRequests(gatewayUrl)).ofRoot.length > 0);
     expect(await allowedRequests(gatewayUrl)).toEqual(expected);
     expect(await isAllowed("anonymous", "GetObject", "site/public/a")).toBe(true);
     const reader = (await fs.keys.list()).find(({ name }) => name === minioKeys.reader.accessKey);
@@ -236,7 +235,7 @@ describe("from another S3 store", () => {
     const block = { ...publicAccessBlock(true), restrictPublicBuckets: false };
     const { settings } = await source.buckets.setSettings("assets", { publicAccessBlock: block });
 
-    await until(
+    await waitUntil(
       "the gateway has the settings",
       async () => (await fromStore().plan(["assets"])).buckets[0]?.settings.length === 7,
     );
@@ -273,7 +272,7 @@ describe("from another S3 store", () => {
       await source.buckets.create(name);
       await source.buckets.setSettings(name, { lifecycle });
     }
-    await until(
+    await waitUntil(
       "the gateway has the settings",
       async () =>
         (await fromStore().plan(names)).buckets.filter(({ settings }) => settings.length > 0).length === names.length,
