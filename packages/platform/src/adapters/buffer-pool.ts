@@ -12,15 +12,23 @@ const idleBytesMax = withinMemoryLimit(32 * 1024 * 1024);
 /** Buffers that were not needed for this long are left to the garbage collector. */
 const trimEveryMs = 5000;
 
+// TypeScript declares WebAssembly only together with the DOM.
+declare const WebAssembly: { Memory: new (pages: { initial: number; maximum: number }) => { buffer: ArrayBuffer } };
+
+/** Without this option, which our servers have, each memory reserves 10 GiB of address space. */
+const isWasmMemoryCheap = process.execArgv.includes("--disable-wasm-trap-handler") && "WebAssembly" in globalThis;
+const wasmPageBytes = 64 * 1024;
+const wasmMemories = new WeakSet<ArrayBufferLike>();
+
 /**
  * Reuses the memory of bulk data. At a gigabyte a second, new buffers would cost a page fault for every 4 KiB, and keep
  * the garbage collector busy.
  */
 export class BufferPool {
+  static readonly #lenders = new WeakMap<ArrayBufferLike, BufferPool>();
   readonly #allocate: (bytes: number) => ArrayBufferLike;
   /** `idleSinceTrim` is the number of buffers that have stayed idle since the last trim. The next trim drops them. */
   readonly #sizeClasses = capacities.map((capacity) => ({ capacity, idle: [] as ArrayBufferLike[], idleSinceTrim: 0 }));
-  readonly #lent = new WeakSet<ArrayBufferLike>();
   #idleBytes = 0;
   #trimTimer: NodeJS.Timeout | undefined;
 
@@ -36,15 +44,27 @@ export class BufferPool {
     if (idle) this.#idleBytes -= sizeClass.capacity;
     sizeClass.idleSinceTrim = Math.min(sizeClass.idleSinceTrim, sizeClass.idle.length);
     const memory = idle ?? this.#allocate(sizeClass.capacity);
-    this.#lent.add(memory);
+    BufferPool.#lenders.set(memory, this);
     return Buffer.from(memory, 0, bytes);
   }
 
-  /** @param bytes any view of a buffer that is entirely unused now; memory from outside the pool is ignored */
+  /**
+   * Returns a buffer to the pool that has lent it, which its last user may not know.
+   *
+   * @param bytes any view of a buffer that is entirely unused now; memory from outside the pools is ignored
+   */
   giveBack({ buffer }: Uint8Array): void {
-    if (!this.#lent.delete(buffer) || this.#idleBytes + buffer.byteLength > idleBytesMax) return;
-    this.#sizeClasses.find(({ capacity }) => capacity === buffer.byteLength)?.idle.push(buffer);
-    this.#idleBytes += buffer.byteLength;
+    const lender = BufferPool.#lenders.get(buffer);
+    BufferPool.#lenders.delete(buffer);
+    if (lender) lender.#keep(buffer);
+  }
+
+  #keep(buffer: ArrayBufferLike): void {
+    // The allocator may have rounded the size up.
+    const sizeClass = this.#sizeClasses.findLast(({ capacity }) => capacity <= buffer.byteLength);
+    if (!sizeClass || this.#idleBytes + sizeClass.capacity > idleBytesMax) return;
+    sizeClass.idle.push(buffer);
+    this.#idleBytes += sizeClass.capacity;
     this.#trimTimer ??= setTimeout(() => this.#trim(), trimEveryMs).unref();
   }
 
@@ -60,19 +80,26 @@ export class BufferPool {
 
 /**
  * The pool of ordinary, unaligned buffers. Use it for bytes that may be handed to a user's program: aligned buffers are
- * resizable `ArrayBuffer`s, which some web APIs reject.
+ * of kinds that some web APIs reject.
  */
 export const plainBuffers = new BufferPool((bytes) => Buffer.allocUnsafeSlow(bytes).buffer);
 
 /** The pool of page-aligned buffers, for direct I/O. */
 export const alignedBuffers = new BufferPool((bytes) => alignedBuffer(bytes).buffer);
 
-/** Uses a resizable buffer, for which V8 maps whole pages. Other buffers come from malloc, at any address. */
+/**
+ * Ordinary buffers come from malloc, at any address. V8 maps whole pages for WebAssembly's memories and for resizable
+ * buffers. The latter are slow: each `Buffer` on one gets a new hidden class, so no code that meets it stays optimized.
+ */
 export function alignedBuffer(bytes: number): Uint8Array {
-  return new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
+  if (!isWasmMemoryCheap) return new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
+  const pages = Math.ceil(bytes / wasmPageBytes);
+  const { buffer } = new WebAssembly.Memory({ initial: pages, maximum: pages });
+  wasmMemories.add(buffer);
+  return new Uint8Array(buffer, 0, bytes);
 }
 
 /** Whether the bytes are known to begin at the start of a page. */
 export function isAligned({ buffer, byteOffset }: Uint8Array): boolean {
-  return "resizable" in buffer && buffer.resizable && byteOffset % pageBytes === 0;
+  return (wasmMemories.has(buffer) || ("resizable" in buffer && buffer.resizable)) && byteOffset % pageBytes === 0;
 }
