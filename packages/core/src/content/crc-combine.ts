@@ -23,7 +23,7 @@ export function combineCrc32c(first: number, second: number, secondBytes: number
   let power = one;
   // A byte has eight bits, so start at x^8.
   for (let rest = secondBytes, square = 3; rest > 0; rest = Math.floor(rest / 2), square += 1) {
-    if (rest % 2 === 1) power = multiply(squares[square % squares.length] ?? one, power);
+    if (rest % 2 === 1) power = multiply(power, squares[square % squares.length] ?? one);
   }
   return (multiply(power, first) ^ second) >>> 0;
 }
@@ -55,10 +55,10 @@ function squaresOfX(): number[] {
 /** The product of two polynomials; `a` must not be zero. */
 function multiply(a: number, b: number): number {
   let product = 0;
-  let shifted = b;
-  for (let bit = one; bit !== 0; bit >>>= 1) {
-    if ((a & bit) !== 0) product ^= shifted;
-    shifted = (shifted & 1) !== 0 ? (shifted >>> 1) ^ polynomial : shifted >>> 1;
+  // Signed words and masks: V8 would box the larger unsigned ones, and no processor can predict these bits.
+  for (let rest = a | 0, shifted = b | 0; rest !== 0; rest <<= 1) {
+    product ^= shifted & (rest >> 31);
+    shifted = (shifted >>> 1) ^ (polynomial & -(shifted & 1));
   }
   return product >>> 0;
 }

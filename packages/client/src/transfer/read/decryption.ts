@@ -5,6 +5,7 @@ import { openSealedAttribute, RangeDecryption, unwrapForCustomer } from "@quorum
 import type { FileInfo, ReadResult } from "../../model/file.js";
 import type { GetOptions } from "../../options.js";
 import type { FileRange } from "./download.js";
+import { withLazyBody } from "./lazy-body.js";
 
 export function needsDecryption(file: FileInfo, { ciphertext }: GetOptions): boolean {
   return hasEnvelope(file) && !ciphertext;
@@ -31,20 +32,18 @@ export function decryptedResult(stored: ReadResult, decryption: RangeDecryption,
   // Small content has arrived in one piece, and can be read more than once.
   const content = stored.content && Buffer.concat([...decryption.push(stored.content)]);
   const decrypt = (piece: Uint8Array) => (content ? [content] : decryption.push(piece));
-  let body: ReadResult["body"] | undefined;
-  return {
+  const openBody = () =>
+    stored.body.pipeThrough(
+      new TransformStream<Uint8Array, Uint8Array>({
+        transform(piece, controller) {
+          for (const plaintext of decrypt(piece)) controller.enqueue(plaintext);
+        },
+      }),
+    );
+  return withLazyBody(openBody, {
     file,
     ...range,
     content,
-    get body() {
-      return (body ??= stored.body.pipeThrough(
-        new TransformStream<Uint8Array, Uint8Array>({
-          transform(piece, controller) {
-            for (const plaintext of decrypt(piece)) controller.enqueue(plaintext);
-          },
-        }),
-      ));
-    },
     writeTo: (sink) =>
       stored.writeTo(async (piece) => {
         for (const plaintext of decrypt(piece)) await sink(plaintext);
@@ -52,5 +51,5 @@ export function decryptedResult(stored: ReadResult, decryption: RangeDecryption,
     acknowledged,
     replicas,
     durability,
-  };
+  });
 }

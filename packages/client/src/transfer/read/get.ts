@@ -14,6 +14,7 @@ import type { Lifetime } from "../lifetime.js";
 import { Progress } from "../progress.js";
 import { decryptedResult, decryptionOf, needsDecryption } from "./decryption.js";
 import { Download, type FileRange, fillerOf, locateChunks } from "./download.js";
+import { withLazyBody } from "./lazy-body.js";
 import { LeaseRenewal } from "./lease.js";
 
 /** Larger reads should use a stream; few programs have the memory for them. */
@@ -87,25 +88,25 @@ function readStored(context: TransferContext, found: FoundFile, call: GetCall): 
   if (found.kind === "inline" && !call.onProgress && !call.tracer) return inlineResult(context, found, call);
   const { file, acknowledged, replicas, durability } = found;
   const read = new FileRead(context, found, { call, verb: "read" });
-  let body: ReadResult["body"] | undefined;
-  let usesWriteTo = false;
-  const result: ReadResult = {
+  let isTaken = false;
+  const openBody = () => {
+    if (isTaken) throw alreadyReadError(file.name);
+    isTaken = true;
+    return read.stream();
+  };
+  const result = withLazyBody(openBody, {
     file,
     offset: read.range.offset,
     length: read.range.length,
-    get body() {
-      if (usesWriteTo) throw alreadyReadError(file.name);
-      return (body ??= read.stream());
-    },
     writeTo: (sink) => {
-      if (usesWriteTo || body) return Promise.reject(alreadyReadError(file.name));
-      usesWriteTo = true;
+      if (isTaken) return Promise.reject(alreadyReadError(file.name));
+      isTaken = true;
       return read.writeTo(sink, { checksHash: false });
     },
     acknowledged,
     replicas,
     durability,
-  };
+  });
   return read.start().then(() => result);
 }
 
@@ -114,22 +115,18 @@ function inlineResult(context: TransferContext, found: FoundFile & { kind: "inli
   const { file, bytes, acknowledged, replicas, durability } = found;
   const { offset, length } = rangeOf(file, call);
   const content = length === file.size ? bytes : bytes.subarray(offset, offset + length);
-  let body: ReadResult["body"] | undefined;
-  return {
+  return withLazyBody(() => new FileRead(context, found, { call, verb: "read" }).stream(), {
     file,
     offset,
     length,
     content,
-    get body() {
-      return (body ??= new FileRead(context, found, { call, verb: "read" }).stream());
-    },
     writeTo: async (sink) => {
       if (length > 0) await sink(content);
     },
     acknowledged,
     replicas,
     durability,
-  };
+  });
 }
 
 /** Hands out the bytes of a range, and does all that goes with each piece: progress, lease, hash and trace. */
