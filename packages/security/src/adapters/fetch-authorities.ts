@@ -21,7 +21,8 @@ export function fetchAuthorities(address: string): Promise<readonly string[]> {
       reject(new QuorumError({ code: "unavailable", message, cause }));
     };
     // Certificates name nodes, not hosts, so any server name will do. TLS forbids an IP address as one.
-    const tlsOptions = { rejectUnauthorized: false, ALPNProtocols: ["h2"], servername: "quorumfs" };
+    // Without `ca`, Node.js would first parse all public authorities, which takes 0.1 s.
+    const tlsOptions = { ca: [], rejectUnauthorized: false, ALPNProtocols: ["h2"], servername: "quorumfs" };
     const socket = connect({ host, port: Number(address.slice(colon + 1)), ...tlsOptions }, () => {
       const chain = authoritiesOf(socket.getPeerCertificate(true));
       socket.destroy();
