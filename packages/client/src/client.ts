@@ -119,6 +119,7 @@ export interface ClientOptions {
   readonly actsFor?: OperationDeps["actsFor"];
   readonly pinWrites: boolean;
   readonly writeShards?: boolean | undefined;
+  readonly hashOnThreads?: boolean | undefined;
   readonly readsFirst?: boolean | undefined;
   /** Called once when the client has closed. */
   readonly onClosed: () => Promise<void> | void;
@@ -203,6 +204,7 @@ export class Client implements QuorumFs {
       newSpillFile: options.newSpillFile,
       chunkCache: options.chunkCache,
       writeShards: options.writeShards,
+      hashOnThreads: options.hashOnThreads,
     });
     setMaxListeners(0, this.#closeController.signal);
     this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closeController.signal };

@@ -86,6 +86,8 @@ export interface ConnectOptions {
    * copies. Default: false.
    */
   readonly writeShards?: boolean;
+  /** For gateways: hashes large uploads of a known size on up to four other threads. Default: false. */
+  readonly hashOnThreads?: boolean;
   /**
    * For gateways: after the start and after each change of the cluster, reads the versions of the first 32 files before
    * it writes them. Fewer writes then end as `unknown_outcome` during a rolling upgrade. Default: false.
@@ -142,6 +144,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
     writeShards: options.writeShards,
+    hashOnThreads: options.hashOnThreads,
     readsFirst: options.readsFirst,
     // Awaited, since a program that exits during a renewal would lose the only valid ticket.
     onClosed: () => closeLogin().finally(releaseProcess),

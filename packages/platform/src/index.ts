@@ -33,7 +33,7 @@ export { shareConnections } from "./adapters/share-connections.js";
 export { readSmallFile, readSmallFileSync, readSmallStream, smallFileBytesMax } from "./adapters/small-file.js";
 export { processClock, systemClock } from "./adapters/system-clock.js";
 export { systemRandom } from "./adapters/system-random.js";
-export { provedBy, TlsContexts } from "./adapters/tls-contexts.js";
+export { checkCaller, provedBy, TlsContexts } from "./adapters/tls-contexts.js";
 export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/tls-port.js";
 export { volumeSpace, type VolumeSpace, watchRoomForLogs } from "./adapters/volume-space.js";
 export { crc32, crc32c } from "./crc.js";
@@ -74,3 +74,4 @@ export { metaPrefix, parseObjectHeaders, standardHeaderSet, unfitForHeader } fro
 export { type RunningChecksum, runningChecksum } from "./s3/running-checksum.js";
 export { loadChecksum } from "./s3/wasm-checksums.js";
 export { consuming, hashStream } from "./streams.js";
+export { type StreamingHash, streamingHash } from "./adapters/hash-threads.js";

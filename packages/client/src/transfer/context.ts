@@ -25,6 +25,7 @@ export interface TransferContext {
   readonly bucketInfo: (name: string, options: { readonly timeoutMs: number }) => Promise<unknown>;
   /** See `ConnectOptions`. */
   readonly writeShards?: boolean | undefined;
+  readonly hashOnThreads?: boolean | undefined;
   readonly lifetimes: Lifetimes;
   readonly staging: Staging;
   readonly buffers: UploadBuffers;

@@ -30,7 +30,7 @@ const largeAppendsMax = 3;
 
 export interface TransfersOptions extends Pick<
   UploadsContext,
-  "bucketInfo" | "calls" | "chunkCache" | "files" | "view" | "writeShards"
+  "bucketInfo" | "calls" | "chunkCache" | "files" | "view" | "writeShards" | "hashOnThreads"
 > {
   readonly deps: OperationDeps;
   readonly newSpillFile: () => SpillFile;
@@ -41,7 +41,17 @@ export class Transfers {
   readonly #appendTurns = new AppendTurns(new QueueLimit());
   readonly uploads: PartUploads;
 
-  constructor({ deps, bucketInfo, calls, chunkCache, files, view, writeShards, newSpillFile }: TransfersOptions) {
+  constructor({
+    deps,
+    bucketInfo,
+    calls,
+    chunkCache,
+    files,
+    view,
+    writeShards,
+    hashOnThreads,
+    newSpillFile,
+  }: TransfersOptions) {
     const { clock, random, log, dataNodes } = deps;
     this.#context = {
       clock,
@@ -58,6 +68,7 @@ export class Transfers {
       readAhead: new ReadAhead(clock),
       chunkCache,
       writeShards,
+      hashOnThreads,
       hedging: new ChunkHedging(),
       largeAppends: new Semaphore({ unitsMax: largeAppendsMax }),
       chunkCopies: new Semaphore({ unitsMax: chunkCopiesMax }),

@@ -60,9 +60,12 @@ export class CheckedBody implements RequestBody {
     const { source, decoder } = this.#options;
     const loading = this.#hashes.load();
     if (loading) await loading;
+    using _hashing = this.#hashes.expect(this.size);
     await source?.writeTo((bytes) => (decoder ? this.#passAll(decoder.push(bytes), sink) : this.#pass(bytes, sink)));
     if (decoder) this.#trailer = decoder.end();
     this.#checkSize();
+    const hashing = this.#hashes.end();
+    if (hashing) await hashing;
     this.#state = "ended";
   }
 

@@ -1,6 +1,14 @@
 /** The digests that S3 needs: an MD5 and a checksum. Each is computed once, and only if required. */
 import { createHash, type Hash } from "node:crypto";
-import { type ChecksumAlgorithm, loadChecksum, runningChecksum, type RunningChecksum } from "@quorumfs/platform";
+import { assert } from "@quorumfs/core";
+import {
+  type ChecksumAlgorithm,
+  loadChecksum,
+  runningChecksum,
+  type RunningChecksum,
+  type StreamingHash,
+  streamingHash,
+} from "@quorumfs/platform";
 
 export interface HashOptions {
   readonly checksum?: ChecksumAlgorithm | undefined;
@@ -24,7 +32,8 @@ export interface ContentChecksum {
 
 export class ContentHashes {
   readonly #algorithm: ChecksumAlgorithm | undefined;
-  readonly #md5 = createHash("md5");
+  #md5: StreamingHash | undefined;
+  #md5Digest: Buffer | undefined;
   readonly #sha256: Hash | undefined;
   /** Undefined for SHA-256, which reuses the hash above. */
   readonly #checksum: RunningChecksum | undefined;
@@ -41,8 +50,25 @@ export class ContentHashes {
     return this.#algorithm && loadChecksum(this.#algorithm);
   }
 
+  /** Lets another thread compute the MD5 of large content. Call it first, and await {@link end} before the digest. */
+  expect(bytes: number | undefined): Disposable {
+    return (this.#md5 = streamingHash("md5", bytes));
+  }
+
+  /** @returns a promise only if another thread has yet to finish */
+  end(): Promise<unknown> | undefined {
+    const digest = this.#md5Digest ?? this.#runningMd5().digest();
+    if ("then" in digest) return digest.then((done) => (this.#md5Digest = done));
+    this.#md5Digest = digest;
+    return undefined;
+  }
+
+  #runningMd5(): StreamingHash {
+    return (this.#md5 ??= streamingHash("md5", undefined));
+  }
+
   update(bytes: Uint8Array): void {
-    this.#md5.update(bytes);
+    this.#runningMd5().update(bytes);
     this.#sha256?.update(bytes);
     this.#checksum?.update(bytes);
   }
@@ -67,7 +93,9 @@ export class ContentHashes {
   #finish(givenSha256: string | undefined): ContentDigests {
     const sha256 = this.#sha256?.digest("hex") ?? givenSha256;
     const algorithm = this.#algorithm;
-    const md5 = this.#md5.digest("hex");
+    void this.end();
+    assert(this.#md5Digest !== undefined, "the MD5 of another thread is awaited first");
+    const md5 = this.#md5Digest.toString("hex");
     if (algorithm === undefined) return { md5, sha256, checksum: undefined };
     if (!this.#checksum && sha256 === undefined) throw new Error("the SHA-256 was neither computed nor supplied");
     const value = this.#checksum?.digest() ?? Buffer.from(sha256 ?? "", "hex").toString("base64");

@@ -2,7 +2,6 @@
  * Uploads in parts. The client keeps no state: the chunks of all parts belong to one upload, whose id is the request id
  * of the final mutation, and callers keep the part descriptions. Any process can thus continue any upload.
  */
-import { createHash } from "node:crypto";
 import {
   type ChunkRange,
   extentBytes,
@@ -11,6 +10,7 @@ import {
   parseFileName,
   QuorumError,
 } from "@quorumfs/core";
+import { streamingHash } from "@quorumfs/platform";
 import { ContentProof } from "@quorumfs/security";
 import { attributesOf, lockOf, mutationOf } from "../../files/mutation-request.js";
 import type { ByteSink, PutResult } from "../../model/file.js";
@@ -143,7 +143,8 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
   const bytesMax = part.ciphertext ? ciphertextPartBytesMax : partBytesMax;
   if ((content.size ?? 0) > bytesMax) throw partTooLargeError(number);
   const upload = new Upload(context, scope);
-  const [sha256, contentProof, listProof] = [createHash("sha256"), new ContentProof(), new ContentProof()];
+  using sha256 = streamingHash("sha256", context.hashOnThreads ? content.size : undefined);
+  const [contentProof, listProof] = [new ContentProof(), new ContentProof()];
   // Only small content has a proof.
   const mayBeSmall = (content.size ?? 0) <= inlineBytesMax;
   const hash = mayBeSmall ? { update: (bytes: Uint8Array) => [sha256.update(bytes), contentProof.add(bytes)] } : sha256;
@@ -160,7 +161,8 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
     const list = checksums && (await upload.writeBytes(checksums, first + extent.checksums.length));
     const proof = contentProof.text ?? listProof.text;
     const size = extent ? extentBytes(extent) : 0;
-    return { number, size, etag: sha256.digest("hex"), chunks: describeChunks(extent, list), ...(proof && { proof }) };
+    const etag = (await sha256.digest()).toString("hex");
+    return { number, size, etag, chunks: describeChunks(extent, list), ...(proof && { proof }) };
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (content.hasFailed || isTooLarge || error.code !== "invalid_argument") throw error;

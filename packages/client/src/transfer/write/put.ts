@@ -1,5 +1,4 @@
 /** Puts content of any size: small content in one call, larger content in chunks. */
-import { createHash } from "node:crypto";
 import {
   type Condition as CoreCondition,
   conditionFailed,
@@ -11,6 +10,7 @@ import {
   s3EnvelopeAttribute,
   strayEnvelopeError,
 } from "@quorumfs/core";
+import { streamingHash } from "@quorumfs/platform";
 import type { Mutation, VersionLock } from "@quorumfs/proto";
 import { sha256 } from "../../files/content-hash.js";
 import type { FileCalls } from "../../files/file-calls.js";
@@ -122,7 +122,7 @@ export async function putContent(
   const scope = { name, owner, upload: mutation.requestId, timeoutMs, lifetime, progress, resume: options.resume };
   const upload = new Upload(context, scope);
   try {
-    const hash = createHash("sha256");
+    using hash = streamingHash("sha256", context.hashOnThreads ? source.size : undefined);
     const sinceMs = context.clock.nowMs();
     const extent = await upload.write((sink) => source.writeTo(sink), { first: 0, hash, size: source.size });
     const extents = extent ? [extent] : [];
@@ -131,7 +131,7 @@ export async function putContent(
       sinceMs,
       `${size} bytes in ${extent?.checksums.length ?? 0} chunks are stored on W replicas each`,
     );
-    const etag = hash.digest();
+    const etag = await hash.digest();
     const attributes = attributesToCommit(options, { size, etag });
     const version = { extents, size, etag, hashState: new Uint8Array(0), lock: options.lock };
     const result = await commit(context, upload, { ...version, attributes, mutation, timeoutMs, signal, tracer });

@@ -1,0 +1,40 @@
+import { createHash, randomBytes } from "node:crypto";
+import { availableParallelism } from "node:os";
+import { beforeAll, describe, expect, test } from "@jest/globals";
+import { waitUntil } from "@quorumfs/test-support";
+import { isMemoryScarce, streamingHash } from "../src/index.js";
+
+const content = randomBytes(5 * 2 ** 20);
+const digestOf = (algorithm, bytes) => createHash(algorithm).update(bytes).digest();
+
+test.each([100, undefined])("content with a size of %s is hashed at once", (size) => {
+  using hash = streamingHash("md5", size);
+  hash.update(content.subarray(0, 100));
+  expect(hash.digest()).toEqual(digestOf("md5", content.subarray(0, 100)));
+});
+
+(availableParallelism() > 1 && !isMemoryScarce ? describe : describe.skip)("on other threads", () => {
+  beforeAll(() => waitUntil("a thread is ready", () => "then" in streamingHash("md5", content.length).digest()));
+
+  test("hashes that take turns stay apart, although their callers reuse one buffer and some give up", async () => {
+    const uploads = [4099, 65_535, 65_536, 65_537, 300_001, 3_000_000].map((pieceBytes, index) => {
+      const algorithm = index % 2 === 0 ? "md5" : "sha256";
+      return { algorithm, pieceBytes, bytes: content.subarray(index), hash: streamingHash(algorithm, content.length) };
+    });
+    const buffer = Buffer.alloc(3_000_000);
+    for (let turn = 0; turn * 4099 < content.length; turn += 1) {
+      using abandoned = streamingHash("md5", content.length);
+      abandoned.update(buffer.subarray(0, 10));
+      for (const { hash, bytes, pieceBytes } of uploads) {
+        hash.update(buffer.subarray(0, bytes.subarray(turn * pieceBytes, (turn + 1) * pieceBytes).copy(buffer)));
+      }
+    }
+    for (const { hash, algorithm, bytes } of uploads) {
+      await expect(hash.digest()).resolves.toEqual(digestOf(algorithm, bytes));
+    }
+  });
+
+  test("content that never arrives has the hash of nothing", async () => {
+    await expect(streamingHash("sha256", content.length).digest()).resolves.toEqual(digestOf("sha256", ""));
+  });
+});
