@@ -182,11 +182,12 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     return this.#publisher.published;
   }
 
-  create(name: string): ContentDraft {
+  create(name: string, { cached = false } = {}): ContentDraft {
     assert(namePattern.test(name), "the name of a content file must be 1 to 64 lower-case hexadecimal digits");
     this.#draftCount += 1;
     const draft = new FileDraft({
       name,
+      cached,
       path: `${this.#directory}/drafts/${name}.${this.#draftCount}`,
       fileSystem: this.#fileSystem,
       trust: this.#trust,

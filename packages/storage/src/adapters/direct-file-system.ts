@@ -6,14 +6,14 @@ import { systemCodeOf } from "../content/system-error.js";
 import { createFlags, nodeFileSystem, openFile } from "./node-file-system.js";
 
 /**
- * The operating system's files, with direct I/O on Linux for all writes and for the reads that ask for it. That saves
- * the CPU time for filling the page cache, and leaves the cache to data that is read again and again.
+ * The operating system's files, with direct I/O on Linux for writes by default, and for the reads that ask for it. That
+ * saves the CPU time for filling the page cache, and leaves the cache to data that is read again and again.
  */
 export function directFileSystem(): FileSystem {
   if (process.platform !== "linux") return nodeFileSystem;
   return {
     ...nodeFileSystem,
-    create,
+    create: (path, options) => (options?.cached ? nodeFileSystem.create(path) : create(path)),
     open: (path, options) => (options?.bypassCache ? openUncached(path) : nodeFileSystem.open(path)),
   };
 }

@@ -8,6 +8,7 @@ export interface FileDraftOptions {
   readonly name: string;
   /** The file's temporary path. */
   readonly path: string;
+  readonly cached: boolean;
   readonly fileSystem: FileSystem;
   /** Remembers a failure of the disk, after which all writes are refused. */
   readonly trust: DiskTrust;
@@ -69,7 +70,7 @@ export class FileDraft implements ContentDraft {
     const { fileSystem, path } = this.#options;
     this.#enter("writing");
     try {
-      this.#file ??= await fileSystem.create(path);
+      this.#file ??= await fileSystem.create(path, this.#options);
       await this.#file.write(pieces, this.#length);
       this.#length += lengthOf(pieces);
     } catch (error) {
@@ -83,7 +84,7 @@ export class FileDraft implements ContentDraft {
     const { fileSystem, name, path, trust, syncs, publisher, onEnd } = this.#options;
     this.#enter("publishing");
     try {
-      const file = (this.#file ??= await fileSystem.create(path));
+      const file = (this.#file ??= await fileSystem.create(path, this.#options));
       // Flush separately from the sync, so that a full disk does not mark the disk as failed.
       await file.finish?.();
       const release = syncs.tryAcquire() ?? (await syncs.acquire());

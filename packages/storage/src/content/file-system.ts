@@ -6,7 +6,7 @@ import { noop } from "@quorumfs/core";
  */
 export interface FileSystem {
   /** Creates a file. Fails if it exists. */
-  create(path: string): Promise<OpenFile>;
+  create(path: string, options?: CreateOptions): Promise<OpenFile>;
   /** Opens a file for reading. */
   open(path: string, options?: ReadOptions): Promise<OpenFile>;
   openDirectory(path: string): Promise<OpenDirectory>;
@@ -19,6 +19,11 @@ export interface FileSystem {
   list(path: string): Promise<readonly string[]>;
   size(path: string): Promise<number>;
   space(path: string): { readonly freeBytes: number; readonly totalBytes: number };
+}
+
+export interface CreateOptions {
+  /** Writes through the page cache, even where that could be bypassed. */
+  readonly cached?: boolean;
 }
 
 export interface ReadOptions {

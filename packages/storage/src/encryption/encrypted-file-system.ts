@@ -75,9 +75,9 @@ export function encryptedFileSystem(options: {
     removeDirectory: (path) => fileSystem.removeDirectory(path),
     list: (path) => fileSystem.list(path),
     space: (path) => fileSystem.space(path),
-    create: async (path) => {
+    create: async (path, createOptions) => {
       const header = newHeader(keys, newSalt());
-      return new EncryptedWriter({ file: await fileSystem.create(path), ...header });
+      return new EncryptedWriter({ file: await fileSystem.create(path, createOptions), ...header });
     },
     open: (path, readOptions) => open(path, true, readOptions),
     openUnchecked: (path) => open(path, false),

@@ -24,7 +24,7 @@ import type { ChunkIndex } from "./chunk-index.js";
 import { type ChunkKey, chunkKeyBytes, uploadPartOf } from "./chunk-key.js";
 import type { ChunkRow } from "./chunk-rows.js";
 import type { ChunkContent, StoredPiece } from "./chunk.js";
-import { ReadHistory } from "./read-history.js";
+import type { CachePolicy } from "./cache-policy.js";
 
 /** Maximum cached footers, about 600 bytes each: enough for 32 GiB of chunks. */
 const footersMax = 8192;
@@ -33,6 +33,7 @@ export interface ChunkReaderOptions {
   readonly index: ChunkIndex;
   readonly files: ContentFiles;
   readonly damage: ChunkDamage;
+  readonly cache: CachePolicy;
   /** Called when a retired upload is read, to postpone its deletion. */
   readonly onUse: (uploadKey: Buffer) => void;
   /** Takes the chunk out of the quarantine. @returns whether it was there */
@@ -69,7 +70,6 @@ const noMorePieces = Promise.resolve<NextPiece>({ done: true, value: undefined }
 /** Reads chunks, returns only data that matches its checksum, and reports the damage that it finds. */
 export class ChunkReader {
   readonly #options: ChunkReaderOptions;
-  readonly #history = new ReadHistory();
   /** Keyed by place. Files never change, and disk damage is detected when their blocks are read. */
   readonly #footers = new GenerationCache<string, ChunkFooter>({ entriesMax: footersMax });
 
@@ -181,7 +181,7 @@ export class ChunkReader {
       if (isReplaced(readRow, currentRow)) return currentRow;
       throw this.#options.damage.report(key, keyBytes);
     };
-    const bypassCache = isStreaming && this.#history.isFirstRead(place);
+    const bypassCache = isStreaming && this.#options.cache.isFirstUse(place);
     return { keyBytes, row, start, end, pieceBytes, bypassCache, onDamage };
   }
 

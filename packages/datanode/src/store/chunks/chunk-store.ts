@@ -32,6 +32,7 @@ import type {
   KeepOptions,
   StoredPiece,
 } from "./chunk.js";
+import { CachePolicy } from "./cache-policy.js";
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
 import type { SummaryRuns } from "./chunk-summary.js";
@@ -149,7 +150,9 @@ export class ChunkStore {
     const owed = (this.owed = new OwedChunks({ index, clock, partitionOf, belongsHere, hasStore, holdsShard }));
     const damage = new ChunkDamage(index, log);
     const onUse = (uploadKey: Buffer): void => reaper.recordUse(uploadKey);
-    const reader: ChunkReader = new ChunkReader({ index, files, damage, onUse, adopt: (chunk) => writer.adopt(chunk) });
+    const cache = new CachePolicy(clock);
+    const adopt = (chunk: ChunkKey) => writer.adopt(chunk);
+    const reader: ChunkReader = new ChunkReader({ index, files, damage, cache, onUse, adopt });
     const diskSpace = new DiskSpace({ files, disk, clock, fullBelow });
     const validityMs = (this.receiptValidityMs = receiptValidityMs(options));
     const receipts = new ReceiptIssuer({ self, newUploads: index.newUploads, validityMs, clock, random });
@@ -171,7 +174,7 @@ export class ChunkStore {
     this.pieces = new LocalPieces({ index, damage, drop });
     const onFilesDeleted = () => diskSpace.onFilesDeleted();
     const quarantine = (this.quarantine = new ChunkQuarantine({ index, files, reader, opened, onFilesDeleted }));
-    const parts = { index, files, reader, damage, leases, receipts, diskSpace, quarantine };
+    const parts = { index, files, reader, damage, cache, leases, receipts, diskSpace, quarantine };
     const writer = new ChunkWriter({
       ...parts,
       newFileName: (key) => newFileName(key, { ...opened, commits: disk.commits }, random),

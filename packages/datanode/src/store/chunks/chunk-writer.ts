@@ -11,6 +11,7 @@ import {
   sizeOfShard,
 } from "@quorumfs/core";
 import { withinMemoryLimit } from "@quorumfs/platform";
+import type { CachePolicy } from "./cache-policy.js";
 import { type ChunkDamage, logFieldsOf } from "./chunk-damage.js";
 import { blocksIn, footerBytes } from "./chunk-file.js";
 import type { ChunkIndex } from "./chunk-index.js";
@@ -45,6 +46,7 @@ export interface ChunkWriterOptions {
   readonly files: ContentFiles;
   readonly reader: ChunkReader;
   readonly damage: ChunkDamage;
+  readonly cache: CachePolicy;
   readonly leases: UploadLeases;
   readonly receipts: ReceiptIssuer;
   readonly diskSpace: DiskSpace;
@@ -186,20 +188,24 @@ export class ChunkWriter {
   }
 
   #openWrite(
-    { keyBytes, content }: IncomingChunk,
+    { keyBytes, content, fromClient }: IncomingChunk,
     callbacks: {
       readonly releaseBuffer: () => void;
       readonly releaseSpace: () => void;
       readonly addToIndex: ChunkFileWriteOptions["addToIndex"];
     },
   ): ChunkWrite {
-    const { files, newFileName, onDiskError } = this.#options;
+    const { files, cache, newFileName, onDiskError } = this.#options;
+    const cached = fromClient && cache.cachesWrite(content.size);
     const write = new ChunkFileWrite({
-      draft: files.create(newFileName(keyBytes)),
+      draft: files.create(newFileName(keyBytes), { cached }),
       keyBytes,
       expected: content,
       publishSlots: this.#publishSlots,
-      addToIndex: callbacks.addToIndex,
+      addToIndex: (place, options) => {
+        if (cached) cache.isFirstUse(place);
+        return callbacks.addToIndex(place, options);
+      },
       onDiskError,
       onReceived: callbacks.releaseBuffer,
       onEnd: () => {

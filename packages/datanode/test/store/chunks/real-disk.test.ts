@@ -152,3 +152,17 @@ testCache("a chunk enters the page cache with its second bulk read, and not with
   await read();
   expect(cached()).toBeGreaterThan(2 * mebi);
 });
+
+testCache("a client's fresh chunk is read from the page cache, but scrubbed from the disk", async () => {
+  const bytes = bytesOf(1, 2 ** 22);
+  const store = await open();
+  const write = await store.begin(keyOf(1, 1), contentOf(bytes), never, { fromClient: true });
+  await write.write(bytes);
+  await write.commit();
+  const diskReadBytes = () => process.resourceUsage().fsRead * 512;
+  const before = diskReadBytes();
+  for await (const piece of store.read(keyOf(1, 1), { offset: 0, length: 0 }, 2 ** 20)) piece.release();
+  expect(diskReadBytes() - before).toBeLessThan(bytes.length / 2);
+  expect(await store.verify(keyOf(1, 1))).toBe("intact");
+  expect(diskReadBytes() - before).toBeGreaterThanOrEqual(bytes.length);
+});
