@@ -35,6 +35,8 @@ export interface CallOptions {
 export interface Duplex<Out, In> {
   /** Whether the call has a bulk connection to itself (PROTOCOL.md, "Bulk connections"). */
   readonly isBulk?: boolean;
+  /** Whether the message that is being delivered was handed over, so that its bytes are the sender's own. */
+  readonly isHandedOver?: boolean;
   /** How much of the next incoming message has arrived, if the transport knows. */
   readonly partialBytes?: number;
   /** Queues a message. `false` signals backpressure: wait for `onDrain`. Ignored once the stream has ended. */
@@ -58,6 +60,8 @@ export interface ServedDuplex<Out, In> extends Duplex<Out, In> {
    * @param onSent called when the message's memory may be reused; never, if the stream breaks first
    */
   write(message: Out, onSent?: () => void): boolean;
+  /** Like `write`, without a copy: the message and its buffers belong to the caller from now on. Only within a process. */
+  handOver?(message: Out, onSent: () => void): void;
   /** Ends the stream with an error, which reaches the caller as in a unary call. */
   fail(error: unknown): void;
   /** Returns the buffer of the message that contained these bytes to its pool; otherwise it is garbage-collected. */

@@ -11,6 +11,7 @@ import {
   type Method,
   noop,
   QuorumError,
+  type TlsSource,
 } from "@quorumfs/core";
 import type { LocalSockets, TlsContexts } from "@quorumfs/platform";
 import { BulkClient } from "./bulk/bulk-client.js";
@@ -20,6 +21,7 @@ import { codecOf } from "./codec.js";
 import { Connection } from "./connection.js";
 import { callOnce, isDirect } from "./direct-call.js";
 import { identityToMetadata } from "./identity.js";
+import { InProcessClient } from "./in-process.js";
 import { channelOptionsFor } from "./limits.js";
 import { errorDetailKey, fromStatus } from "./status.js";
 import { timeoutToHeader } from "./timeout-header.js";
@@ -52,10 +54,14 @@ export class GrpcChannel implements Channel {
   readonly #connection: Connection;
   readonly #directConnection: Connection;
   readonly #bulk: BulkClient;
+  readonly #inProcess: InProcessClient | undefined;
   readonly #headers: OutgoingHttpHeaders;
 
-  /** @param contexts required if `options.server` is set */
-  constructor(options: ConnectOptions, contexts?: TlsContexts, local?: LocalSockets) {
+  /**
+   * @param contexts required if `options.server` is set
+   * @param inProcessAs the certificate with which a server in this process is called directly
+   */
+  constructor(options: ConnectOptions, contexts?: TlsContexts, local?: LocalSockets, inProcessAs?: TlsSource) {
     assert(!options.server || contexts !== undefined, "a connection over TLS needs an authority");
     this.address = options.address;
     this.#options = options;
@@ -66,12 +72,13 @@ export class GrpcChannel implements Channel {
     this.#connection = new Connection(options, contexts);
     this.#directConnection = new Connection(options, contexts);
     this.#bulk = new BulkClient(options, contexts, local);
+    this.#inProcess = inProcessAs && new InProcessClient(options, inProcessAs);
     this.#headers = { ...duplexHeaders, ":authority": options.address, ...Object.fromEntries(options.identity) };
     this.#target = this.#client.getChannel().getTarget();
   }
 
   get isLocal(): boolean {
-    return this.#bulk.isLocal;
+    return this.#bulk.isLocal || this.#inProcess?.server !== undefined;
   }
 
   unary<Request, Response>(
@@ -133,8 +140,13 @@ export class GrpcChannel implements Channel {
   duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
     // A call with a timeout uses gRPC, because bulk connections have no deadlines. So does any call that `#bulk`
     // declines, as it does until the server has said in a gRPC response that it accepts them (`onBulkOffer` below).
-    const bulk = options.timeoutMs === undefined ? this.#bulk.open(method, options.signal) : undefined;
-    return bulk ?? this.#open(this.#connection, method, options);
+    const { timeoutMs, signal } = options;
+    if (timeoutMs !== undefined) return this.#open(this.#connection, method, options);
+    return (
+      this.#inProcess?.open(method, signal) ??
+      this.#bulk.open(method, signal) ??
+      this.#open(this.#connection, method, options)
+    );
   }
 
   #open<Request, Response>(
@@ -170,6 +182,7 @@ export class GrpcChannel implements Channel {
     this.#connection.close();
     this.#directConnection.close();
     this.#bulk.close();
+    this.#inProcess?.close();
   }
 
   #connect(): Client {

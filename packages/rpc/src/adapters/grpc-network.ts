@@ -8,19 +8,21 @@ export interface GrpcNetworkOptions {
   readonly tls?: TlsSource | undefined;
   /** With TLS: where the DataNodes of this machine have sockets, which carry bulk connections without encryption. */
   readonly socketDirectory?: string | undefined;
+  /** With TLS: duplex calls need no connection between the networks of one process that have this set. */
+  readonly inProcess?: boolean;
 }
 
 /** The production network: gRPC over HTTP/2, using grpc-js. */
 export function grpcNetwork(options: GrpcNetworkOptions): Network {
-  const { log, tls, socketDirectory: directory } = options;
+  const { log, tls, socketDirectory: directory, inProcess = false } = options;
   const contexts = tls && new TlsContexts(tls);
   const local = tls && directory !== undefined ? new LocalSockets({ directory, source: tls, log }) : undefined;
   return {
-    connect: (connection) => new GrpcChannel(connection, contexts, local),
+    connect: (connection) => new GrpcChannel(connection, contexts, local, inProcess ? tls : undefined),
     listen: async (listening) => {
       // Loaded lazily: the server-only code, mainly reflection, takes as long to load as all the rest.
       const { openListener } = await import("./listener.js");
-      return openListener(listening, { log, tls, local });
+      return openListener(listening, { log, tls, local, inProcess });
     },
   };
 }

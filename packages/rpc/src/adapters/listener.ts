@@ -10,18 +10,22 @@ import { frameKinds } from "./bulk/framed-socket.js";
 import { asDuplexRoute, isDirect } from "./direct-call.js";
 import { duplexHandler } from "./duplex-route.js";
 import { adaptHttp2Server, type OpenSessions, type StreamHandler } from "./http2-server.js";
+import { InProcessServer } from "./in-process.js";
 import { connectionsMax, serverOptions } from "./limits.js";
 import { registerRoute } from "./routes.js";
 import { StandardServices } from "./standard-services.js";
 
+interface ListenerContext {
+  readonly log: Log;
+  readonly tls: TlsSource | undefined;
+  readonly local: LocalSockets | undefined;
+  readonly inProcess: boolean;
+}
+
 /** Opens a gRPC server. Given a certificate, it also accepts TLS on the same port. */
 export async function openListener(
   options: ListenOptions,
-  {
-    log,
-    tls,
-    local,
-  }: { readonly log: Log; readonly tls: TlsSource | undefined; readonly local: LocalSockets | undefined },
+  { log, tls, local, inProcess }: ListenerContext,
 ): Promise<Listener> {
   const server = new Server(serverOptions);
   const duplexHandlers = new Map<string, StreamHandler>();
@@ -45,13 +49,15 @@ export async function openListener(
   });
   const address = await acceptor.listen(options);
   if (local) await acceptor.listenLocally(local);
+  const ownCalls = inProcess && tls ? new InProcessServer(options.routes, { tls, address, log }) : undefined;
   let closing: Promise<void> | undefined;
   return {
     address,
     close: (graceMs) => {
       closing ??= (async () => {
         standardServices.stopServing();
-        await acceptor.close(graceMs);
+        await Promise.all([acceptor.close(graceMs), ownCalls && waitAtMost(ownCalls.drain(), graceMs)]);
+        ownCalls?.close();
       })();
       return closing;
     },

@@ -78,7 +78,7 @@ export class ChunkStream {
     this.#countedBytes = 0;
     const { span, clock, peer, onBytes } = this.#options;
     try {
-      const bytes = this.#blockCheck.take(message);
+      const bytes = this.#blockCheck.take(message, this.#stream);
       this.#position += bytes.length;
       this.lastProgressAtMs = clock.nowMs();
       peer.pendingReadBytes -= bytes.length;
@@ -151,16 +151,19 @@ export class BlockCheck {
   /**
    * Verifies the next message and returns its bytes within the span.
    *
+   * @param transport.isHandedOver the DataNode has just computed the checksums from this very memory, so they only have
+   * to be compared
    * @throws QuorumError `corrupt`
    */
-  take(message: ReadChunkResponse): Uint8Array {
+  take(message: ReadChunkResponse, transport: { readonly isHandedOver?: boolean } = {}): Uint8Array {
     const { data, offset, chunkCrc32c } = message;
     this.#checksums ??= this.#verifyChecksums(chunkCrc32c);
     const start = this.#position - (this.#position % blockBytes);
     if (offset !== start || data.length === 0) throw corrupt(`it sent bytes from offset ${offset} instead of ${start}`);
     for (let at = 0; at < data.length; at += blockBytes) {
       const block = data.length <= blockBytes ? data : data.subarray(at, at + blockBytes);
-      if (crc32c(block) === this.#checksums[(offset + at) / blockBytes]) continue;
+      const computed = transport.isHandedOver ? message.blockCrc32c[at / blockBytes] : undefined;
+      if ((computed ?? crc32c(block)) === this.#checksums[(offset + at) / blockBytes]) continue;
       throw corrupt(`the block at ${offset + at} does not match its checksum`);
     }
     const bytes = data.subarray(this.#position - offset, Math.min(data.length, this.#span.end - offset));

@@ -56,6 +56,8 @@ export class ReadCall {
   #pieces: AsyncIterator<StoredPiece> | undefined;
   #isFirst = true;
   #isReading = false;
+  /** Only a piece from the store has a buffer of its own, and checksums that were just computed from it. */
+  #mayHandOver = false;
   #releaseSlot: () => void = noop;
 
   constructor(options: ReadCallOptions) {
@@ -110,6 +112,7 @@ export class ReadCall {
       stopWatchingPace();
       releaseSlot();
     };
+    this.#mayHandOver = !mayAssemble;
     this.#pieces = read(isLarge ? bulkPieceBytesMax : pieceBytesMax)[Symbol.asyncIterator]();
     this.#advance();
   }
@@ -140,13 +143,17 @@ export class ReadCall {
       const piece = next.value;
       counts.bytesRead += piece.data.length;
       this.#unsentPieces += 1;
-      stream.write(messageOf(piece, this.#isFirst), () => {
-        piece.release?.();
-        this.#unsentPieces -= 1;
-        this.#advance();
-      });
+      const message = messageOf(piece, this.#isFirst);
+      if (stream.handOver && this.#mayHandOver) stream.handOver(message, this.#onSent);
+      else stream.write(message, () => this.#onSent(piece));
       this.#isFirst = false;
     }
+    this.#advance();
+  };
+
+  readonly #onSent = (copied?: StoredPiece): void => {
+    copied?.release?.();
+    this.#unsentPieces -= 1;
     this.#advance();
   };
 
