@@ -41,14 +41,17 @@ export const unbundled = [
 const commands = [
   { name: "quorumfs", home: "packages/cli", forks: { mc: "mc.js" } },
   { name: "quorumfs-catalog", home: "packages/catalog", isServer: true },
-  { name: "quorumfs-datanode", home: "packages/datanode", isServer: true },
   { name: "quorumfs-local", home: "packages/local-cluster" },
-  { name: "quorumfs-s3", home: "packages/s3-gateway", isServer: true },
   {
     name: "quorumfs-server",
     home: "packages/server",
     isServer: true,
-    forks: { "quorumfs-supernode": "supernode/bin.js" },
+    // It can run these in its own process, so they share its files.
+    forks: {
+      "quorumfs-supernode": "supernode/bin.js",
+      "quorumfs-datanode": "../../datanode/dist/bin.js",
+      "quorumfs-s3": "../../s3-gateway/dist/bin.js",
+    },
   },
   { name: "quorumfs-workload", home: "packages/workload-generator", forks: { worker: "adapters/worker.js" } },
 ];

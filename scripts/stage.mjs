@@ -42,7 +42,7 @@ export async function stage(folder) {
   };
   for (const home of new Set(Object.values(manifest.bin).map((script) => dirname(dirname(script))))) {
     copy(`${home}/bin`);
-    copy(`${home}/dist/bundle`);
+    if (existsSync(join(root, home, "dist/bundle"))) copy(`${home}/dist/bundle`);
   }
   ["LICENSE", "packages/console/web/dist", "deploy/docker"].forEach(copy);
   const { name, version, license, type, bin, peerDependencies } = manifest;

@@ -44,9 +44,15 @@ interface ContentShelves {
 interface ContentFiles {
   /**
    * @param name lower-case hexadecimal, 1 to 64 digits; unique per published file
+   * @param options.cached the file may be read soon, so it should stay in the page cache
    * @throws QuorumError `resource_exhausted` from `write` or `publish` when the disk is full
    */
-  create(name: string): ContentDraft;
+  create(
+    name: string,
+    options?: {
+      readonly cached?: boolean;
+    },
+  ): ContentDraft;
   /**
    * Reads from `offset` into `target`, until that is full or the file ends.
    *

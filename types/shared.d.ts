@@ -894,6 +894,8 @@ interface CallOptions {
 interface Duplex<Out, In> {
   /** Whether the call has a bulk connection to itself (PROTOCOL.md, "Bulk connections"). */
   readonly isBulk?: boolean;
+  /** Whether the message that is being delivered was handed over, so that its bytes are the sender's own. */
+  readonly isHandedOver?: boolean;
   /** How much of the next incoming message has arrived, if the transport knows. */
   readonly partialBytes?: number;
   /** Queues a message. `false` signals backpressure: wait for `onDrain`. Ignored once the stream has ended. */
@@ -916,6 +918,8 @@ interface ServedDuplex<Out, In> extends Duplex<Out, In> {
    * @param onSent called when the message's memory may be reused; never, if the stream breaks first
    */
   write(message: Out, onSent?: () => void): boolean;
+  /** Like `write`, without a copy: the message and its buffers belong to the caller from now on. Only within a process. */
+  handOver?(message: Out, onSent: () => void): void;
   /** Ends the stream with an error, which reaches the caller as in a unary call. */
   fail(error: unknown): void;
   /** Returns the buffer of the message that contained these bytes to its pool; otherwise it is garbage-collected. */
@@ -4399,6 +4403,8 @@ interface ConnectOptions {
    * copies. Default: false.
    */
   readonly writeShards?: boolean;
+  /** For gateways: hashes large uploads of a known size on up to four other threads. Default: false. */
+  readonly hashOnThreads?: boolean;
   /**
    * For gateways: after the start and after each change of the cluster, reads the versions of the first 32 files before
    * it writes them. Fewer writes then end as `unknown_outcome` during a rolling upgrade. Default: false.

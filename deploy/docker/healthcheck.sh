@@ -9,10 +9,8 @@ case $commands in
   *) echo "this container runs no quorumfs-server" && exit 0 ;;
 esac
 
-# Flags, variables and files can all set the address, so take it from what the server has told its gateway. The
-# server's own port is 90 below that of the gateway's metrics.
-flag() { printf '%s\n' "$commands" | grep -ao "quorumfs-s3.js .*" | grep -ao -- " --$1=[^ ]*" | head -n 1 | cut -d = -f 2; }
-host=$(flag metrics-host) port=$(flag metrics-port)
-[ -n "$port" ] || { echo "the server has not started its gateway yet; its log says why" && exit 1; }
-case $host in 0.0.0.0) host=127.0.0.1 ;; ::) host='[::1]' ;; *:*) host="[$host]" ;; esac
-curl --disable --silent --show-error --fail-with-body --noproxy '*' "http://$host:$((port - 90))/readyz" || exit 1
+# Flags, variables and files can all set the address, so the server leaves a note. Containers may share these folders.
+note=quorumfs-readyz-$(stat -L -c %i /proc/self/ns/mnt)
+url=$(cat "/dev/shm/$note" 2> /dev/null || cat "/tmp/$note" 2> /dev/null)
+[ -n "$url" ] || { echo "the server does not listen yet; its log says why" && exit 1; }
+curl --disable --silent --show-error --fail-with-body --noproxy '*' --globoff --url "$url" || exit 1

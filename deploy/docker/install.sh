@@ -15,7 +15,9 @@ node -p 'Object.entries(require("./package.json").bin).join("\n")' | while IFS=,
   chmod 755 "$script"
   ln -s "/opt/quorumfs/$script" "$root/usr/local/bin/$command"
   case $command in quorumfs-catalog | quorumfs-local | quorumfs-workload) continue ;; esac
-  mkdir -p "bytecode/$command"
+  # The server and its roles share their files. It loads theirs only when it starts them.
+  mkdir -p bytecode/quorumfs bytecode/quorumfs-server
+  [ -e "bytecode/$command" ] || ln -s quorumfs-server "bytecode/$command"
   NODE_OPTIONS=--require=/opt/quorumfs/deploy/docker/bytecode.cjs "$script" --version
 done
 

@@ -3,4 +3,4 @@
 ":" //; exec node --initial-old-space-size=64 --disable-wasm-trap-handler "$0" "$@"
 // A shell runs the lines above, and Node.js the one below. The launchers that package managers write do not understand a
 // shebang that sets variables. `serverRuntime` in packages/platform explains the settings.
-import "../dist/bundle/quorumfs-datanode.js";
+import "../../server/dist/bundle/quorumfs-datanode.js";

@@ -286,12 +286,12 @@ export const flags = {
     type: "boolean",
     default: true,
     describe:
-      "Bypass the page cache for the journal, and for large files until their second read; turn off if new files are read at once from a slow disk",
+      "Bypass the page cache for the journal, for uploads that keep above 16 MiB/s, and for the first read of an older large file",
   },
   "blocking-journal": {
     type: "boolean",
     default: true,
-    describe: "Write the journal from the main thread while the disk is fast; turn off if the disk sometimes stalls",
+    describe: "In a process of its own, write the journal from the main thread; turn off if the disk sometimes stalls",
   },
   "scrub-period": {
     type: "string",

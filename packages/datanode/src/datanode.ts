@@ -187,6 +187,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       keepMs: config.auditKeepMs,
       bytesMax: config.auditBytesMax,
       ...ports,
+    }).catch(async (thrown: unknown) => {
+      await chunks.close();
+      throw thrown;
     }));
   const fileAudit = new FileAudit({ audit, view: () => local.store.view, clock });
   const { onRefusedCall } = fileAudit;

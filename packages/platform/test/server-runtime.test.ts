@@ -13,21 +13,24 @@ const variables = Object.keys(environment).map((name) => `"$${name}"`);
 writeFileSync(join(path, "node"), `#!/bin/sh\nprintf '%s\\n' ${variables.join(" ")} "$@"\n`, { mode: 0o700 });
 afterAll(() => rmSync(path, { recursive: true }));
 
-describe.each(["quorumfs-datanode", "quorumfs-supernode", "quorumfs-s3"] as const)("%s", (command) => {
-  const script = commandScript(command);
-  const run = (env = {}) =>
-    execFileSync(script, ["--data-dir", "a b"], { env: { ...env, PATH: path }, encoding: "utf8" })
-      .trim()
-      .split("\n");
+describe.each(["quorumfs-datanode", "quorumfs-supernode", "quorumfs-s3", "quorumfs-server"] as const)(
+  "%s",
+  (command) => {
+    const script = commandScript(command);
+    const run = (env = {}) =>
+      execFileSync(script, ["--data-dir", "a b"], { env: { ...env, PATH: path }, encoding: "utf8" })
+        .trim()
+        .split("\n");
 
-  test("starts Node.js with the settings for servers", () => {
-    expect(run()).toEqual([...Object.values(environment), ...nodeOptions, script, "--data-dir", "a b"]);
-  });
+    test("starts Node.js with the settings for servers", () => {
+      expect(run()).toEqual([...Object.values(environment), ...nodeOptions, script, "--data-dir", "a b"]);
+    });
 
-  test("keeps the variables that the user has set", () => {
-    expect(run({ UV_THREADPOOL_SIZE: "16", MALLOC_ARENA_MAX: "4" }).slice(0, 2)).toEqual(["16", "4"]);
-  });
-});
+    test("keeps the variables that the user has set", () => {
+      expect(run({ UV_THREADPOOL_SIZE: "16", MALLOC_ARENA_MAX: "4" }).slice(0, 2)).toEqual(["16", "4"]);
+    });
+  },
+);
 
 (process.platform === "linux" ? test : test.skip)("a server can have many WebAssembly memories under ulimit -v", () => {
   const program = "Array.from({ length: 100 }, () => new WebAssembly.Memory({ initial: 2, maximum: 2 })).length";

@@ -4,4 +4,4 @@
 // This file is both a shell script (the lines above) and a Node.js module (the line below), because the launchers that
 // package managers write do not understand a shebang that sets variables. `serverRuntime` in packages/platform explains
 // the settings.
-import "../dist/bundle/quorumfs-s3.js";
+import "../../server/dist/bundle/quorumfs-s3.js";

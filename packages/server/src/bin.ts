@@ -7,6 +7,7 @@ import { createLog } from "@quorumfs/service/log";
 import { keepBallast, runBinary, type Running } from "@quorumfs/service/process";
 import { DataDirectory } from "./adapters/data-directory.js";
 import { handshakePath, handshakeRoute } from "./adapters/handshake.js";
+import { leaveHealthCheckNote } from "./adapters/health-check-note.js";
 import { onMountedVolume } from "./adapters/mounted-volume.js";
 import { stopGraceMs } from "./adapters/role-process.js";
 import { addressAt, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
@@ -37,7 +38,7 @@ await runBinary({
       return { args: command.ourArgs, environment };
     const anyHost = addresses.includes("::1") ? "::" : "0.0.0.0";
     const translated = translateMinio(command, {
-      environment,
+      environment: withDroppedVariables(environment),
       files: systemFiles,
       homeDirectory: homeDirectory(),
       anyHost,
@@ -48,6 +49,12 @@ await runBinary({
   configOf: (values) => onMountedVolume(serverConfigOf(values, { name: hostname(), addresses }, minioSettings)),
   start,
 });
+
+/** Some shells drop a name like `MINIO_NOTIFY_WEBHOOK_ENABLE_my-hook`, so the script in `bin/` passes those as lines. */
+function withDroppedVariables({ MINIO_DROPPED_BY_SHELL: lines = "", ...kept }: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const dropped = Array.from(lines.matchAll(/^(.+?)=(.*)$/gm), ([, name = "", value]) => [name, value] as const);
+  return { ...Object.fromEntries(dropped), ...kept };
+}
 
 /** A container may run as a user who has no entry in /etc/passwd. */
 function homeDirectory(): string {
@@ -95,7 +102,8 @@ async function start(config: ServerConfig): Promise<Running> {
     },
     log,
   });
-  // Closing stops up to three processes, one after the other.
+  leaveHealthCheckNote(listen, http.port, log);
+  // Closing stops up to three roles, one after the other.
   return {
     ended: server.run(),
     closeTimeoutMs: 3 * stopGraceMs + 5000,

@@ -54,6 +54,8 @@ export interface ServerConfig extends LogConfig {
   readonly listen: string;
   readonly s3Port: number;
   readonly s3Processes: number;
+  /** Whether the roles start in the server's own process. */
+  readonly isOneProcess: boolean;
   /** The number of copies for a new cluster, and the number that `--rebalance` raises it to. */
   readonly replicas: number;
   readonly rebalances: boolean;
@@ -137,6 +139,12 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
       "with several machines, each needs --data-dir: a lasting directory that is on none of its drives",
     );
   }
+  const hasSeveralProcesses = disks.length > 0 || Boolean(values["processes"]) || values["s3-processes"] !== 1;
+  if (values["one-process"] && hasSeveralProcesses) {
+    throw invalidArgument(
+      "--one-process cannot be combined with several drives, --disks, --processes or --s3-processes",
+    );
+  }
   const s3Port = checkPort("--s3-port", values["s3-port"], 0);
   // The gateway's own default has the scheme https, and the host name, which nobody knows of a container.
   const publicUrl =
@@ -148,6 +156,8 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     listen: listen ?? (self.host === "localhost" ? "127.0.0.1" : isIP(self.host) === 0 ? "0.0.0.0" : self.host),
     s3Port,
     s3Processes: values["s3-processes"],
+    // A DataNode reads its records on the main thread. If its disk hangs, a gateway there could not turn to other machines.
+    isOneProcess: values["one-process"] ?? (isAlone && !hasSeveralProcesses),
     replicas,
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),

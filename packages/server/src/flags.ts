@@ -32,6 +32,11 @@ export const ownFlags = {
   port: { type: "number", default: 7000, describe: "First port; the ports up to 180 above it move with it" },
   "s3-port": { type: "number", default: 9000, describe: "Port for S3 clients" },
   "s3-processes": { type: "number", default: 1, describe: "Number of processes that serve S3; one uses one core" },
+  "one-process": {
+    type: "boolean",
+    defaultDescription: "on a single machine without --disks, --processes and --s3-processes",
+    describe: "Run all roles in one process, which needs less memory and CPU time; a disk that hangs can stop them all",
+  },
   "data-dir": { type: "string", default: "data/server", describe: "Directory for everything that is not on --disks" },
   supernodes: {
     type: "number",

@@ -14,7 +14,7 @@ import { type Supervised, Supervisor } from "@quorumfs/service/process";
 import { redirectToConsole } from "./adapters/console-redirect.js";
 import type { DataDirectory } from "./adapters/data-directory.js";
 import { askPeer } from "./adapters/handshake.js";
-import { spawnRole } from "./adapters/role-process.js";
+import { type Place, startRole } from "./adapters/role-process.js";
 import { Changes } from "./changes.js";
 import { ClusterAccess } from "./cluster-access.js";
 import { addressAt, endpointsOf, type ServerConfig } from "./config.js";
@@ -199,8 +199,9 @@ export class Server {
     });
     this.#supervisors.push(supervisor);
     this.#states.set(role, "starting");
+    let place: Place = this.#firstPlaceOf(role);
     supervisor.keepRunning(() => {
-      const child = spawnRole(role, async (signal) => {
+      const child = startRole(role, place, async (signal) => {
         const launch = await prepareLaunch(
           role,
           { ...this.#options, access: this.#access, bootstrapped: this.#bootstrapped, changes: this.#changes },
@@ -209,10 +210,18 @@ export class Server {
         if (role === "s3") void launch.join.then((join) => (this.#gatewayWithoutToken = join ? undefined : child));
         return launch;
       });
+      // A role that has failed may do so again, on a bad disk, and must then not take the others with it.
+      place = "own process";
       child.ready.then(() => this.#onServing(role), noop);
       return child;
     });
     void supervisor.ended().then(() => this.#closing.signal.aborted || this.#onLeft(role));
+  }
+
+  #firstPlaceOf(role: Role): Place {
+    const { config, directory } = this.#options;
+    // Once it has run with --processes, a DataNode starts one for each of its stores.
+    return config.isOneProcess && !directory.has(role, "process-2") ? "this process" : "own process";
   }
 
   #onServing(role: Role): void {

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { addressOf, type Log, noop, type Tracer } from "@quorumfs/core";
+import { addressOf, type Log, noop, QuorumError, type Tracer } from "@quorumfs/core";
 import { installedVersion, ownDirectory, systemClock, systemRandom } from "@quorumfs/platform";
 import type { HttpServing } from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
@@ -18,6 +18,7 @@ import {
 } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import {
+  isMarkedDamaged,
   type KeyRing,
   openContentFiles,
   openDiskProbe,
@@ -66,7 +67,8 @@ export const dataNodeRole: Binary<typeof flags, BinaryConfig> = {
   configOf: binaryConfigOf,
   start: (config, _mayServe, host) =>
     startMachine({
-      processes: config.processes,
+      // Further processes would run this process's command. With more stores, the start fails, and gets its own.
+      processes: host.isShared ? 1 : config.processes,
       disks: config.disks,
       machine: config.node.machine,
       dataDirectory: config.dataDirectory,
@@ -92,6 +94,10 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot, host: Hos
   const { dataDirectory, metadataDirectory } = config;
   // With `--disks`, the main process has already refused a disk that may only be unmounted.
   const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
+  if (isShared && isMarkedDamaged(join(storesDirectory, store))) {
+    const message = "the check of its damaged store would block the other roles, so it needs a process of its own";
+    throw new QuorumError({ code: "unavailable", message });
+  }
   releaseBallastIfFull(storesDirectory);
   const releaseDirectory = ownDirectory(dataDirectory, { stores: [join(storesDirectory, store)] });
   if (isShared) cleanup.defer(releaseDirectory);
@@ -197,11 +203,13 @@ async function startRun(
     onCommit: storeMeter.committed.bind(storeMeter),
     keys: keyRing?.keys,
   });
+  // A shared process outlives a failure of the next lines, and must not keep the lock.
+  if (host.isShared) host.cleanup.defer(() => disk.close());
   const content = openContentFiles({
     directory: join(config.dataDirectory, "chunks"),
     directIo: config.directIo,
     // A disk that holds only chunks may be a slow one, and must not delay the votes.
-    mayBlock: mayBlock && config.metadataDirectory === undefined,
+    mayBlock: config.blockingJournal && config.metadataDirectory === undefined,
     keys: keyRing?.keys,
   });
   const volumes = {
@@ -216,7 +224,12 @@ async function startRun(
   try {
     const started = await startDataNode({
       config: config.node,
-      network: grpcNetwork({ log, tls: certificate, socketDirectory: config.socketDirectory }),
+      network: grpcNetwork({
+        log,
+        tls: certificate,
+        socketDirectory: config.socketDirectory,
+        inProcess: host.isShared,
+      }),
       certificateId: certificate?.id,
       insecure: config.insecure,
       encrypts: keyRing !== undefined,

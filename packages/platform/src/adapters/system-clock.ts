@@ -15,7 +15,7 @@ export function systemClock(): Clock {
 
 let pace: Pace | undefined;
 
-/** The system clock, with the pace that all parts of this process share. Only a process with a single role may rest. */
+/** The system clock, with the pace that all parts of this process share. Only one role may decide when that rests. */
 export function processClock(): Clock {
   return { ...systemClock(), pace: (pace ??= new Pace(systemClock())) };
 }

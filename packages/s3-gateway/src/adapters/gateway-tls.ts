@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { ConnectOptions } from "@quorumfs/client";
 import { addressOf, invalidArgument, type Log, type TlsSource } from "@quorumfs/core";
 import { certificateFromFiles, systemClock, systemRandom } from "@quorumfs/platform";
-import { grpcNetwork } from "@quorumfs/rpc";
+import { grpcNetwork, type GrpcNetworkOptions } from "@quorumfs/rpc";
 import { certificateFiles, certificateHosts, type CertificateKeeper, nodeCertificate } from "@quorumfs/security";
 import type { Secret } from "@quorumfs/service/settings";
 
@@ -38,6 +38,8 @@ export async function openGatewayTls(
     readonly endpoints: readonly string[];
     readonly dataDirectory: string;
     readonly socketDirectory?: string | undefined;
+    /** Whether a DataNode may run in this process. */
+    readonly inProcess?: boolean;
     readonly gateway: {
       readonly host: string;
       readonly port: number;
@@ -48,7 +50,7 @@ export async function openGatewayTls(
   },
   log: Log,
 ): Promise<GatewayTls> {
-  const { tls, endpoints, dataDirectory, socketDirectory, gateway, metrics } = config;
+  const { tls, endpoints, dataDirectory, socketDirectory, inProcess = false, gateway, metrics } = config;
   const { certificateFile, keyFile } = tls;
   if ((certificateFile === "") !== (keyFile === "")) throw invalidArgument("--tls-cert and --tls-key belong together");
   const clock = systemClock();
@@ -76,7 +78,7 @@ export async function openGatewayTls(
   return {
     // Ignore the login of the user who started the gateway: it would not permit checking signatures.
     connection: clusterCertificate
-      ? connectionOf(clusterCertificate, { endpoints, socketDirectory, log })
+      ? connectionOf(clusterCertificate, { endpoints, socketDirectory, inProcess, log })
       : { login: false },
     forClients: fileCertificate ?? clusterCertificate,
     forMetrics: clusterCertificate ?? fileCertificate,
@@ -90,12 +92,11 @@ export async function openGatewayTls(
 
 function connectionOf(
   clusterCertificate: CertificateKeeper,
-  options: { readonly endpoints: readonly string[]; readonly socketDirectory: string | undefined; readonly log: Log },
+  { endpoints, ...network }: GrpcNetworkOptions & { readonly endpoints: readonly string[] },
 ): GatewayTls["connection"] {
-  const { endpoints, socketDirectory, log } = options;
   const { authority, clusterId } = clusterCertificate;
   return {
-    network: grpcNetwork({ log, tls: clusterCertificate, socketDirectory }),
+    network: grpcNetwork({ ...network, tls: clusterCertificate }),
     login: { endpoints, clusterId, authority },
   };
 }

@@ -89,7 +89,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   if (isWorker) answerMetricsRequests(text);
   let status: "starting" | "serving" | "closing" = "starting";
   const started: { port?: number } = {};
-  const tls = await openGatewayTls(config, log);
+  const tls = await openGatewayTls({ ...config, inProcess: host.isShared }, log);
   cleanup.defer(() => tls.close());
   const page = isWorker
     ? undefined
@@ -110,6 +110,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
     actsFor,
     pinWrites,
     writeShards: true,
+    hashOnThreads: true,
     readsFirst: true,
     chunkCache,
     // The temporary directory may be in memory.

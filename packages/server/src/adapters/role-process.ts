@@ -1,7 +1,7 @@
-/** Starts a SuperNode, DataNode or gateway as a child process, which loads its code while its join token is on the way. */
-import { noop, QuorumError } from "@quorumfs/core";
-import { commandScript } from "@quorumfs/platform";
-import { type Child, errorOfExit, startChild, type Supervised } from "@quorumfs/service/process";
+/** Starts a SuperNode, DataNode or gateway, which loads its code while its join token is on the way. */
+import { noop, Pace, QuorumError } from "@quorumfs/core";
+import { commandScript, processClock, systemClock } from "@quorumfs/platform";
+import { errorOfExit, type SharedStart, startChild, startInProcess, type Supervised } from "@quorumfs/service/process";
 import type { Role } from "../flags.js";
 
 /** Each of our processes gives up on stopping gracefully after 15 s. */
@@ -16,35 +16,64 @@ export interface Launch {
   readonly mayServe: Promise<void>;
 }
 
-/** @param prepare gets a signal that is aborted when the process is stopped or has exited */
-export function spawnRole(role: Role, prepare: (signal: AbortSignal) => Promise<Launch>): Supervised {
+export type Place = "this process" | "own process";
+
+type Start = Omit<SharedStart, "clock">;
+
+/** @param prepare gets a signal that is aborted when the role is stopped or has exited */
+export function startRole(role: Role, place: Place, prepare: (signal: AbortSignal) => Promise<Launch>): Supervised {
   const stopping = new AbortController();
-  let child: Child | undefined;
-  const spawned = prepare(stopping.signal).then(({ args, environment = {}, join, mayServe }) => {
+  let running: Supervised | undefined;
+  const started = prepare(stopping.signal).then(async ({ args, environment, join, mayServe }) => {
+    const run = place === "this process" ? await load(role) : (start: Start) => spawn(role, start);
     stopping.signal.throwIfAborted();
-    child = startChild(commandScript(`quorumfs-${role}`), args, {
-      environment,
-      later: join.then((value) => ({ environment: { QUORUMFS_JOIN: value }, mayServe })),
-      onLine: (line) => process.stderr.write(`${line}\n`),
-    });
-    void child.exited.then(() => stopping.abort());
-    return child;
+    running = run({ args, environment: join.then((value) => ({ ...environment, QUORUMFS_JOIN: value })), mayServe });
+    void running.exited.then(() => stopping.abort());
+    return running;
   });
-  const ready = spawned.then((runningChild) => runningChild.ready).then(() => role);
+  const ready = started.then((one) => one.ready);
   ready.catch(noop);
   return {
     ready,
-    exited: spawned.then(
-      async (runningChild) => {
-        const exit = await runningChild.exited;
-        // `hasEnded`: the child chose to stop, as when it has left the cluster, and must not be restarted.
-        return runningChild.hasEnded ? "left" : errorOfExit(exit);
-      },
+    exited: started.then(
+      (one) => one.exited,
       (thrown: unknown) => QuorumError.from(thrown),
     ),
     stop: async () => {
       stopping.abort();
-      await child?.stop(stopGraceMs);
+      await running?.stop();
     },
+  };
+}
+
+/** Each role decides for itself when it rests. What belongs to the whole process rests with the DataNode. */
+async function load(role: Role): Promise<(start: Start) => Supervised> {
+  const clock = { ...systemClock(), pace: new Pace(systemClock()) };
+  switch (role) {
+    case "supernode": {
+      const { superNodeRole } = await import("../supernode/adapters/role.js");
+      return (start) => startInProcess(superNodeRole, { ...start, clock });
+    }
+    case "datanode": {
+      const { dataNodeRole } = await import("@quorumfs/datanode/role");
+      return (start) => startInProcess(dataNodeRole, { ...start, clock: processClock() });
+    }
+    case "s3": {
+      const { gatewayRole } = await import("@quorumfs/s3-gateway/role");
+      return (start) => startInProcess(gatewayRole, { ...start, clock });
+    }
+  }
+}
+
+function spawn(role: Role, { args, environment, mayServe }: Start): Supervised {
+  const child = startChild(commandScript(`quorumfs-${role}`), args, {
+    later: environment.then((variables) => ({ environment: variables, mayServe })),
+    onLine: (line) => process.stderr.write(`${line}\n`),
+  });
+  return {
+    ready: child.ready.then(() => role),
+    // `hasEnded`: the child chose to stop, as when it has left the cluster, and must not be restarted.
+    exited: child.exited.then((exit) => (child.hasEnded ? "left" : errorOfExit(exit))),
+    stop: () => child.stop(stopGraceMs),
   };
 }

@@ -5,7 +5,6 @@
  * A start takes seconds, so each one gets a bad sector in each of four places. They hold different things, and so each
  * loss can be traced to one sector.
  */
-import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { cpSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -87,9 +86,7 @@ async function start(flags: readonly string[]) {
 }
 
 function killWithChildren(pid: number): void {
-  const children = execFileSync("pgrep", ["-P", String(pid)], { encoding: "utf8" })
-    .trim()
-    .split("\n");
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [];
   for (const each of [pid, ...children.map(Number)]) process.kill(each, "SIGKILL");
 }
 

@@ -263,6 +263,7 @@ const likeMinio: Cases = {
       expect(server.stdout + server.stderr).not.toContain(namedKey);
     },
   ],
+  "one-process": [true, () => expect(childrenOf(server)).toEqual([])],
   quiet: [true, () => expect(server.stderr).not.toContain('"level":"info"')],
 };
 
@@ -358,7 +359,7 @@ describe("without a start", () => testEach(withoutAStart));
       if (name !== "authority") rmSync(at(`data/supernode/${name}`), { recursive: true });
     }
     // It is not ready until an operator has started the recovery.
-    return launch([...sameMachine(), ...argumentsOf(afterALoss)], /node\.joined/);
+    return launch([...sameMachine(), ...argumentsOf(afterALoss), "--no-one-process"], /node\.joined/);
   });
 
   describeStart("with MinIO's command", likeMinio, () =>
@@ -413,12 +414,15 @@ function output(...args: readonly string[]): string {
   return execFileSync(process.execPath, [script, ...args], { encoding: "utf8" });
 }
 
+function childrenOf({ pid }: Program): readonly string[] {
+  return readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [];
+}
+
 const printedSettings = new Map<string, unknown>();
 
 /** Compares with what the command line of the server's running process means to it. */
 function expectSettings(role: "supernode" | "datanode" | "s3", expected: Record<string, unknown>): void {
-  const children = readFileSync(`/proc/${server.pid}/task/${server.pid}/children`, "utf8").trim().split(" ");
-  const commandLines = children.map((pid) => readFileSync(`/proc/${pid}/cmdline`, "utf8"));
+  const commandLines = childrenOf(server).map((pid) => readFileSync(`/proc/${pid}/cmdline`, "utf8"));
   const commandLine = commandLines.find((line) => line.includes(`/quorumfs-${role}.js\0`)) ?? "";
   if (!printedSettings.has(commandLine)) {
     const args = [...commandLine.split("\0").slice(1, -1), "--print-config"];

@@ -87,7 +87,7 @@ testOnVolume("a server starts on a volume without a free byte, serves reads and 
   for (const key of largeKeys) await put(key, content);
   await put("note", "Bring milk.");
   await until("there is a ballast", hasBallast);
-  // Killed, so that its processes stop after it, and meet the full volume too.
+  // Killed, so that the next start has a journal to replay.
   fillVolume();
   first.signal("SIGKILL");
   await first.ended;

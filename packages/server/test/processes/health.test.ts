@@ -203,20 +203,6 @@ describe("one machine", () => {
     await until("status is content", async () => (await site.quorumfs("status")).code === 0);
   });
 
-  test("is not ready while its gateway hangs, but needs no SuperNode to be ready again", async () => {
-    if (process.platform !== "linux") return;
-    using _superNode = machine.pause("supernode");
-    {
-      using _gateway = machine.pause("s3");
-      await until("it is not ready", async () =>
-        /^503 .*gateway: it does not answer/.test(await machine.ask(90, "/readyz")),
-      );
-      expect(await machine.ask(90, "/healthz")).toMatch(/^200/);
-    }
-    await machine.ready();
-    await machine.put("without-a-supernode");
-  });
-
   test("whose records hang under a write is not ready, and nothing is restarted", async () => {
     if (!volumes.records) return;
     await site.quorumfs("wait", "--in-sync", "--timeout=3m");
@@ -233,6 +219,23 @@ describe("one machine", () => {
     await writing;
     await machine.ready();
     await machine.put("d");
+  });
+
+  test("with separate processes is not ready while its gateway hangs, but needs no SuperNode to be ready again", async () => {
+    if (process.platform !== "linux") return;
+    await machine.stop();
+    machine.start(`--metadata-dir=${join(site.directory, "metadata")}`, "--no-one-process");
+    await machine.ready();
+    using _superNode = machine.pause("supernode");
+    {
+      using _gateway = machine.pause("s3");
+      await until("it is not ready", async () =>
+        /^503 .*gateway: it does not answer/.test(await machine.ask(90, "/readyz")),
+      );
+      expect(await machine.ask(90, "/healthz")).toMatch(/^200/);
+    }
+    await machine.ready();
+    await machine.put("without-a-supernode");
   });
 });
 

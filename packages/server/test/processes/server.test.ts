@@ -1,6 +1,6 @@
 /** `quorumfs-server` on one machine, as a CI job starts it. */
 import { execFileSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { chmod, mkdtemp, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -19,16 +19,7 @@ let secretMode: number;
 let port: number;
 let server: Program;
 
-beforeAll(async () => {
-  buildOnce();
-  directory = await mkdtemp(join(tmpdir(), "quorumfs-server-"));
-  secretFile = join(directory, "secret");
-  await using file = await open(secretFile, "w");
-  await file.chmod(0o644);
-  execFileSync(process.execPath, [`${clone}packages/cli/bin/quorumfs.js`, "secret"], { stdio: ["ignore", file.fd] });
-  secretMode = (await stat(secretFile)).mode & 0o777;
-  await chmod(secretFile, 0o644);
-  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+function start(): void {
   const args = [
     `--port=${port}`,
     `--s3-port=${port + 181}`,
@@ -40,6 +31,19 @@ beforeAll(async () => {
     QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
     QUORUMFS_BUCKETS: "uploads",
   });
+}
+
+beforeAll(async () => {
+  buildOnce();
+  directory = await mkdtemp(join(tmpdir(), "quorumfs-server-"));
+  secretFile = join(directory, "secret");
+  await using file = await open(secretFile, "w");
+  await file.chmod(0o644);
+  execFileSync(process.execPath, [`${clone}packages/cli/bin/quorumfs.js`, "secret"], { stdio: ["ignore", file.fd] });
+  secretMode = (await stat(secretFile)).mode & 0o777;
+  await chmod(secretFile, 0o644);
+  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+  start();
 }, buildTimeoutMs);
 
 afterAll(async () => {
@@ -60,19 +64,34 @@ test("the first request after the gateway's health check succeeds", async () => 
   await expect(put.finally(() => client.destroy())).resolves.toHaveProperty("ETag");
 }, 180_000);
 
-test("the gateway transfers chunks over the socket of the machine's DataNode", async () => {
+/** Stores and reads objects of several sizes at once. The first round still uses gRPC, and hashes on the main thread. */
+async function transferObjects(): Promise<void> {
   const endpoint = `http://127.0.0.1:${port + 181}`;
   const client = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials });
-  const [object, content] = [{ Bucket: "uploads", Key: "large" }, randomBytes(300_000)];
-  // A client's first transfer uses gRPC.
-  for (let round = 0; round < 3; round += 1) await client.send(new PutObjectCommand({ ...object, Body: content }));
-  const { Body } = await client.send(new GetObjectCommand(object));
-  expect(content.equals((await Body?.transformToByteArray()) ?? Buffer.of())).toBe(true);
+  const transfer = async (size: number) => {
+    const [object, content] = [{ Bucket: "uploads", Key: `large-${size}` }, randomBytes(size)];
+    const { ETag } = await client.send(new PutObjectCommand({ ...object, Body: content }));
+    expect(ETag).toBe(`"${createHash("md5").update(content).digest("hex")}"`);
+    const { Body } = await client.send(new GetObjectCommand(object));
+    expect(content.equals(await Body.transformToByteArray())).toBe(true);
+  };
+  for (let round = 0; round < 3; round += 1) await Promise.all([140_000, 300_000, 5e6, 9e6].map(transfer));
   client.destroy();
+}
+
+/** Linux lists the listener and each accepted connection under the socket's path. */
+async function localConnections(): Promise<number> {
+  return (await readFile("/proc/net/unix", "utf8")).split(`${directory}/data/sockets/`).length - 2;
+}
+
+const children = async () =>
+  (await readFile(`/proc/${server.pid}/task/${server.pid}/children`, "utf8")).match(/\d+/g) ?? [];
+
+test("it is one process, whose gateway transfers chunks without a socket", async () => {
+  await transferObjects();
   if (process.platform !== "linux") return;
-  // Linux lists the listener and each accepted connection under the socket's path.
-  const sockets = (await readFile("/proc/net/unix", "utf8")).split("\n");
-  expect(sockets.filter((line) => line.includes(`${directory}/data/sockets/`)).length).toBeGreaterThan(1);
+  expect(await children()).toEqual([]);
+  expect(await localConnections()).toBe(0);
 });
 
 test("a new secret file is private, and the server warns of one that is not", async () => {
@@ -102,6 +121,40 @@ test("the machines keep their key, even if there is another operator", async () 
   for (const change of ["disable", "delete", "revoke", "rotate"] as const) {
     await expect(admin.keys[change]("admin")).rejects.toThrow("the machines log in with access key admin");
   }
+});
+
+test("a DataNode that fails frees its store, and returns in its own process, which is reached over a socket", async () => {
+  await server[Symbol.asyncDispose]();
+  const drafts = `${directory}/data/datanode/chunks/drafts`;
+  await rm(drafts, { recursive: true });
+  await writeFile(drafts, "not a directory");
+  start();
+  await server.said("server.process-exited");
+  await rm(drafts);
+  await server.said(/^ready /m);
+  await transferObjects();
+  if (process.platform !== "linux") return;
+  expect(await children()).toHaveLength(1);
+  expect(await localConnections()).toBeGreaterThan(0);
+}, 180_000);
+
+test("a store that has to be checked as a whole is checked outside of the server's process", async () => {
+  await server[Symbol.asyncDispose]();
+  await writeFile(`${directory}/data/datanode/records/data.mdb.damaged`, "");
+  start();
+  await server.said(/^ready /m);
+  expect(server.stderr).toContain("it needs a process of its own");
+}, 180_000);
+
+test("the command's script passes on variables whose names a shell does not accept", () => {
+  const hook = {
+    "MINIO_NOTIFY_WEBHOOK_ENABLE_my-hook": "on",
+    "MINIO_NOTIFY_WEBHOOK_ENDPOINT_my-hook": "http://127.0.0.1/",
+  };
+  const options = { env: { PATH: process.env["PATH"], ...hook }, encoding: "utf8" };
+  const script = `${clone}packages/server/bin/quorumfs-server.js`;
+  const { minio } = JSON.parse(execFileSync(script, ["server", `${directory}/drive`, "--print-config"], options));
+  expect(minio.webhooks).toMatchObject([{ name: "my-hook" }]);
 });
 
 test("a SuperNode that starts without any operator enables the key of its secret", async () => {

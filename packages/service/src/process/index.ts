@@ -6,3 +6,4 @@ export { type Binary, type Host, runBinary, type Running } from "./adapters/run-
 export { type Supervised, Supervisor } from "./supervisor.js";
 export { keepBallast, releaseBallastIfFull } from "./adapters/ballast.js";
 export { hasParent } from "./adapters/parent.js";
+export { type SharedStart, startInProcess } from "./adapters/shared-process.js";

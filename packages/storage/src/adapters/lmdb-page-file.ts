@@ -57,6 +57,11 @@ export function isCheckedAtStart(path: string): boolean {
   return size <= checkedAtStartBytesMax || existsSync(markerPathOf(path));
 }
 
+/** Whether the store in this directory will be checked when it is opened, however large it is. */
+export function isMarkedDamaged(directory: string): boolean {
+  return existsSync(markerPathOf(`${directory}/data.mdb`));
+}
+
 /** Makes the next start check the whole store. @returns the error to report now */
 export function markDamaged(path: string, cause: Error): QuorumError {
   try {

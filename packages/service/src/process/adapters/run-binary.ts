@@ -79,12 +79,20 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     // Exit explicitly, since timers and sockets in libraries could keep the process alive.
     process.exit(0);
   } catch (thrown) {
-    const error = QuorumError.from(thrown);
-    process.stderr.write(`${binary.name}: ${error.message}\n`);
-    if (error.code === "internal" && error.cause instanceof Error)
-      process.stderr.write(withSourceLines(`${error.cause.stack}\n`));
-    process.exit(exitCodeOf(error.code));
+    exitWithError(binary.name, thrown);
   }
+}
+
+export function printError(name: string, thrown: unknown): QuorumError {
+  const error = QuorumError.from(thrown);
+  process.stderr.write(`${name}: ${error.message}\n`);
+  if (error.code === "internal" && error.cause instanceof Error)
+    process.stderr.write(withSourceLines(`${error.cause.stack}\n`));
+  return error;
+}
+
+export function exitWithError(name: string, thrown: unknown): never {
+  process.exit(exitCodeOf(printError(name, thrown).code));
 }
 
 /** The exit code for each signal: 128 plus the signal's number. */
@@ -142,7 +150,7 @@ async function serve(running: Running, signalWatch: SignalWatch): Promise<void> 
   if (failure) throw QuorumError.from(failure.thrown);
 }
 
-async function closeInTime(running: Running): Promise<void> {
+export async function closeInTime(running: Running): Promise<void> {
   const { closeTimeoutMs = closeTimeoutMsDefault } = running;
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise<never>((_resolve, reject) => {

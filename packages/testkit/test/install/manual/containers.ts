@@ -91,7 +91,9 @@ export function describeContainers(): void {
 
       check("any user can use a new volume, another container the SDK, and the health check another port", async () => {
         await engine.run("docker network inspect app || docker network create app");
-        await start(`--user 12345 --network app ${withKey} --volume data:/var/lib/quorumfs quorumfs --port 6000`);
+        await start(
+          `--user 12345 --network app ${withKey} --volume data:/var/lib/quorumfs quorumfs --port 6000 --no-one-process`,
+        );
         await engine.run(s3(appKey, object, "-X PUT -d hello"));
         const read = "quorumfs login -q store:6000; quorumfs cat uploads/a";
         expect(await engine.run(`docker run --rm --network app ${withKey} quorumfs sh -ec '${read}'`)).toContain(

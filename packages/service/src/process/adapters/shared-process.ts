@@ -1,0 +1,69 @@
+/** Runs one of our binaries inside this process, beside others, so that a supervisor can treat it like a child. */
+import { assert, type Clock, noop, QuorumError } from "@quorumfs/core";
+import { parseSettings } from "../../settings/adapters/parse-settings.js";
+import { type Settings, settingsFromEnvironment } from "../../settings/settings.js";
+import { Cleanup } from "../cleanup.js";
+import type { Supervised } from "../supervisor.js";
+import { type Binary, closeInTime, exitWithError, printError } from "./run-binary.js";
+
+/** If a service fails to stop, the other services get this long to stop in good order. */
+const othersStopMs = 35_000;
+
+export interface SharedStart {
+  readonly args: readonly string[];
+  /** Its `QUORUMFS_` variables. It gets none of this process's. */
+  readonly environment: Promise<Readonly<Record<string, string>>>;
+  readonly mayServe: Promise<void>;
+  readonly clock: Clock;
+}
+
+/**
+ * When `exited` resolves, the service's ports and stores are free. If it cannot be closed, that takes the end of the
+ * process. A service that is stopped before it is ready is not waited for, as a child would exit at once.
+ */
+export function startInProcess<S extends Settings, Config>(
+  binary: Binary<S, Config>,
+  options: SharedStart,
+): Supervised {
+  const cleanup = new Cleanup();
+  const stopping = new AbortController();
+  const stopped = new Promise<QuorumError>((resolve) => {
+    stopping.signal.onabort = () => resolve(new QuorumError({ code: "cancelled", message: "it was stopped" }));
+  });
+  let isStarting = true;
+  const start = async () => {
+    const { args, environment, mayServe, clock } = options;
+    const parsed = await parseSettings(binary, args, {});
+    assert(parsed.kind === "settings", "a service is not started with --help");
+    const config = binary.configOf({
+      ...parsed.values,
+      ...settingsFromEnvironment(binary.settings, await environment),
+    });
+    stopping.signal.throwIfAborted();
+    const unlessStopped = mayServe.then(() => (stopping.signal.aborted ? new Promise<void>(noop) : undefined));
+    return binary.start(config, unlessStopped, { isShared: true, clock, cleanup, print: noop });
+  };
+  const onStuck = (thrown: unknown): void => {
+    if (!stopping.signal.aborted) exitWithError(binary.name, thrown);
+    printError(binary.name, thrown);
+    setTimeout(() => exitWithError(binary.name, thrown), othersStopMs);
+  };
+  const started = start().finally(() => (isStarting = false));
+  const exited = started
+    .then(({ ended }) => Promise.race([stopped, ended?.then(() => "left" as const) ?? stopped]))
+    .catch((thrown: unknown) => printError(binary.name, thrown))
+    .then(async (exit) => {
+      await closeInTime({ close: cleanup.run }).catch(onStuck);
+      return exit;
+    });
+  const ready = started.then((running) => running.ready ?? "");
+  ready.catch(noop);
+  return {
+    ready,
+    exited,
+    stop: async () => {
+      stopping.abort();
+      if (!isStarting) await exited;
+    },
+  };
+}
