@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import`:
+ * `npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import`:
  * measures the performance and resource use of a cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
@@ -13,6 +13,7 @@ import { benchObserve } from "./observe/observe.js";
 import { benchOverload } from "./overload/overload.js";
 import { benchPeers } from "./peers/peers.js";
 import { benchConsistency } from "./s3/consistency.js";
+import { benchLadder } from "./s3/ladder.js";
 import { benchS3 } from "./s3/s3.js";
 import { benchPolicies } from "./s3/policies.js";
 import { benchSlow } from "./s3/slow.js";
@@ -38,6 +39,9 @@ switch (what) {
     break;
   case "s3":
     await benchS3(args);
+    break;
+  case "ladder":
+    await benchLadder(args);
     break;
   case "consistency":
     await benchConsistency(args);
@@ -84,7 +88,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

@@ -29,8 +29,26 @@ export function treeOf(pid: number): readonly number[] {
 
 /** The CPU time of the processes' living threads. It is exact, while {@link cpuMicroseconds} counts in steps of 10 ms. */
 export function threadMicroseconds(pids: readonly number[]): number {
-  const threads = pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
-  return threads.reduce((sum, thread) => sum + Number.parseInt(read(`${thread}/schedstat`) ?? "0", 10) / 1000, 0);
+  return threadsOf(pids).reduce(
+    (sum, thread) => sum + Number.parseInt(read(`${thread}/schedstat`) ?? "0", 10) / 1000,
+    0,
+  );
+}
+
+/** How often the processes' living threads have gone to sleep. */
+export function threadWaits(pids: readonly number[]): number {
+  const waitsOf = (thread: string) => /^voluntary_ctxt_switches:\s+(\d+)/m.exec(read(`${thread}/status`) ?? "")?.[1];
+  return threadsOf(pids).reduce((sum, thread) => sum + Number(waitsOf(thread) ?? 0), 0);
+}
+
+function threadsOf(pids: readonly number[]): readonly string[] {
+  return pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
+}
+
+/** The cache flushes of all disks of this machine, which are the 19th field of each line. */
+export function diskFlushes(): number {
+  const lines = read("/proc/diskstats")?.trim().split("\n") ?? [];
+  return lines.reduce((sum, line) => sum + Number(line.trim().split(/\s+/)[18]), 0);
 }
 
 /** What the processes have caused to be written to disks. */

@@ -11,7 +11,7 @@ test(
     const args = ["s3", "--rounds", "1", "--seconds", "0.5", "--warm-up", "0", "--loads", "4x8,8192x2"];
     const { output, results } = await runBench(args);
 
-    const ours = ["QuorumFS", "QuorumFS-2+1", "QuorumFS-TLS", "QuorumFS-2+1-TLS"];
+    const ours = ["QuorumFS", "QuorumFS-2+1", "QuorumFS-TLS", "QuorumFS-2+1-TLS", "QuorumFS-alone"];
     expect(results.turns.map(({ store }) => store).sort()).toEqual([...ours, ...Object.keys(results.versions)].sort());
     for (const { measurements } of results.turns) {
       for (const row of measurements) expect(row).toMatchObject({ failed: 0, serverMicroseconds: expect.any(Number) });

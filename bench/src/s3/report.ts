@@ -1,6 +1,6 @@
 /** Turns the measurements into the Markdown tables of docs/BENCHMARKS.md. Every figure is a median of the rounds. */
 import { median } from "../comparison.js";
-import { hasTls, type StoreName } from "./stores.js";
+import { hasTls, isAlone, type StoreName } from "./stores.js";
 import { isSmall, type Measurement } from "./workload.js";
 
 /** The results of one store in one round. */
@@ -25,13 +25,16 @@ const allRatios: readonly Ratio[] = [
   { title: "2+1 / MinIO", ours: "QuorumFS-2+1", others: ["MinIO"] },
   { title: "copies / MinIO", ours: "QuorumFS-TLS", others: ["MinIO-TLS"] },
   { title: "2+1 / MinIO", ours: "QuorumFS-2+1-TLS", others: ["MinIO-TLS"] },
+  { title: "/ MinIO", ours: "QuorumFS-alone", others: ["MinIO-alone"] },
+  { title: "/ baseline", ours: "QuorumFS-alone", others: ["Baseline-alone"] },
 ];
 
 const mebi = 2 ** 20;
 const meanFromKib = 256;
 
 export function reportOf(turns: readonly Turn[]): string {
-  const tables = [false, true].map((tls) => comparisonTable(turns.filter(({ store }) => hasTls(store) === tls)));
+  const groups = [(store: StoreName) => !hasTls(store) && !isAlone(store), hasTls, isAlone];
+  const tables = groups.map((has) => comparisonTable(turns.filter(({ store }) => has(store))));
   const failures = turns.flatMap(({ store, measurements }) =>
     measurements
       .filter(({ failed }) => failed > 0)
@@ -111,12 +114,12 @@ function medianOf(
   return median(all.filter((other) => labelOf(other) === labelOf(row)).map((other) => other[field]));
 }
 
-function format(value: number, decimals = 0): string {
+export function format(value: number, decimals = 0): string {
   const digits = { minimumFractionDigits: decimals, maximumFractionDigits: decimals };
   return Number.isFinite(value) ? value.toLocaleString("en", digits) : "-";
 }
 
-function markdown([head = [], ...body]: readonly (readonly string[])[]): string {
+export function markdown([head = [], ...body]: readonly (readonly string[])[]): string {
   const widths = head.map((_, column) => Math.max(...[head, ...body].map((row) => row[column]?.length ?? 0)));
   const line = (row: readonly string[]) => `| ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join(" | ")} |`;
   return [head, widths.map((width) => "-".repeat(width)), ...body].map(line).join("\n");

@@ -12,7 +12,7 @@ import { proportionalMemoryBytes } from "../proc.js";
 import { writeResults } from "../results-file.js";
 import { isInNamespace, rerunInNamespace } from "./namespace.js";
 import { cellOf, labelOf, reportOf, type Turn } from "./report.js";
-import { hasTls, isPeer, peers, type StartOptions, startStore, type StoreName, storeNames } from "./stores.js";
+import { hasTls, isAlone, isPeer, peers, type StartOptions, startStore, type StoreName, storeNames } from "./stores.js";
 import {
   isSmall,
   type Load,
@@ -41,6 +41,7 @@ The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (mi
   --stores A,B,...   some of ${allStores} (default: all)
                      With TLS, QuorumFS is three quorumfs-server, and requests are spread over them.
                      quorumfs-kms encrypts each object with SSE-KMS, and runs only if it is named.
+                     A store that is alone is one server with one drive.
   --gateways N       S3 gateways of QuorumFS without TLS (default 1)
   --baseline DIR     a built clone of another commit, which runs as the store "baseline"
   --directory DIR    where the data goes meanwhile (default: the system's temporary directory)
@@ -60,7 +61,7 @@ export async function benchS3(args: readonly string[]): Promise<void> {
   if (typeof options === "string") {
     process.stderr.write(options === "help" ? usage : `${options}\n\n${usage}`);
     process.exitCode = options === "help" ? 0 : 2;
-  } else if (options.stores.some((store) => isPeer(store) || hasTls(store)) && !isInNamespace) {
+  } else if (options.stores.some((store) => isPeer(store) || hasTls(store) || isAlone(store)) && !isInNamespace) {
     process.exitCode = await rerunInNamespace();
   } else {
     const turns = await measureRounds({ ...options, directory: await temporaryDirectory(options) });
@@ -104,7 +105,7 @@ function parseOptions(args: readonly string[]): Options | string {
   const rows = chosen(operations, values.rows);
   if (!rows) return `--rows must be some of ${allOperations}`;
   const { directory, profile, name, baseline } = values;
-  const available = storeNames.filter((store) => store !== "Baseline" || baseline !== undefined);
+  const available = storeNames.filter((store) => !store.startsWith("Baseline") || baseline !== undefined);
   const stores =
     values.stores === undefined
       ? available.filter((store) => store !== "QuorumFS-KMS")

@@ -1,13 +1,17 @@
 /**
- * Starts the stores that are compared. Each has three storage servers, survives the loss of one, and syncs a write to
- * disk before it acknowledges it. The peers run in the benchmark's network namespace, so their ports can be fixed.
+ * Starts the stores that are compared. Each syncs a write to disk before it acknowledges it. Unless it is alone, it has
+ * three storage servers, and survives the loss of one.
+ *
+ * The peers run in the benchmark's network namespace, so their ports can be fixed.
  */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { copyFile, mkdir, readFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { commandScript } from "@quorumfs/platform";
 import { PeerProcesses, retry } from "../peer-processes.js";
+import { treeOf } from "../proc.js";
 import { bucket, region, S3Client } from "./client.js";
 import { type Endpoint, HttpConnection } from "./http-connection.js";
 import { namespaceHosts } from "./namespace.js";
@@ -16,6 +20,7 @@ import { type Access, startPlaintext, startWithTls, type Store } from "./quorumf
 export const peers = {
   MinIO: { program: "minio", versionArgument: "--version", setUp: setUpMinio },
   "MinIO-TLS": { program: "minio", versionArgument: "--version", setUp: setUpMinioWithTls },
+  "MinIO-alone": { program: "minio", versionArgument: "--version", setUp: setUpAlone },
   Garage: { program: "garage", versionArgument: "--version", setUp: setUpGarage },
   SeaweedFS: { program: "weed", versionArgument: "version", setUp: setUpSeaweedFs },
 };
@@ -25,6 +30,7 @@ export type PeerName = keyof typeof peers;
 export const storeNames = [
   ...["QuorumFS", "QuorumFS-2+1", "QuorumFS-KMS", "Baseline", "MinIO", "Garage", "SeaweedFS"],
   ...["QuorumFS-TLS", "QuorumFS-2+1-TLS", "MinIO-TLS"],
+  ...["QuorumFS-alone", "Baseline-alone", "MinIO-alone"],
 ] as const;
 export type StoreName = (typeof storeNames)[number];
 
@@ -34,6 +40,10 @@ export function isPeer(name: StoreName): name is PeerName {
 
 export function hasTls(name: StoreName): boolean {
   return name.endsWith("-TLS");
+}
+
+export function isAlone(name: StoreName): boolean {
+  return name.endsWith("-alone");
 }
 
 /** Too large for any store to keep it with its metadata. */
@@ -73,7 +83,8 @@ function startPeer(name: PeerName, { directory, hasSpare }: StartOptions): Promi
 function startQuorumFs(name: StoreName, { directory, profile, gateways = 1, baseline }: StartOptions): Promise<Store> {
   const scheme = name.includes("2+1") ? "2+1" : undefined;
   if (hasTls(name)) return startWithTls({ directory, scheme });
-  const clone = name === "Baseline" ? baseline : undefined;
+  const clone = name.startsWith("Baseline") ? baseline : undefined;
+  if (isAlone(name)) return startAlone({ directory, clone });
   return startPlaintext({
     encrypts: name === "QuorumFS-KMS",
     directory,
@@ -82,6 +93,20 @@ function startQuorumFs(name: StoreName, { directory, profile, gateways = 1, base
     clone,
     profile: profile && join(profile, name),
   });
+}
+
+/** `quorumfs-server` on one machine, started by MinIO's command. */
+export async function startAlone(options: {
+  readonly directory: string;
+  readonly clone?: string | undefined;
+  readonly flags?: readonly string[];
+}): Promise<Store> {
+  const { directory, clone, flags } = options;
+  const program = clone ? resolve(clone, "packages/server/bin/quorumfs-server.js") : commandScript("quorumfs-server");
+  const store = await PeerProcesses.start(program, directory, async (server) => ({
+    endpoints: await setUpAlone(server, flags),
+  }));
+  return { ...store, credentials: peerCredentials, pids: store.pids.flatMap(treeOf) };
 }
 
 /**
@@ -115,6 +140,17 @@ const peerCredentials = {
 async function createBucket(endpoint: Endpoint): Promise<void> {
   using client = new S3Client(endpoint, peerCredentials);
   await retry(() => client.createBucket());
+}
+
+async function setUpAlone(server: PeerProcesses, flags: readonly string[] = []): Promise<readonly Endpoint[]> {
+  const address = "127.0.0.1:9400";
+  server.spawn(["server", "data", "--address", address, ...flags], {
+    MINIO_ROOT_USER: peerCredentials.accessKey,
+    MINIO_ROOT_PASSWORD: peerCredentials.secretKey,
+    MINIO_UPDATE: "off",
+  });
+  await createBucket({ address });
+  return [{ address }];
 }
 
 /** Erasure coding with two data shards and one parity shard, which is MinIO's default for three drives. */
