@@ -113,6 +113,13 @@ test("a restore into a bucket with a default names the unencrypted files, and re
   expect(await read({ Bucket: "strict", Key: "b" })).toBe("b");
 });
 
+test("a restore that has left an unencrypted version out can be continued, up to a delete marker", async () => {
+  await s3.deleteObject({ Bucket: "mixed", Key: "b" });
+  await run(`backup create ${bench.path("mixed")} mixed`);
+  await run(`backup restore ${bench.path("mixed")} mixed --to strict --overwrite`);
+  expect((await s3.listObjectsV2({ Bucket: "strict" })).Contents).toMatchObject([{ Key: "d" }]);
+});
+
 test("bucket set and apply set the default, and SSE-S3 refuses plaintext too unless the disks are encrypted", async () => {
   await fs.buckets.create("declared");
   expect(await run("bucket set declared --encryption aws:kms:a/b")).toMatchObject({ code: 2 });

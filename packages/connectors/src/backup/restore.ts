@@ -389,11 +389,20 @@ class BucketRestorer {
     { target, originsFor, isNewerThanSnapshot }: TargetState,
   ): FileWrites {
     const { run, options, bucket } = this.#deps;
-    const { saved, existing } = history;
+    const { existing } = history;
+    // An earlier run has left the refused versions out, so they must not take part in the comparison.
+    const saved = history.saved.filter((entry, index) => {
+      const isOlder = target.versioning === "enabled" && index < history.saved.length - 1;
+      if (!isOlder || !this.#isRefused(entry) || existing.some((file) => isSame(entry, file))) return true;
+      this.#reportFailure(entry, plaintextError(bucket));
+      countSkipped(run, entry.size);
+      return false;
+    });
     const current = existing.at(-1)?.isDeleteMarker ? undefined : existing.at(-1);
     // Without the current version, an older one would pass for it.
     const lacksCurrent = existing.length < saved.length && saved.slice(-1).some((entry) => this.#isRefused(entry));
-    const canContinue = target.versioning === "enabled" && !lacksCurrent && isPartlyRestored(history, isSame);
+    const canContinue =
+      target.versioning === "enabled" && !lacksCurrent && isPartlyRestored({ saved, existing }, isSame);
     const getsHistory = canContinue && (!current || options.overwrite || isNewerThanSnapshot);
     if (canContinue && !getsHistory && existing.length < saved.length) {
       run.reporter.note(`${bucket}/${current?.path} may be partly restored; --overwrite adds its later versions`);
