@@ -142,10 +142,11 @@ test.each([
 
 test.each([
   ["foreignHome-own", undefined],
+  ["peerHome-own", undefined],
   ["own-own-single", undefined],
   ["own-own-single", ""],
 ])("the drives %s stop the start, so that the foreign one is not served", async (kinds, hosts) => {
-  await expect(configWithDrives(kinds, hosts)).rejects.toThrow("belong to different clusters");
+  await expect(configWithDrives(kinds, hosts)).rejects.toThrow(/belong to different (clusters|machines)/);
 });
 
 test("with certificates, other machines must use HTTPS", async () => {

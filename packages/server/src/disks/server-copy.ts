@@ -30,9 +30,13 @@ export function parseServerCopy(text: string): ServerCopy | undefined {
   return text === `${crc32(json).toString(16)}\n${json}` ? (JSON.parse(json) as ServerCopy) : undefined;
 }
 
+/** The generated name of the machine; there is none with `--machine`. */
+export function machineOf({ files }: ServerCopy): string | undefined {
+  return files[join("datanode", "machine")];
+}
+
 /** Whether more of the copies name another machine of the same cluster. Generations of two machines do not compare. */
 export function isFromPeer(copy: ServerCopy, copies: readonly ServerCopy[]): boolean {
-  const machineOf = ({ files }: ServerCopy) => files[join("datanode", "machine")];
   const machines = copies
     .filter(({ clusterId }) => clusterId === copy.clusterId)
     .flatMap((one) => machineOf(one) ?? []);

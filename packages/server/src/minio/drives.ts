@@ -8,7 +8,14 @@
 import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { assert, checkBucketName, invalidArgument } from "@quorumfs/core";
-import { copyDirectoryName, isFromPeer, newestCopy, parseServerCopy, type ServerCopy } from "../disks/server-copy.js";
+import {
+  copyDirectoryName,
+  isFromPeer,
+  machineOf,
+  newestCopy,
+  parseServerCopy,
+  type ServerCopy,
+} from "../disks/server-copy.js";
 import { expandRanges } from "./command.js";
 import type { LocalFiles } from "./local-files.js";
 
@@ -142,6 +149,8 @@ function dataDirectoryAmong(paths: readonly string[], files: LocalFiles): string
       `${homes.join(" and ")} are each a data directory; keep the one that this machine has used last, and move the others away`,
     );
   }
+  if (homes.length > 0 && new Set(own.flatMap(({ copy }) => (copy && machineOf(copy)) ?? [])).size > 1)
+    throw invalidArgument(`${paths.join(", ")} belong to different machines; remove or empty the foreign drive`);
   // If its drive is gone, it is rebuilt on one that is in use, since an empty path may lack its mount.
   const drive = own.find(({ copy }) => copy) ?? own.find(({ isUsed }) => isUsed) ?? own[0];
   assert(drive !== undefined, "the drive with the newest copy is this machine's");
