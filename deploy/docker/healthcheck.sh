@@ -11,6 +11,6 @@ esac
 
 # Flags, variables and files can all set the address, so the server leaves a note. Containers may share these folders.
 note=quorumfs-readyz-$(stat -L -c %i /proc/self/ns/mnt)
-url=$(cat "/dev/shm/$note" 2> /dev/null || cat "/tmp/$note" 2> /dev/null)
+url=$(cat "$(ls -t "/dev/shm/$note" "/tmp/$note" 2> /dev/null | head -n 1)" 2> /dev/null)
 [ -n "$url" ] || { echo "the server does not listen yet; its log says why" && exit 1; }
 curl --disable --silent --show-error --fail-with-body --noproxy '*' --globoff --url "$url" || exit 1
