@@ -291,7 +291,8 @@ export const flags = {
   "blocking-journal": {
     type: "boolean",
     default: true,
-    describe: "In a process of its own, write the journal from the main thread; turn off if the disk sometimes stalls",
+    describe:
+      "Use the main thread to open chunks and, in a process of its own, to write the journal; turn off if the disk sometimes stalls",
   },
   "scrub-period": {
     type: "string",

@@ -189,11 +189,10 @@ async function startRun(
   const spare = { dataDirectory: config.dataDirectory, spareStore, storesDirectory, store, keys: keyRing?.keys, log };
   const restored = await restoreIfLost(spare);
   let node: DataNode | undefined;
-  // On a shared thread, a disk that hangs would also stop the health checks that are to report it.
-  const mayBlock = config.blockingJournal && !host.isShared;
   const disk = openLmdbDisk({
     isOnlyCopy: () => node?.hasOnlyCopies ?? true,
-    mayBlock,
+    // On a shared thread, a write to a frozen volume would also stop the health checks that are to report it.
+    mayBlock: config.blockingJournal && !host.isShared,
     isSuspect: (): boolean => volumes.records.isWriting,
     directIo: config.directIo,
     directory: join(storesDirectory, store),
