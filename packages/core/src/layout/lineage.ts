@@ -70,3 +70,17 @@ export function forgottenBuckets<Bucket extends BucketIdentity & { readonly dele
     return kept ? !isSameBucket(kept, bucket) : !bucket.deleting && !hasTombstone(view.tombstones, bucket.id);
   });
 }
+
+type BucketWithSettings = BucketIdentity & { readonly settingsRevision?: number | undefined };
+
+/** The lineage cannot show this after a reseed, whose base also lies above the views of DataNodes that were not asked. */
+export function hasOlderSettings(
+  view: { readonly buckets: readonly BucketWithSettings[] },
+  known: { readonly buckets: readonly BucketWithSettings[] },
+): boolean {
+  const byId = new Map(view.buckets.map((bucket) => [bucket.id, bucket]));
+  return known.buckets.some((bucket) => {
+    const same = byId.get(bucket.id);
+    return same && isSameBucket(same, bucket) && (same.settingsRevision ?? 0) < (bucket.settingsRevision ?? 0);
+  });
+}

@@ -1,4 +1,13 @@
-import { continues, type Disk, forgottenBuckets, type Log, noop, QuorumError, type TableWrite } from "@quorumfs/core";
+import {
+  continues,
+  type Disk,
+  forgottenBuckets,
+  hasOlderSettings,
+  type Log,
+  noop,
+  QuorumError,
+  type TableWrite,
+} from "@quorumfs/core";
 import { Cluster } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { ClusterView } from "./cluster-view.js";
@@ -115,7 +124,8 @@ export class ClusterStore {
   #requireSameHistory(cluster: Cluster): void {
     const { revision, lineage } = this.#newest;
     const [forgotten] = forgottenBuckets(cluster, this.#newest);
-    if (!forgotten && continues(cluster, { revision, epoch: lineage?.epoch })) return;
+    const isBehind = hasOlderSettings(cluster, this.#newest);
+    if (!forgotten && !isBehind && continues(cluster, { revision, epoch: lineage?.epoch })) return;
     const message =
       `the view lacks ${forgotten ? `bucket ${forgotten.name}` : "changes"} that this DataNode knows, so its ` +
       "SuperNode's store is out of date; run quorumfs supernode reseed";

@@ -9,6 +9,7 @@ import {
   continues,
   firstQuorumsOf,
   forgottenBuckets,
+  hasOlderSettings,
   isSameBucket,
   QuorumError,
   quorumsFor,
@@ -27,7 +28,10 @@ export function descendsFrom(view: Cluster, earlier: Cluster): boolean {
 }
 
 export function knowsAll(view: Cluster, memories: readonly NodeMemory[]): boolean {
-  return memories.every(({ cluster }) => descendsFrom(view, cluster) && forgottenBuckets(view, cluster).length === 0);
+  return memories.every(
+    ({ cluster }) =>
+      descendsFrom(view, cluster) && forgottenBuckets(view, cluster).length === 0 && !hasOlderSettings(view, cluster),
+  );
 }
 
 /**
@@ -45,7 +49,7 @@ export function mergedView(memories: readonly NodeMemory[], own: Cluster | undef
   };
   let { buckets } = main;
   for (const view of remembered) {
-    const isFork = !descendsFrom(main, view);
+    const isFork = !descendsFrom(main, view) || hasOlderSettings({ buckets }, view);
     if (isFork) buckets = buckets.map((bucket) => withSettingsOf(view, bucket));
     // A deletion that another history has only begun may have found files.
     const theirs = isFork ? view.buckets.map((bucket) => ({ ...bucket, deleting: false })) : view.buckets;

@@ -35,7 +35,7 @@ const mutants = [
         replace: "true",
       },
     ],
-    "lifecycle rule",
+    "restarts more often",
     "follows the fork",
   ],
   [
@@ -102,7 +102,7 @@ const mutants = [
       },
     ],
     "restarts more often",
-    "unnoticed",
+    "follows the fork",
   ],
   [
     "a reseed does not choose by revision",
@@ -115,6 +115,18 @@ const mutants = [
     [{ file: "supernode/src/reseed/merge.ts", find: "if (isFork)", replace: "if (false)" }],
     "two machines",
     "lock is gone",
+  ],
+  [
+    "a DataNode refuses a view with older settings",
+    [{ file: "datanode/src/cluster/cluster-store.ts", find: "!isBehind &&", replace: "" }],
+    "saw a rule go",
+    "unnoticed",
+  ],
+  [
+    "a reseed takes later settings from a view below its base",
+    [{ file: "supernode/src/reseed/merge.ts", find: "hasOlderSettings({ buckets }, view)", replace: "false" }],
+    "saw a rule go",
+    "old rule is back",
   ],
   [
     "a reseed waits for the node that knows more",

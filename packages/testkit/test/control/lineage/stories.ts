@@ -150,6 +150,25 @@ export const stories = {
     assert.equal(await bed.bucketNames(), "files,scratch,vault");
   },
 
+  async "the only DataNode that saw a rule go returns after the reseed"(bed: Bed) {
+    const [superNode, first, second, third] = await bed.start();
+    await bed.client.buckets.setSettings("files", { lifecycle: [{ id: "all", expireDays: 1 }] });
+    const restore = bed.snapshot(superNode);
+    await bed.client.buckets.create("later");
+    await bed.world.sleep(1000);
+    for (const node of [first, second]) node.kill("killed");
+    await bed.client.buckets.setSettings("files", { lifecycle: null });
+    await restore();
+    await bed.boot(first, second);
+    await bed.mend();
+    await bed.boot(third);
+    assert.match(await bed.mend(), /bucket files has lost/, "the old rule is back");
+    await bed.client.put("files/a", "kept");
+    await bed.world.sleep(5000);
+    await bed.client.lifecycle.run("files");
+    await bed.client.get("files/a");
+  },
+
   async "two machines of three are restored, and the third leaves again"(bed: Bed) {
     const [superNode, first, second, third] = await bed.start();
     const restore = bed.snapshot(superNode, first, second);
@@ -190,10 +209,15 @@ export const stories = {
     await bed.restartSuperNode(70);
     assert((await bed.viewOf(nodes[0])).lineage.ended.length < 40, "the lineage is not shortened");
     const restore = bed.snapshot(superNode);
-    await bed.client.buckets.setSettings("files", { versioning: "enabled" });
+    // No bucket changes, so only the lineage can tell.
+    await bed.client.keys.create("later", { allow: ["read:files"] });
+    const { epoch } = (await bed.viewOf(nodes[0])).lineage;
     await restore();
     await bed.restartSuperNode(140);
     await bed.boot(...nodes);
+    await bed.client.get("unknown/a", { timeoutMs: 2000 }).catch(noop);
+    for (const node of nodes)
+      assert.equal((await bed.viewOf(node)).lineage.epoch, epoch, "a DataNode follows the fork");
     await bed.mend();
   },
 
