@@ -13,6 +13,7 @@ test.each([100, undefined])("content with a size of %s is hashed at once", (size
   expect(hash.digest()).toEqual(digestOf("md5", content.subarray(0, 100)));
 });
 
+// With one core or a small memory limit, no threads are started, so there are none to test.
 (availableParallelism() > 1 && !isMemoryScarce ? describe : describe.skip)("on other threads", () => {
   beforeAll(() => waitUntil("a thread is ready", () => "then" in streamingHash("md5", content.length).digest()));
 
