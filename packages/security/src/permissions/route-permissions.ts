@@ -16,6 +16,7 @@ import type {
   MaintenanceServiceService,
   RecoveryServiceService,
   ReplicaServiceService,
+  SnapshotServiceService,
   StateFilter,
   SuperNodeServiceService,
   SyncServiceService,
@@ -38,6 +39,7 @@ type AnyMethod =
   | MethodIn<MaintenanceServiceService>
   | MethodIn<RecoveryServiceService>
   | MethodIn<ReplicaServiceService>
+  | MethodIn<SnapshotServiceService>
   | MethodIn<SuperNodeServiceService>
   | MethodIn<SyncServiceService>
   | MethodIn<TrustServiceService>;
@@ -91,6 +93,7 @@ const onBucket = (action: Action) => ({
   actions: ({ name }: { name: string }): ActionRequest[] => [{ action, bucket: name }],
 });
 const configure = onBucket("quorumfs:ConfigureBucket");
+const configureSnapshots = { actions: ({ bucket }: { bucket: string }) => configure.actions({ name: bucket }) };
 
 /** Seeing file names requires the right to list them, or `observe`. */
 const stateQuery = {
@@ -244,6 +247,15 @@ export const routePermissions = {
   "/quorumfs.v1.ReplicaService/RangeRead": dataNodes,
   "/quorumfs.v1.ReplicaService/ScanWindow": nodes,
   "/quorumfs.v1.ReplicaService/Witness": dataNodes,
+
+  "/quorumfs.v1.SnapshotService/CreateSnapshot": configureSnapshots,
+  "/quorumfs.v1.SnapshotService/DeleteSnapshot": configureSnapshots,
+  "/quorumfs.v1.SnapshotService/FollowSnapshots": superNodes,
+  // The handler checks further rights for the space.
+  "/quorumfs.v1.SnapshotService/ListSnapshots": { sees: ({ bucket }) => bucket },
+  "/quorumfs.v1.SnapshotService/LockSnapshot": configureSnapshots,
+  "/quorumfs.v1.SnapshotService/ReviewPreserved": superNodes,
+  "/quorumfs.v1.SnapshotService/SettleVotes": superNodes,
 
   "/quorumfs.v1.SuperNodeService/ChangeSuperNodes": operate,
   "/quorumfs.v1.SuperNodeService/JoinGroup": superNodes,

@@ -358,7 +358,11 @@ export interface ReadVersionRequest {
   versionId: string;
   withContent: boolean;
   /** See GetRequest. */
-  acceptCiphertext?: boolean | undefined;
+  acceptCiphertext?:
+    | boolean
+    | undefined;
+  /** In place of version_id: the file as this snapshot shows it. */
+  snapshot?: string | undefined;
 }
 
 /** The fields are those of GetResponse. */
@@ -380,10 +384,13 @@ export interface ChangeVersionRequest {
     | undefined;
   /** Overrides a retention in governance mode. Needs the `bypass` right. */
   bypassGovernance: boolean;
-  change: { $case: "purge"; value: PurgeVersion } | { $case: "restore"; value: RestoreVersion } | {
-    $case: "amend";
-    value: AmendVersion;
-  } | undefined;
+  change:
+    | { $case: "purge"; value: PurgeVersion }
+    | { $case: "restore"; value: RestoreVersion }
+    | { $case: "amend"; value: AmendVersion }
+    | undefined;
+  /** For a restore, in place of version_id: the file as this snapshot shows it. The bucket need not be versioned. */
+  snapshot?: string | undefined;
 }
 
 /** Removes the version for good. If it is the current one, the next older one becomes current. */
@@ -444,6 +451,8 @@ export interface ListVersionsRequest {
   afterVersionId: string;
   /** Maximum number of versions and common prefixes, up to 10000; 0 means the default of 1000. */
   limit: number;
+  /** Lists the files of this snapshot instead, each as its only version. */
+  snapshot?: string | undefined;
 }
 
 export interface ListVersionsResponse {
@@ -2998,7 +3007,7 @@ export const ListResponse: MessageFns<ListResponse> = {
 };
 
 function createBaseReadVersionRequest(): ReadVersionRequest {
-  return { bucket: "", path: "", versionId: "", withContent: false, acceptCiphertext: undefined };
+  return { bucket: "", path: "", versionId: "", withContent: false, acceptCiphertext: undefined, snapshot: undefined };
 }
 
 export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
@@ -3017,6 +3026,9 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
     }
     if (message.acceptCiphertext !== undefined) {
       writer.uint32(40).bool(message.acceptCiphertext);
+    }
+    if (message.snapshot !== undefined) {
+      writer.uint32(50).string(message.snapshot);
     }
     return writer;
   },
@@ -3074,6 +3086,14 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
             message.acceptCiphertext = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.snapshot = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3096,6 +3116,7 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
     message.versionId = object.versionId ?? "";
     message.withContent = object.withContent ?? false;
     message.acceptCiphertext = object.acceptCiphertext ?? undefined;
+    message.snapshot = object.snapshot ?? undefined;
     return message;
   },
 };
@@ -3192,7 +3213,15 @@ export const ReadVersionResponse: MessageFns<ReadVersionResponse> = {
 };
 
 function createBaseChangeVersionRequest(): ChangeVersionRequest {
-  return { bucket: "", path: "", versionId: "", mutation: undefined, bypassGovernance: false, change: undefined };
+  return {
+    bucket: "",
+    path: "",
+    versionId: "",
+    mutation: undefined,
+    bypassGovernance: false,
+    change: undefined,
+    snapshot: undefined,
+  };
 }
 
 export const ChangeVersionRequest: MessageFns<ChangeVersionRequest> = {
@@ -3222,6 +3251,9 @@ export const ChangeVersionRequest: MessageFns<ChangeVersionRequest> = {
       case "amend":
         AmendVersion.encode(message.change.value, writer.uint32(66).fork()).join();
         break;
+    }
+    if (message.snapshot !== undefined) {
+      writer.uint32(74).string(message.snapshot);
     }
     return writer;
   },
@@ -3303,6 +3335,14 @@ export const ChangeVersionRequest: MessageFns<ChangeVersionRequest> = {
             message.change = { $case: "amend", value: AmendVersion.decode(reader, reader.uint32()) };
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.snapshot = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3347,6 +3387,7 @@ export const ChangeVersionRequest: MessageFns<ChangeVersionRequest> = {
         break;
       }
     }
+    message.snapshot = object.snapshot ?? undefined;
     return message;
   },
 };
@@ -3761,7 +3802,7 @@ export const ChangeVersionResponse: MessageFns<ChangeVersionResponse> = {
 };
 
 function createBaseListVersionsRequest(): ListVersionsRequest {
-  return { bucket: "", prefix: "", delimiter: "", after: "", afterVersionId: "", limit: 0 };
+  return { bucket: "", prefix: "", delimiter: "", after: "", afterVersionId: "", limit: 0, snapshot: undefined };
 }
 
 export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
@@ -3783,6 +3824,9 @@ export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
     }
     if (message.limit !== 0) {
       writer.uint32(48).uint32(message.limit);
+    }
+    if (message.snapshot !== undefined) {
+      writer.uint32(58).string(message.snapshot);
     }
     return writer;
   },
@@ -3848,6 +3892,14 @@ export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
             message.limit = reader.uint32();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.snapshot = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3871,6 +3923,7 @@ export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
     message.after = object.after ?? "";
     message.afterVersionId = object.afterVersionId ?? "";
     message.limit = object.limit ?? 0;
+    message.snapshot = object.snapshot ?? undefined;
     return message;
   },
 };

@@ -85,6 +85,8 @@ export interface ReplicaRequest {
   requestId: Uint8Array;
   /** W3C Trace Context of the operation; empty means that it is not traced. */
   traceparent: string;
+  /** BucketSnapshots.epoch, as the sender knows it. */
+  epoch?: number | undefined;
 }
 
 export interface ReadVote {
@@ -228,7 +230,11 @@ export interface RangeReadRequest {
     | boolean
     | undefined;
   /** Returns what is left of a range in which the node has lost records, instead of failing. */
-  skipsLost?: boolean | undefined;
+  skipsLost?:
+    | boolean
+    | undefined;
+  /** For the listing of a snapshot: a node that knows a later BucketSnapshots.epoch refuses. */
+  epoch?: number | undefined;
 }
 
 export interface RangeReadResponse {
@@ -451,7 +457,16 @@ export const ExchangeRequest: MessageFns<ExchangeRequest> = {
 };
 
 function createBaseReplicaRequest(): ReplicaRequest {
-  return { id: 0, bucket: 0, path: "", layout: 0, vote: undefined, requestId: noBytes, traceparent: "" };
+  return {
+    id: 0,
+    bucket: 0,
+    path: "",
+    layout: 0,
+    vote: undefined,
+    requestId: noBytes,
+    traceparent: "",
+    epoch: undefined,
+  };
 }
 
 export const ReplicaRequest: MessageFns<ReplicaRequest> = {
@@ -499,6 +514,9 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
     }
     if (message.traceparent !== "") {
       writer.uint32(90).string(message.traceparent);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(112).uint64(message.epoch);
     }
     return writer;
   },
@@ -628,6 +646,14 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
             message.traceparent = reader.string();
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.epoch = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -701,6 +727,7 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
     }
     message.requestId = object.requestId ?? noBytes;
     message.traceparent = object.traceparent ?? "";
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };
@@ -1765,6 +1792,7 @@ function createBaseRangeReadRequest(): RangeReadRequest {
     takesSharedVotes: undefined,
     withMarkers: undefined,
     skipsLost: undefined,
+    epoch: undefined,
   };
 }
 
@@ -1796,6 +1824,9 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     }
     if (message.skipsLost !== undefined) {
       writer.uint32(80).bool(message.skipsLost);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(88).uint64(message.epoch);
     }
     return writer;
   },
@@ -1885,6 +1916,14 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
             message.skipsLost = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.epoch = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1911,6 +1950,7 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     message.takesSharedVotes = object.takesSharedVotes ?? undefined;
     message.withMarkers = object.withMarkers ?? undefined;
     message.skipsLost = object.skipsLost ?? undefined;
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };

@@ -287,7 +287,40 @@ export interface Bucket {
    * The default encryption: `AES256`, `aws:kms` or `aws:kms:KEY`. DataNodes refuse new content that would not have it.
    * Absent if the bucket has none, or if 0.3.0 or earlier has last saved its settings.
    */
-  encryption?: string | undefined;
+  encryption?:
+    | string
+    | undefined;
+  /** Absent if the bucket has never had a snapshot. */
+  snapshots?: BucketSnapshots | undefined;
+}
+
+/** See PROTOCOL.md, "Snapshots". */
+export interface BucketSnapshots {
+  /** Grows with every change of this message. */
+  revision: number;
+  /** Every vote in the bucket carries it. */
+  epoch: number;
+  /** A snapshot is being taken, and writes wait for the next epoch. */
+  closed: boolean;
+  /** Oldest first. */
+  list: Snapshot[];
+  /** Files of deleted snapshots may still take space. */
+  releasing: boolean;
+}
+
+export interface Snapshot {
+  name: string;
+  /** It shows the changes of this epoch and all earlier ones. */
+  epoch: number;
+  createdAtMs: number;
+  /** It cannot be deleted before this time; 0 means no lock. */
+  lockedUntilMs: number;
+  /** False while it is being taken. */
+  ready: boolean;
+  /** The DataNodes that missed it, and have not settled their votes since. */
+  absent: number[];
+  /** The bucket's schedule took it, and will delete it. */
+  scheduled: boolean;
 }
 
 export interface BucketPolicyState {
@@ -1030,6 +1063,7 @@ function createBaseBucket(): Bucket {
     policy: undefined,
     dropsLeadingSlash: undefined,
     encryption: undefined,
+    snapshots: undefined,
   };
 }
 
@@ -1091,6 +1125,9 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.encryption !== undefined) {
       writer.uint32(154).string(message.encryption);
+    }
+    if (message.snapshots !== undefined) {
+      BucketSnapshots.encode(message.snapshots, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -1260,6 +1297,14 @@ export const Bucket: MessageFns<Bucket> = {
             message.encryption = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.snapshots = BucketSnapshots.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1306,6 +1351,253 @@ export const Bucket: MessageFns<Bucket> = {
       : undefined;
     message.dropsLeadingSlash = object.dropsLeadingSlash ?? undefined;
     message.encryption = object.encryption ?? undefined;
+    message.snapshots = (object.snapshots !== undefined && object.snapshots !== null)
+      ? BucketSnapshots.fromPartial(object.snapshots)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseBucketSnapshots(): BucketSnapshots {
+  return { revision: 0, epoch: 0, closed: false, list: [], releasing: false };
+}
+
+export const BucketSnapshots: MessageFns<BucketSnapshots> = {
+  encode(message: BucketSnapshots, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint64(message.revision);
+    }
+    if (message.epoch !== 0) {
+      writer.uint32(16).uint64(message.epoch);
+    }
+    if (message.closed !== false) {
+      writer.uint32(24).bool(message.closed);
+    }
+    for (const v of message.list) {
+      Snapshot.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.releasing !== false) {
+      writer.uint32(40).bool(message.releasing);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BucketSnapshots {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBucketSnapshots();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.epoch = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.closed = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.list.push(Snapshot.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.releasing = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BucketSnapshots>, I>>(base?: I): BucketSnapshots {
+    return BucketSnapshots.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BucketSnapshots>, I>>(object: I): BucketSnapshots {
+    const message = createBaseBucketSnapshots();
+    message.revision = object.revision ?? 0;
+    message.epoch = object.epoch ?? 0;
+    message.closed = object.closed ?? false;
+    message.list = object.list?.map((e) => Snapshot.fromPartial(e)) || [];
+    message.releasing = object.releasing ?? false;
+    return message;
+  },
+};
+
+function createBaseSnapshot(): Snapshot {
+  return { name: "", epoch: 0, createdAtMs: 0, lockedUntilMs: 0, ready: false, absent: [], scheduled: false };
+}
+
+export const Snapshot: MessageFns<Snapshot> = {
+  encode(message: Snapshot, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.epoch !== 0) {
+      writer.uint32(16).uint64(message.epoch);
+    }
+    if (message.createdAtMs !== 0) {
+      writer.uint32(24).uint64(message.createdAtMs);
+    }
+    if (message.lockedUntilMs !== 0) {
+      writer.uint32(32).uint64(message.lockedUntilMs);
+    }
+    if (message.ready !== false) {
+      writer.uint32(40).bool(message.ready);
+    }
+    if (message.absent.length !== 0) {
+      writer.uint32(50).fork();
+      for (const v of message.absent) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.scheduled !== false) {
+      writer.uint32(56).bool(message.scheduled);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Snapshot {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSnapshot();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.epoch = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.createdAtMs = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.lockedUntilMs = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.ready = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag === 48) {
+              message.absent.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 50) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.absent.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.scheduled = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Snapshot>, I>>(base?: I): Snapshot {
+    return Snapshot.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Snapshot>, I>>(object: I): Snapshot {
+    const message = createBaseSnapshot();
+    message.name = object.name ?? "";
+    message.epoch = object.epoch ?? 0;
+    message.createdAtMs = object.createdAtMs ?? 0;
+    message.lockedUntilMs = object.lockedUntilMs ?? 0;
+    message.ready = object.ready ?? false;
+    message.absent = object.absent?.map((e) => e) || [];
+    message.scheduled = object.scheduled ?? false;
     return message;
   },
 };
