@@ -104,6 +104,9 @@ import type { ChunkCache } from "./transfer/read/cache.js";
 import { type CheckedPutOptions, errorOfRepeatedPut } from "./transfer/write/put.js";
 import type { SpillFile } from "./transfer/write/staging.js";
 import { Transfers } from "./transfer/transfers.js";
+import type { Snapshots } from "./model/snapshot.js";
+import { SnapshotNames } from "./snapshots/names.js";
+import { snapshotsOf } from "./snapshots/snapshots.js";
 import { toHex } from "./model/hex.js";
 
 export interface ClientOptions {
@@ -131,6 +134,7 @@ const inFlightMax = 1024;
 /** Implements the SDK: validates arguments, starts operations and converts their results. */
 export class Client implements QuorumFs {
   readonly buckets: Buckets;
+  readonly snapshots: Snapshots;
   readonly lifecycle: Lifecycle;
   readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
@@ -152,6 +156,7 @@ export class Client implements QuorumFs {
   readonly #control: ControlPlane;
   readonly #clusterWatch: ClusterWatch;
   readonly #deps: OperationDeps;
+  readonly #snapshotNames: SnapshotNames;
   readonly #calls: FileCalls;
   readonly #versions: Versions;
   readonly #transfers: Transfers;
@@ -188,7 +193,9 @@ export class Client implements QuorumFs {
       onLoads: (loads) => dataNodes.updateLoads(loads),
     });
     const view = (): ClusterView => this.#requireView();
+    this.#snapshotNames = new SnapshotNames({ view, buckets: () => this.buckets });
     this.#calls = new FileCalls({
+      snapshotNames: this.#snapshotNames,
       deps: this.#deps,
       seen: new SeenVersions(),
       view,
@@ -220,6 +227,7 @@ export class Client implements QuorumFs {
       clock,
       random,
     });
+    this.snapshots = snapshotsOf({ fs: this, control: this.#control, versions: this.#versions });
     this.lifecycle = lifecycleOf({ fs: this, control: this.#control, clock });
     this.notificationTargets = notificationTargetsOf(this.#control);
     this.scrub = scrubOf(() => {
@@ -249,6 +257,7 @@ export class Client implements QuorumFs {
   }
 
   async put(name: string, content: FileContent | ByteSource, options: PutOptions = {}): Promise<PutResult> {
+    if (this.#snapshotNames.mayBeSnapshot(name)) await this.#snapshotNames.requireWritable(name);
     const checkedOptions = this.#checkPut(name, options);
     const putting = this.#transfers.put(name, content, checkedOptions);
     return await (checkedOptions.tracer ? checkedOptions.tracer.record(putting) : putting);
@@ -279,6 +288,7 @@ export class Client implements QuorumFs {
     attributes: Readonly<Record<string, string>>,
     options: SetAttributesOptions = {},
   ): Promise<PutResult> {
+    if (this.#snapshotNames.mayBeSnapshot(name)) await this.#snapshotNames.requireWritable(name);
     if (options.versionId !== undefined) return this.#versions.setAttributes(name, attributes, options);
     // Validate the condition before sending any request.
     mutationOf(name, options, this.#options.random);
@@ -298,6 +308,7 @@ export class Client implements QuorumFs {
   }
 
   async copy(from: string, to: string, options: CopyOptions = {}): Promise<PutResult> {
+    if (this.#snapshotNames.mayBeSnapshot(to)) await this.#snapshotNames.requireWritable(to);
     const { timeoutMs, signal, fromVersionId: versionId } = options;
     const source = await this.#calls
       .get(from, { timeoutMs: checkTimeout(timeoutMs), versionId, ciphertext: true, ...(signal && { signal }) })
@@ -308,6 +319,7 @@ export class Client implements QuorumFs {
   }
 
   async share(name: string, options: ShareOptions = {}): Promise<ShareLink> {
+    if (options.upload) await this.#snapshotNames.requireWritable(name);
     // Fail now if the bucket or the file does not exist, rather than when the link is used.
     if (options.upload) await this.buckets.info(parseFileName(name).bucket, options);
     else await this.stat(name, options);
@@ -339,6 +351,7 @@ export class Client implements QuorumFs {
 
   async delete(name: string, options: DeleteOptions = {}): Promise<DeleteResult> {
     if (options.versionId !== undefined) return this.#versions.purge(name, options);
+    if (this.#snapshotNames.mayBeSnapshot(name)) await this.#snapshotNames.requireWritable(name);
     const mutation = mutationOf(name, options, this.#options.random);
     const { signal, evenIfAbsent } = options;
     const tracer = this.#startTrace("delete", name, options, mutation.requestId);
@@ -378,8 +391,14 @@ export class Client implements QuorumFs {
     const timeoutMs = checkTimeout(options.timeoutMs);
     const prefix = checkPrefix(options.prefix ?? "");
     const delimiter = checkPrefix(options.delimiter ?? "");
+    const snapshot = this.#snapshotNames.mayBeSnapshot(bucket) && (await this.#snapshotNames.resolve(bucket));
     const fetch = (after: string): Promise<ListResponse> => {
       this.#requireView();
+      if (snapshot)
+        return this.#calls.listSnapshot(
+          { ...snapshot, prefix, delimiter, after, limit },
+          { timeoutMs, signal: options.signal },
+        );
       const listing = new Operation<ListResponse>(
         {
           verb: "list",

@@ -148,6 +148,16 @@ export type {
   VoteInfo,
 } from "./model/file.js";
 export type { DurabilityClass } from "./model/durability.js";
+export type {
+  CreateSnapshotOptions,
+  DiffSnapshotOptions,
+  ListSnapshotsOptions,
+  RestoreSnapshotOptions,
+  SnapshotDifference,
+  SnapshotInfo,
+  SnapshotRestore,
+  Snapshots,
+} from "./model/snapshot.js";
 export type { ListEntry } from "./model/list-entry.js";
 export type { VersionEntry, VersionInfo } from "./model/version.js";
 export { hasEnded as hasLayoutChangeEnded } from "./model/layout.js";

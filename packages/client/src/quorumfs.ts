@@ -26,6 +26,7 @@ import type { NodeInfo } from "./model/node.js";
 import type { Recovery } from "./model/recovery.js";
 import type { Quarantine } from "./model/quarantine.js";
 import type { NodeScrub } from "./model/scrub.js";
+import type { Snapshots } from "./model/snapshot.js";
 import type { StateQuery } from "./model/file-state.js";
 import type { ClusterEvent, EventPage } from "./model/event.js";
 import type { LayoutChange, LayoutInfo, LayoutPlan, NodeChange, PartitionInfo } from "./model/layout.js";
@@ -99,6 +100,7 @@ import type {
  */
 export interface QuorumFs extends AsyncDisposable {
   readonly buckets: Buckets;
+  readonly snapshots: Snapshots;
   readonly lifecycle: Lifecycle;
   readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;

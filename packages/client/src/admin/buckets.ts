@@ -208,7 +208,7 @@ function requireSchemeSupport(control: ControlPlane, options: OperationOptions):
 }
 
 /** @param requirement the feature, and the SuperNode store format that introduced it */
-async function requireStoreFormat(
+export async function requireStoreFormat(
   control: ControlPlane,
   requirement: { readonly format: number; readonly feature: string },
   options: OperationOptions,

@@ -8,10 +8,12 @@ import {
   parseVersionId,
   QuorumError,
   s3EnvelopeAttribute,
+  type SnapshotName,
 } from "@quorumfs/core";
 import {
   type ChangeVersionRequest,
   Consistency,
+  type ListResponse,
   type ListVersionsRequest,
   type ListVersionsResponse,
   type Mutation,
@@ -38,6 +40,7 @@ import type { OperationDeps } from "../operation/operation-deps.js";
 import type { GetOptions, ReadOptions } from "../options.js";
 import type { FirstLooks } from "../retry/first-looks.js";
 import type { SeenVersions } from "../retry/seen-versions.js";
+import type { SnapshotNames } from "../snapshots/names.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
 import { sha256, verifiedContent } from "./content-hash.js";
 
@@ -73,7 +76,12 @@ export type ReadCall = ReadOptions &
 /** A version of a file, with its inline bytes or its manifest. */
 export type FoundFile = VoteInfo & { readonly file: FileInfo } & (
     | { readonly kind: "inline"; readonly bytes: Uint8Array }
-    | { readonly kind: "manifest"; readonly manifest: Manifest }
+    | {
+        readonly kind: "manifest";
+        readonly manifest: Manifest;
+        /** For a file of a snapshot: the name that its chunks belong to. */
+        readonly ownerName?: string;
+      }
   );
 
 export type ChangedVersion = VoteInfo & { readonly file: FileInfo; readonly deleteMarker: boolean };
@@ -81,6 +89,7 @@ export type ChangedVersion = VoteInfo & { readonly file: FileInfo; readonly dele
 export interface FileCallsOptions {
   readonly deps: OperationDeps;
   readonly seen: SeenVersions;
+  readonly snapshotNames: SnapshotNames;
   /** Without it, no file is read before it is written. */
   readonly firstLooks?: FirstLooks | undefined;
   /** @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close */
@@ -91,9 +100,11 @@ const noBytes = new Uint8Array(0);
 
 export class FileCalls {
   readonly #options: FileCallsOptions;
+  readonly snapshotNames: SnapshotNames;
 
   constructor(options: FileCallsOptions) {
     this.#options = options;
+    this.snapshotNames = options.snapshotNames;
   }
 
   put(name: string, call: PutCall): Promise<PutResult> {
@@ -149,11 +160,19 @@ export class FileCalls {
 
   /** Checks inline content against its SHA-256, and a manifest against its checksum and the file's size. */
   get(name: string, options: ReadCall): Promise<FoundFile> {
+    if (!this.snapshotNames.mayBeSnapshot(name)) return this.#get(name, options);
+    return this.#readResolved(name, options, async (ownerName, snapshot) => ({
+      ...(await this.#get(ownerName, options, snapshot)),
+      ownerName,
+    }));
+  }
+
+  #get(name: string, options: ReadCall, snapshot?: string): Promise<FoundFile> {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
     const consistency = fromConsistency(options.consistency);
     const acceptCiphertext = options.ciphertext || options.customerKey || options.dataKey ? true : undefined;
-    const readVersionRequest = versionRequest({ bucket, path, withContent: true, acceptCiphertext }, options);
+    const readVersionRequest = versionRequest({ bucket, path, withContent: true, acceptCiphertext, snapshot }, options);
     return this.#run<FoundFile>({
       verb: "get",
       name,
@@ -169,7 +188,7 @@ export class FileCalls {
         const response = expectAnswer(answer, readVersionRequest ? "readVersion" : "get").value;
         const file = toFileInfo(bucket, required(response.file, "file"));
         const { acknowledged, replicas, durability } = toVoteInfo(response.vote);
-        this.#recordVersion(name, bucketId, file.version);
+        if (snapshot === undefined) this.#recordVersion(name, bucketId, file.version);
         if (response.manifest.length === 0) {
           const bytes = verifiedContent(file, response.content);
           return { kind: "inline", bytes, file, acknowledged, replicas, durability };
@@ -182,10 +201,30 @@ export class FileCalls {
   }
 
   stat(name: string, options: ReadCall): Promise<StatResult> {
+    if (!this.snapshotNames.mayBeSnapshot(name)) return this.#stat(name, options);
+    return this.#readResolved(name, options, (realName, snapshot) => this.#stat(realName, options, snapshot));
+  }
+
+  /** DataNodes know a snapshot's file by its real bucket. The result has the name that the caller used. */
+  async #readResolved<Result extends { readonly file: FileInfo }>(
+    name: string,
+    { versionId }: ReadCall,
+    read: (realName: string, snapshot?: string) => Promise<Result>,
+  ): Promise<Result> {
+    const { bucket, path } = parseFileName(name);
+    const resolved = await this.snapshotNames.resolve(bucket);
+    if (!resolved) return read(name);
+    const result = await read(`${resolved.bucket}/${path}`, resolved.snapshot);
+    if (versionId !== undefined && versionId !== (result.file.versionId ?? "null"))
+      throw new QuorumError({ code: "not_found", message: `${name} has no version ${versionId}` });
+    return { ...result, file: { ...result.file, name, bucket } };
+  }
+
+  #stat(name: string, options: ReadCall, snapshot?: string): Promise<StatResult> {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
     const consistency = fromConsistency(options.consistency);
-    const readVersionRequest = versionRequest({ bucket, path, withContent: false }, options);
+    const readVersionRequest = versionRequest({ bucket, path, withContent: false, snapshot }, options);
     return this.#run({
       verb: "stat",
       name,
@@ -197,7 +236,7 @@ export class FileCalls {
       read: (answer) => {
         const { file, vote } = expectAnswer(answer, readVersionRequest ? "readVersion" : "stat").value;
         const info = toFileInfo(bucket, required(file, "file"));
-        this.#recordVersion(name, bucketId, info.version);
+        if (snapshot === undefined) this.#recordVersion(name, bucketId, info.version);
         return { file: info, ...toVoteInfo(vote) };
       },
     });
@@ -233,7 +272,7 @@ export class FileCalls {
 
   changeVersion(
     name: string,
-    request: Pick<ChangeVersionRequest, "versionId" | "bypassGovernance" | "change">,
+    request: Pick<ChangeVersionRequest, "versionId" | "bypassGovernance" | "change" | "snapshot">,
     { mutation, timeoutMs, signal }: Pick<PutCall, "mutation" | "timeoutMs" | "signal">,
   ): Promise<ChangedVersion> {
     const { bucket, path } = parseFileName(name);
@@ -266,6 +305,16 @@ export class FileCalls {
       ...call,
       read: (answer) => expectAnswer(answer, "listVersions").value,
     });
+  }
+
+  /** A page of a snapshot's files, in the form of an ordinary listing. */
+  async listSnapshot(
+    query: Omit<ListVersionsRequest, "afterVersionId"> & SnapshotName,
+    call: Pick<PutCall, "timeoutMs" | "signal">,
+  ): Promise<ListResponse> {
+    const { versions, commonPrefixes, nextAfter } = await this.listVersions({ ...query, afterVersionId: "" }, call);
+    const files = versions.map(({ file }) => ({ ...required(file, "file"), versionId: undefined }));
+    return { files, commonPrefixes, nextAfter };
   }
 
   #locate(
@@ -319,6 +368,7 @@ export class FileCalls {
 
 /** @returns undefined if the caller wants the current version */
 function versionRequest(file: Omit<ReadVersionRequest, "versionId">, { versionId }: ReadOptions): Request | undefined {
+  if (file.snapshot !== undefined) return { $case: "readVersion", value: { ...file, versionId: "" } };
   if (versionId === undefined) return undefined;
   parseVersionId(versionId);
   return { $case: "readVersion", value: { ...file, versionId } };

@@ -27,7 +27,7 @@ import type { ChangedVersion, FileCalls } from "./file-calls.js";
 import { attributesOf, checkPageSize, mutationOf, noRetention, retentionOf } from "./mutation-request.js";
 
 type ChangeOptions = MutationOptions &
-  Pick<LockOptions, "versionId" | "bypassGovernance"> & { readonly ifAbsent?: boolean };
+  Pick<LockOptions, "versionId" | "bypassGovernance"> & { readonly ifAbsent?: boolean; readonly snapshot?: string };
 
 // A small page, because the wanted version is usually among the newest, and the rest of a page may be other files that
 // begin with the same name.
@@ -50,9 +50,11 @@ export class Versions {
       parseVersionId(afterVersionId);
       if (after === "") throw invalidArgument("afterVersionId needs after, the path of that version");
     }
-    const query = { bucket, prefix, delimiter, limit: checkPageSize(options.pageSize) };
+    const { snapshotNames } = this.#calls;
+    const snapshot = snapshotNames.mayBeSnapshot(bucket) && (await snapshotNames.resolve(bucket));
+    const query = { bucket, prefix, delimiter, limit: checkPageSize(options.pageSize), ...snapshot };
     const call = { timeoutMs: checkTimeout(options.timeoutMs), signal };
-    let position = { after, afterVersionId: afterVersionId ?? "" };
+    let position = { after, afterVersionId: snapshot ? "" : (afterVersionId ?? "") };
     do {
       const page: ListVersionsResponse = await this.#calls.listVersions({ ...query, ...position }, call);
       for (const entry of versionEntriesOf(bucket, page)) yield entry;
@@ -85,7 +87,12 @@ export class Versions {
     return resultOf(await this.#change(name, { $case: "restore", value: {} }, resolved));
   }
 
+  async restoreFromSnapshot(name: string, options: ChangeOptions & { readonly snapshot: string }): Promise<void> {
+    await this.#change(name, { $case: "restore", value: {} }, options);
+  }
+
   async undelete(name: string, options: OperationOptions): Promise<PutResult> {
+    await this.#calls.snapshotNames.requireWritable(name);
     const version = await this.#findNewest(name, options, ({ isDeleteMarker }) => !isDeleteMarker);
     if (!version) throw new QuorumError({ code: "not_found", message: `${name} has no version to restore` });
     if (!version.isLatest)
@@ -118,11 +125,12 @@ export class Versions {
     return resultOf(await this.#change(name, { $case: "amend", value }, options));
   }
 
-  #change(name: string, change: ChangeVersionRequest["change"], options: ChangeOptions): Promise<ChangedVersion> {
-    const { versionId, bypassGovernance = false, signal } = options;
+  async #change(name: string, change: ChangeVersionRequest["change"], options: ChangeOptions): Promise<ChangedVersion> {
+    if (this.#calls.snapshotNames.mayBeSnapshot(name)) await this.#calls.snapshotNames.requireWritable(name);
+    const { versionId, bypassGovernance = false, snapshot, signal } = options;
     if (versionId !== undefined) parseVersionId(versionId);
     const mutation = mutationOf(name, options, this.#random);
-    const request = { versionId: versionId ?? "", bypassGovernance, change };
+    const request = { versionId: versionId ?? "", bypassGovernance, change, snapshot };
     return this.#calls.changeVersion(name, request, { mutation, timeoutMs: checkTimeout(options.timeoutMs), signal });
   }
 

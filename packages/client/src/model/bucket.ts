@@ -11,6 +11,7 @@ import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type AuditSetting, toAuditSetting } from "./audit.js";
 import { type BucketStoreInfo, toBucketStoreInfo } from "./bucket-store.js";
 import { type DurabilityClass, toDurability } from "./durability.js";
+import { type SnapshotInfo, toSnapshotInfo } from "./snapshot.js";
 
 /** A namespace of files with its own quorums, which never change. */
 export interface BucketInfo {
@@ -48,6 +49,8 @@ export interface BucketInfo {
   readonly encryption?: BucketEncryption;
   /** How it stores its large files. Absent if they have only ever been N copies. */
   readonly store?: BucketStoreInfo;
+  /** Oldest first. Absent if it has never had one. */
+  readonly snapshots?: readonly SnapshotInfo[];
 }
 
 /** A bucket's size at one time. Each file counts once, however many replicas it has. */
@@ -117,6 +120,9 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     ...(bucket.quotaBytes !== undefined && { quotaBytes: bucket.quotaBytes, full: bucket.full ?? false }),
     ...(isBucketEncryption(bucket.encryption) && { encryption: bucket.encryption }),
     ...(bucket.store && { store: toBucketStoreInfo(bucket.store) }),
+    ...(bucket.snapshots && {
+      snapshots: bucket.snapshots.list.filter(({ ready }) => ready).map((one) => toSnapshotInfo(bucket.name, one)),
+    }),
   };
 }
 

@@ -21,7 +21,8 @@ export type VersionEntry = ({ readonly kind: "version" } & VersionInfo) | Extrac
 export function versionEntriesOf(bucket: string, page: ListVersionsResponse): readonly VersionEntry[] {
   const versions = page.versions.map(({ file, latest, deleteMarker, sequence }): VersionEntry => {
     const info = toFileInfo(bucket, required(file, "file"));
-    const versionId = required(info.versionId, "version id");
+    // A snapshot of an unversioned bucket has no ids.
+    const { versionId = "null" } = info;
     return { kind: "version", ...info, versionId, isLatest: latest, isDeleteMarker: deleteMarker, sequence };
   });
   const prefixes = page.commonPrefixes.map(

@@ -67,6 +67,7 @@ export async function ownerOf(context: TransferContext, name: string, lifetime: 
   const { bucket, path } = parseFileName(name);
   const startedAtMs = clock.nowMs();
   if (view().bucketId(bucket) === undefined) {
+    await context.calls.snapshotNames.requireWritable(bucket);
     // A view also lacks the buckets in which the caller has no right.
     const asking = context.bucketInfo(bucket, { timeoutMs: bucketWaitMs }).catch((thrown: unknown) => thrown);
     const answer = await lifetime.race(asking);

@@ -320,10 +320,10 @@ export async function readExtent(
  */
 export async function locateChunks(
   context: TransferContext,
-  { file: { name, size }, manifest }: FoundFile & { kind: "manifest" },
+  { file: { name, size }, manifest, ownerName = name }: FoundFile & { kind: "manifest" },
   { timeoutMs, lifetime }: TransferScope,
 ): Promise<ChunkedFile> {
-  const owner = await ownerOf(context, name, lifetime);
+  const owner = await ownerOf(context, ownerName, lifetime);
   if (!manifest.pages) return { name, owner, extents: manifest.extents };
   const length = extentBytes(manifest.pages);
   if (length > pagesBytesMax)

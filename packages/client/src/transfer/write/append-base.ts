@@ -30,6 +30,7 @@ export class AppendBase {
   /** Reads the current version. */
   static async read(context: TransferContext, scope: AppendScope): Promise<AppendBase> {
     const { name, timeoutMs, signal } = scope;
+    await context.calls.snapshotNames.requireWritable(name);
     try {
       const current = await context.calls.get(name, signal ? { timeoutMs, signal } : { timeoutMs });
       return new AppendBase(context, scope, current);

@@ -82,6 +82,7 @@ export async function abortUpload(
 ): Promise<AbortedUpload> {
   const upload = fromHex(uploadId, { what: "uploadId", byteLength: 16 });
   const { bucket, path } = parseFileName(name);
+  await context.calls.snapshotNames.requireWritable(bucket);
   const owner = { bucket: bucketIdOf(context, bucket), path };
   const { answers, unreachable } = splitReplies(await abortChunks(context, { owner, upload }, options));
   return {

@@ -1,0 +1,94 @@
+/**
+ * A restore compares two snapshots: the wanted one, and one that it takes first. Each change is on condition that the
+ * file is still as the latter shows it, so everything that a restore replaces can be brought back. For the same reason,
+ * a second attempt takes a snapshot of its own.
+ */
+import { QuorumError, snapshotBucketName } from "@quorumfs/core";
+import { sha256 } from "../files/content-hash.js";
+import type { Versions } from "../files/versions.js";
+import { toHex } from "../model/hex.js";
+import type { RestoreSnapshotOptions, SnapshotDifference, SnapshotRestore } from "../model/snapshot.js";
+import type { OperationOptions } from "../options.js";
+import type { QuorumFs } from "../quorumfs.js";
+import { diffSnapshot, type SnapshotPart } from "./diff.js";
+
+export interface RestoreDeps {
+  readonly fs: QuorumFs;
+  readonly versions: Versions;
+}
+
+// Enough to fill the DataNodes' batches.
+const changesAtOnce = 32;
+const bucketCharsMax = 63;
+
+export async function restoreSnapshot(
+  deps: RestoreDeps,
+  part: SnapshotPart,
+  { undoName, onUndo, onFile, ...call }: RestoreSnapshotOptions,
+): Promise<SnapshotRestore> {
+  const { fs } = deps;
+  const [bucket = ""] = part.where.split("/", 1);
+  const counts = { restored: 0, deleted: 0, skipped: 0 };
+  const { done: isEqual } = await diffSnapshot(fs, part, call).next();
+  const { earlierUndos, nextName } = await undosOf(fs, { bucket, name: part.name }, call);
+  if (isEqual) return { earlierUndos, ...counts };
+  const undo = await fs.snapshots.create(bucket, { ...call, name: undoName ?? nextName });
+  await onUndo?.(undo, earlierUndos);
+
+  // The loops share this generator. One that fails closes it, which ends the others.
+  const differences = diffSnapshot(fs, part, { ...call, to: undo.name });
+  const loops = Array.from({ length: changesAtOnce }, async () => {
+    for await (const difference of differences) {
+      const outcome = await revert(deps, difference, { bucket, snapshot: part.name, call });
+      counts[outcome] += 1;
+      onFile?.(difference.path, outcome);
+    }
+  });
+  await Promise.allSettled(loops);
+  await Promise.all(loops);
+  return { undo, earlierUndos, ...counts };
+}
+
+async function undosOf(fs: QuorumFs, { bucket, name }: { bucket: string; name: string }, call: OperationOptions) {
+  const fits = snapshotBucketName({ bucket, snapshot: `undo999-${name}` }).length <= bucketCharsMax;
+  const suffix = fits ? name : toHex(sha256(Buffer.from(name))).slice(0, 6);
+  const numberOf = (one: { readonly name: string }): number => {
+    const [, number, rest] = /^undo(\d+)-(.+)$/.exec(one.name) ?? [];
+    return rest === suffix ? Number(number) : 0;
+  };
+  const earlierUndos = (await fs.snapshots.list(bucket, call)).filter((one) => numberOf(one) > 0);
+  return { earlierUndos, nextName: `undo${Math.max(0, ...earlierUndos.map(numberOf)) + 1}-${suffix}` };
+}
+
+async function revert(
+  { fs, versions }: RestoreDeps,
+  difference: SnapshotDifference,
+  { bucket, snapshot, call }: { readonly bucket: string; readonly snapshot: string; readonly call: OperationOptions },
+): Promise<"restored" | "deleted" | "skipped"> {
+  const name = `${bucket}/${difference.path}`;
+  try {
+    if (difference.kind === "added") {
+      await fs.delete(name, { ...call, ifVersion: difference.after.version });
+      return "deleted";
+    }
+    const condition = difference.kind === "changed" ? { ifVersion: difference.after.version } : { ifAbsent: true };
+    await versions.restoreFromSnapshot(name, { ...call, ...condition, snapshot });
+    return "restored";
+  } catch (thrown) {
+    const { code } = QuorumError.from(thrown);
+    if (code !== "precondition_failed" && code !== "not_found") throw thrown;
+    // These codes have other causes too, such as a deleted snapshot. Only the file can tell.
+    const version = await currentVersion(fs, name, call);
+    if (version === (difference.kind === "deleted" ? undefined : difference.after.version)) throw thrown;
+    return difference.kind === "added" && version === undefined ? "deleted" : "skipped";
+  }
+}
+
+async function currentVersion(fs: QuorumFs, name: string, call: OperationOptions): Promise<number | undefined> {
+  try {
+    return (await fs.stat(name, call)).file.version;
+  } catch (thrown) {
+    if (QuorumError.from(thrown).code === "not_found") return undefined;
+    throw thrown;
+  }
+}
