@@ -192,6 +192,25 @@ tests:
               description: One of their DataNodes is down or lost, and no other one has taken over.
               runbook_url: docs/ALERTS.md#quorumfsunderreplicated
 
+  - name: a lag or a problem of the second site raises SiteBehind
+    interval: 1m
+    input_series:
+      - series: quorumfs_supernode_site_lag_seconds{process="supernode"}
+        values: 400x6 3x30
+      - series: quorumfs_supernode_site_buckets_failing{process="supernode"}
+        values: 0x5 1x8 0x20
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: QuorumFSSiteBehind
+        exp_alerts:
+          - exp_labels: { severity: warning, process: supernode }
+            exp_annotations:
+              summary: The copy at the second site is behind
+              description: A replicated bucket lags by over five minutes, or has a problem.
+              runbook_url: docs/ALERTS.md#quorumfssitebehind
+      - eval_time: 20m
+        alertname: QuorumFSSiteBehind
+
   - name: missing shards raise ShardsMissing, and unreadable chunks raise ShardsLost
     interval: 1m
     input_series:

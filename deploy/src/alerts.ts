@@ -120,6 +120,16 @@ export const alerts: readonly Alert[] = [
     todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`, which also lists files that a node still has to catch up with. Bring the node back. If only as many nodes are left as each file has replicas, none can take over: add one.",
   },
   {
+    name: "SiteBehind",
+    severity: "warning",
+    expr: "quorumfs_supernode_site_lag_seconds > 300 or quorumfs_supernode_site_buckets_failing > 0",
+    forAtLeast: "10m",
+    summary: "The copy at the second site is behind",
+    description: "A replicated bucket lags by over five minutes, or has a problem.",
+    meaning: "If its source were lost now, so would be the latest writes.",
+    todo: "Run `quorumfs site status`.",
+  },
+  {
     name: "ShardsLost",
     severity: "critical",
     expr: 'quorumfs_supernode_degraded_chunks{spare="unreadable"} > 0',

@@ -45,6 +45,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "layout.replacing": "Repair the machine if you need it; other nodes are taking over its files.",
   "bucket.created": "",
   "bucket.deleted": "",
+  "site.changed": "See `quorumfs site status`.",
   "bucket.feed-changed": "Nothing. If the feed was turned off, its readers have to start over.",
   "bucket.settings-changed": "If it has become public, check that this was intended: `quorumfs bucket settings NAME`.",
   "bucket.store-changed": "Nothing. `quorumfs status` shows what is left to convert.",

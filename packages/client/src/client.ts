@@ -108,6 +108,7 @@ import type { Snapshots } from "./model/snapshot.js";
 import { SnapshotNames } from "./snapshots/names.js";
 import { snapshotsOf } from "./snapshots/snapshots.js";
 import { toHex } from "./model/hex.js";
+import { type Sites, sitesOf } from "./admin/sites.js";
 
 export interface ClientOptions {
   readonly endpoints: readonly string[];
@@ -137,6 +138,7 @@ export class Client implements QuorumFs {
   readonly snapshots: Snapshots;
   readonly lifecycle: Lifecycle;
   readonly notificationTargets: NotificationTargets;
+  readonly sites: Sites;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
   readonly access: Access;
@@ -230,6 +232,7 @@ export class Client implements QuorumFs {
     this.snapshots = snapshotsOf({ fs: this, control: this.#control, versions: this.#versions });
     this.lifecycle = lifecycleOf({ fs: this, control: this.#control, clock });
     this.notificationTargets = notificationTargetsOf(this.#control);
+    this.sites = sitesOf(this.#control, options.clock);
     this.scrub = scrubOf(() => {
       // Throws while the cluster is forming, and after close.
       view();

@@ -94,6 +94,8 @@ export type { LifecycleAction, LifecyclePass, LifecycleStatus } from "./model/li
 export type { Jobs } from "./admin/jobs.js";
 export type { JobInfo, JobReport, NodeJobs } from "./model/job.js";
 export type { NotificationTargets } from "./admin/notification-targets.js";
+export type { ReplicateOptions, SiteInfo, Sites, SitesStatus } from "./admin/sites.js";
+export type { BucketSite, SiteBucketStatus } from "@quorumfs/core";
 export type { ClusterStatus } from "./model/cluster.js";
 export type { Conflict, Conflicts } from "./model/conflicts.js";
 export type { FileLoss, Recovery, RecoveryPlan, RecoveryRisk } from "./model/recovery.js";

@@ -93,6 +93,8 @@ export interface ConditionOptions {
 }
 
 export interface MutationOptions extends OperationOptions, TraceOptions, ConditionOptions {
+  /** For the servers' own replicator, which alone may write the copy at a second site. */
+  readonly siteTurn?: number | undefined;
   /**
    * 32 hexadecimal digits that make this mutation safe to send again, also from another process: one id takes effect
    * once. Default: a fresh random one. Use it for one mutation only.
@@ -474,6 +476,8 @@ export interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   readonly since?: string | undefined;
   /** If false, the loop ends once it has caught up. By default it waits for further changes. */
   readonly follow?: boolean | undefined;
+  /** Also reports a file, as it is now, if only a lock or an older version has changed. Reports may then repeat. */
+  readonly withHistory?: boolean | undefined;
   /** Called with each failure after which the watch tries again. */
   readonly onRetry?: ((error: QuorumError) => void) | undefined;
 }

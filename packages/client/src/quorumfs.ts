@@ -81,6 +81,7 @@ import type {
   WatchEventsOptions,
   WatchOptions,
 } from "./options.js";
+import type { Sites } from "./admin/sites.js";
 
 /**
  * A connection to a cluster. Share one per process: it is made for many operations at once, which it batches.
@@ -103,6 +104,7 @@ export interface QuorumFs extends AsyncDisposable {
   readonly snapshots: Snapshots;
   readonly lifecycle: Lifecycle;
   readonly notificationTargets: NotificationTargets;
+  readonly sites: Sites;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
   readonly access: Access;

@@ -17,6 +17,7 @@ export { type KeyVersionUse, rewrapObjects } from "./rewrap.js";
 export { runLifecycle } from "./run-lifecycle.js";
 export { S3Connection, S3Refusal } from "./s3/adapters/s3-connection.js";
 export { s3CredentialsOf, type S3Store, s3StoreOf } from "./s3/s3-settings.js";
+export { runSite } from "./site/run-site.js";
 export { Notifier, type NotifierProgress } from "./webhook/notifier.js";
 export { Webhook, type WebhookOptions } from "./webhook/webhook.js";
 export { requireNoLeadingSlash } from "./import/bucket-settings.js";

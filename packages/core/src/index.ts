@@ -132,6 +132,7 @@ export * from "./units/count.js";
 export * from "./units/duration.js";
 export * from "./units/percentage.js";
 export * from "./snapshots/snapshot-name.js";
+export * from "./site.js";
 export * from "./versions/block.js";
 export * from "./versions/bucket-versioning.js";
 export * from "./versions/change.js";

@@ -17,3 +17,4 @@ export {
   schemeText,
 } from "./store-description.js";
 export { quarantineText } from "./doctor/check-quarantine.js";
+export { siteBucketsOf, siteBucketText } from "./doctor/check-sites.js";

@@ -14,6 +14,7 @@ export * from "./gen/quorumfs/v1/maintenance.js";
 export * from "./gen/quorumfs/v1/recovery.js";
 export * from "./gen/quorumfs/v1/replica.js";
 export * from "./gen/quorumfs/v1/snapshot.js";
+export * from "./gen/quorumfs/v1/site.js";
 export * from "./gen/quorumfs/v1/state.js";
 export * from "./gen/quorumfs/v1/supernode.js";
 export * from "./gen/quorumfs/v1/sync.js";

@@ -71,11 +71,12 @@ import { silencesFor } from "./membership/copies.js";
 import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
 import type { ReportedClock } from "./membership/reported-clock.js";
-import { declareReadings, type SuperNodeInstruments } from "./metrics.js";
+import { declareReadings, type SuperNodeInstruments, declareSites } from "./metrics.js";
 import { Reseeder } from "./reseed/reseeder.js";
 import { DataNodes } from "./state/data-nodes.js";
 import { StateQueries } from "./state/state-queries.js";
 import { Watchers } from "./watchers.js";
+import { Sites, type SitesOptions } from "./sites/sites.js";
 
 /**
  * Changes to the cluster are rare and take an fsync each, so a longer queue would mean waiting for more than a second.
@@ -100,6 +101,7 @@ export interface LeaderOptions {
   readonly onReseeded: (warnings: readonly string[]) => Promise<void>;
   /** If undefined, lifecycle rules are applied only on request. */
   readonly runPass: LifecycleScheduleOptions["run"] | undefined;
+  readonly runLink: SitesOptions["run"];
   readonly version: string;
   readonly gauges: Pick<Metrics, "gauge">;
   readonly instruments: SuperNodeInstruments;
@@ -259,6 +261,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const { runPass: run } = options;
   const schedule = run && new LifecycleSchedule({ ...lifecycle, passes, run, stopping: stopping.signal });
   const settings = { ...upgradeGate, ...quotas, requests, targets, policies, timeoutMs: config.deletionTimeoutMs };
+  const sites = new Sites({ ...settings, buckets, run: options.runLink, disk, random });
+  declareSites(gauges, sites);
   const confirmations = new KeyConfirmations({ clock, log });
   const routes = [
     ...clusterRoutes({
@@ -285,7 +289,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     }),
     ...settingsRoutes(settings),
     ...usage.routes,
-    ...replicationRoutes({ state, clock }),
+    ...replicationRoutes({ state, sites, clock }),
+    ...sites.routes,
     ...passes.routes,
     ...targets.routes,
     jobRateRoute({ state, changes, notice }),
@@ -339,6 +344,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       void usage.record();
       void policies.follow(stopping.signal);
       schedule?.start();
+      sites.start();
       const { text: condition } = conditionOf(state, initialNodes);
       log.info(isTakeover ? "supernode.elected" : "supernode.started", { ...fields, cluster: clusterId, condition });
     },
@@ -346,6 +352,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     close: async () => {
       stop();
       await schedule?.ended();
+      await sites.ended();
       await changes.settled();
       await keys.close();
       await events.close();

@@ -12,6 +12,7 @@ import { quorumCounter } from "./cluster/quorum-counter.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { roles } from "./cluster/member.js";
 import { remainingIn } from "./layout/next-step.js";
+import type { Sites } from "./sites/sites.js";
 
 /** Metrics that are updated as events happen. */
 export interface SuperNodeInstruments {
@@ -131,6 +132,19 @@ export function declareGroup(metrics: Gauges, superNodes: () => readonly { reado
     name: "quorumfs_supernode_peers_down",
     help: "SuperNodes that do not answer the leader.",
     read: () => superNodes()?.filter(({ up }) => !up).length,
+  });
+}
+
+export function declareSites(metrics: Gauges, sites: Pick<Sites, "status">): void {
+  metrics.gauge({
+    name: "quorumfs_supernode_site_lag_seconds",
+    help: "The longest lag among the buckets that are replicated to or from another site.",
+    read: () => Math.max(0, ...sites.status.map(({ lagMs }) => lagMs / 1000)),
+  });
+  metrics.gauge({
+    name: "quorumfs_supernode_site_buckets_failing",
+    help: "Buckets whose replication to or from another site has a problem.",
+    read: () => sites.status.filter(({ problem }) => problem !== "").length,
   });
 }
 

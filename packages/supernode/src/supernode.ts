@@ -9,6 +9,7 @@ import {
   type Network,
   QuorumError,
   type Random,
+  type SiteLink,
 } from "@quorumfs/core";
 import type { Login } from "@quorumfs/security";
 import { Metrics } from "@quorumfs/service/metrics";
@@ -73,6 +74,12 @@ export interface SuperNodeOptions {
     superNode: { readonly address: string; readonly clusterId: string },
     bucket: string,
     pass: ScheduledPass,
+  ) => Promise<void>;
+  /** Runs the replicator for one other site, until the signal is aborted. Without it, no site can be added. */
+  readonly runSite?: (
+    superNode: { readonly address: string; readonly clusterId: string },
+    link: SiteLink,
+    signal: AbortSignal,
   ) => Promise<void>;
   /** This machine's name, which other SuperNodes are given if this one listens on all addresses. */
   readonly hostName?: string;
@@ -305,7 +312,7 @@ class Server {
   }
 
   async #openLeader(term: Term): Promise<Leader> {
-    const { security, runLifecycle } = this.#options;
+    const { security, runLifecycle, runSite } = this.#options;
     const ownIdentity = () => ({ address: this.#listener?.address ?? "", clusterId: this.#voter.clusterId });
     return (this.#leader = await openLeader({
       ...this.#options,
@@ -320,6 +327,7 @@ class Server {
         this.#reseeded.announce();
         return Promise.race([this.#tookOver.next(this.#stop.signal), term.ended()]);
       },
+      runLink: runSite && ((link, signal) => runSite(ownIdentity(), link, signal)),
       runPass: runLifecycle && ((bucket, pass) => runLifecycle(ownIdentity(), bucket, pass)),
       gauges: this.#gauges,
     }));

@@ -55,6 +55,7 @@ import { top } from "./top.js";
 import { uploads } from "./uploads.js";
 import { wait } from "./wait.js";
 import { watch } from "./watch.js";
+import { site } from "./site.js";
 
 /** All commands, in the order in which `--help` lists them. */
 export const commands: readonly Command[] = [
@@ -67,6 +68,7 @@ export const commands: readonly Command[] = [
   sync,
   mount,
   replicate,
+  site,
   importCommand,
   backup,
   diff,

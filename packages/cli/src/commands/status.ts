@@ -9,6 +9,8 @@ import {
   gatewaysOf,
   quarantineText,
   schemeText,
+  siteBucketsOf,
+  siteBucketText,
 } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
@@ -45,7 +47,10 @@ export const status = command({
     const downGateways = gateways.flatMap(({ address, state }) =>
       state === "down" ? `the S3 gateway at ${address} is down` : [],
     );
-    const problems = [...faults, ...downGateways].map((line) => `${printable(line)}\n`).join("");
+    const sites = await siteBucketsOf(cluster, state, operationOptions(context));
+    const problems = [...faults, ...downGateways, ...sites.map(siteBucketText)]
+      .map((line) => `${printable(line)}\n`)
+      .join("");
     const { condition, clusterId, version, startedAt, replicas, layout, change, nodes, buckets } = state;
     const facts = `cluster ${clusterId}  N = ${replicas}  layout ${layout ?? "none yet"}`;
     const superNode = `SuperNode ${version} since ${timeText(startedAt)}`;
@@ -66,7 +71,7 @@ export const status = command({
     );
     const protection = protectionTable(state);
     await context.printer.one(
-      { ...state, gateways },
+      { ...state, gateways, ...(sites.length > 0 && { sites }) },
       `${condition}\n${problems}${disks ? `${disks}\n` : ""}${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
     );
     if (faults.length > 0) throw new Reported(new QuorumError({ code: "internal", message: faults.join("; ") }), 1);

@@ -155,9 +155,10 @@ export interface AccessKeys {
   export(options?: OperationOptions): Promise<readonly ExportedAccessKey[]>;
   /**
    * Creates a key as {@link export} returned it, without the pairs that have expired since.
+   * @param options.replaces a key with this name and the same time of creation is replaced
    * @throws QuorumError the same errors as {@link create}
    */
-  import(key: ExportedAccessKey, options?: OperationOptions): Promise<void>;
+  import(key: ExportedAccessKey, options?: OperationOptions & { readonly replaces?: boolean }): Promise<void>;
   /**
    * Yields all keys with their secrets, immediately and after each change, for services that check signatures. Survives
    * SuperNode restarts, waiting up to `timeoutMs` for it to return. Never ends by itself.
@@ -213,7 +214,7 @@ export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: NodeChann
       return keys.map(toExportedAccessKey);
     },
     async import(key, options = {}) {
-      const request = { key: fromExportedAccessKey(key) };
+      const request = { key: fromExportedAccessKey(key), replaces: options.replaces };
       const title = `key import ${key.name}`;
       if (request.key.key?.identity) await requirePolicySupport(control, options);
       await control.command(AccessServiceService.importAccessKey, request, { title, ...toCallOptions(options) });

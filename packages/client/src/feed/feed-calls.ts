@@ -15,7 +15,7 @@ export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "d
   readonly closed: AbortSignal;
 }
 
-interface FeedCallOptions extends Pick<WatchOptions, "signal" | "onRetry"> {
+interface FeedCallOptions extends Pick<WatchOptions, "signal" | "onRetry" | "withHistory"> {
   readonly bucket: string;
   readonly prefix: string;
   readonly continues?: FeedCursor | undefined;
@@ -94,7 +94,7 @@ export class FeedCalls {
     call: { readonly timeoutMs: number; readonly signal: AbortSignal },
   ): Promise<ReadChangesResponse> {
     const { control, dataNodes, clock, view } = this.#context;
-    const { bucket, prefix, continues } = this.#options;
+    const { bucket, prefix, continues, withHistory } = this.#options;
     if (!request.cursor && view().buckets.find(({ name }) => name === bucket)?.feedKeepMs === undefined) {
       await control.ask(FeedServiceService.startFeed, { bucket, prefix }, call);
     }
@@ -103,7 +103,11 @@ export class FeedCalls {
     if (!target) throw new QuorumError({ code: "unavailable", message: "no DataNode can be reached" });
     this.#lastNode = target.id;
     tried.push(target.id);
-    return target.bulk.channel.unary(FeedServiceService.readChanges, { bucket, prefix, continues, ...request }, call);
+    return target.bulk.channel.unary(
+      FeedServiceService.readChanges,
+      { bucket, prefix, continues, withHistory, ...request },
+      call,
+    );
   }
 }
 

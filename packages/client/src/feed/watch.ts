@@ -31,7 +31,7 @@ export async function currentCursor(
 
 async function* batchesOf(context: FeedContext, bucket: string, options: WatchOptions): AsyncGenerator<ChangeBatch> {
   const calls = callsFor(context, bucket, options);
-  const isNew = duplicateFilter();
+  const isNew = options.withHistory ? () => true : duplicateFilter();
   let { since } = options;
   for (let waitMs = 0; ;) {
     const response = await calls.read(since === undefined ? undefined : parseCursor(since), waitMs);

@@ -19,7 +19,7 @@ const pageSizeMax = 10_000;
 
 type MutationRequestOptions = Pick<
   PutOptions,
-  keyof ConditionOptions | "ifAbsent" | "requestId" | "mayHaveRun" | "resume" | "origin"
+  keyof ConditionOptions | "ifAbsent" | "requestId" | "mayHaveRun" | "resume" | "origin" | "siteTurn"
 >;
 
 /**
@@ -42,6 +42,7 @@ export function mutationOf(name: string, options: MutationRequestOptions, random
     seenVersion: 0,
     condition: conditionOf(options),
     origin: options.origin && originOf(options.origin),
+    siteTurn: options.siteTurn,
   };
 }
 

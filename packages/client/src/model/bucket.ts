@@ -4,6 +4,8 @@ import {
   type BucketVersioning,
   isBucketEncryption,
   type ObjectLockSettings,
+  type BucketSite,
+  siteOf,
 } from "@quorumfs/core";
 import type { Bucket, StoredBucketSettings } from "@quorumfs/proto";
 import { versioningFromWire } from "@quorumfs/rpc";
@@ -51,6 +53,8 @@ export interface BucketInfo {
   readonly store?: BucketStoreInfo;
   /** Oldest first. Absent if it has never had one. */
   readonly snapshots?: readonly SnapshotInfo[];
+  /** Absent if it has never had a second site. */
+  readonly site?: BucketSite | undefined;
 }
 
 /** A bucket's size at one time. Each file counts once, however many replicas it has. */
@@ -78,6 +82,8 @@ export interface ReplicationReport {
 
 export interface ReplicationInfo extends ReplicationReport {
   readonly reportedAt: WallDate;
+  /** For a second site: what holds it up. */
+  readonly problem?: string | undefined;
 }
 
 export interface BucketSettingsInfo {
@@ -117,6 +123,7 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     ...(bucket.settingsRevision !== undefined && { settingsRevision: bucket.settingsRevision }),
     ...(bucket.policy && { policy: { revision: bucket.policy.revision, denies: bucket.policy.denies } }),
     ...versioningFromWire(bucket),
+    ...(bucket.site && { site: siteOf(bucket) }),
     ...(bucket.quotaBytes !== undefined && { quotaBytes: bucket.quotaBytes, full: bucket.full ?? false }),
     ...(isBucketEncryption(bucket.encryption) && { encryption: bucket.encryption }),
     ...(bucket.store && { store: toBucketStoreInfo(bucket.store) }),

@@ -34,7 +34,7 @@ import {
 import { dateOf } from "../backup/adapters/host.js";
 import { encrypted, type Stored, type WantedEncryption } from "./encryption.js";
 import { type History, historyOf } from "./history.js";
-import { type Copy, isSameRetention, keepsId, latestRetentionEndMs, type SourceVersion } from "./version.js";
+import { type Copy, isSameRetention, keepsId, latestRetentionEndMs, type SourceVersion, hasNewId } from "./version.js";
 
 const markAttribute = "s3:import";
 
@@ -79,11 +79,16 @@ export class TargetBucket {
     this.#options = options;
   }
 
-  async *versions(prefix = ""): AsyncGenerator<Copy> {
+  async *versions(prefix = "", after = ""): AsyncGenerator<Copy> {
     const { cluster, name, state, call } = this.#options;
     if (state === "absent") return;
-    for await (const entry of cluster.versions(name, { ...call, prefix, ...(prefix !== "" && { pageSize: 50 }) }))
-      if (entry.kind === "version") yield this.#copyOf(entry);
+    for await (const entry of cluster.versions(name, {
+      ...call,
+      prefix,
+      after,
+      ...(prefix !== "" && { pageSize: 50 }),
+    }))
+      if (entry.kind === "version") yield this.copyOf(entry);
   }
 
   history(key: string): Promise<History<Copy>> {
@@ -143,11 +148,7 @@ export class TargetBucket {
       }),
       ...call,
       ...expected,
-      ...((lock.retention ?? lock.legalHold) && { lock: fileLockOf(lock) }),
-      // DataNodes read the class from the id under which the content is uploaded.
-      ...(storageClass !== "STANDARD" && {
-        requestId: Buffer.from(withStorageClass(random.bytes(16), storageClass)).toString("hex"),
-      }),
+      ...lockAndClassOf({ lock, storageClass }, random),
     });
     return { ifVersion: file.version };
   }
@@ -216,7 +217,7 @@ export class TargetBucket {
     return createHash("sha256").update(`${sourceUrl} ${modifiedMs} ${name}/${key}`).digest("base64url").slice(0, 12);
   }
 
-  #copyOf(file: VersionInfo): Copy {
+  copyOf(file: VersionInfo): Copy {
     const { path: key, versionId: id, isDeleteMarker: isMarker, attributes, lock } = file;
     const modifiedMs = file.modifiedAt.getTime();
     return {
@@ -230,7 +231,7 @@ export class TargetBucket {
       etag: isMarker ? "" : s3FactsOf(file).etag,
       // A marker has no attributes, but one that an application has made has its sequence number as its id.
       isImported: isMarker
-        ? id !== String(file.sequence)
+        ? !hasNewId({ id, sequence: file.sequence })
         : attributes[markAttribute] === this.#markOf({ key, modifiedMs }),
       sequence: file.sequence,
       revision: file.version,
@@ -259,6 +260,17 @@ function isGoverned({ lock }: Copy): boolean {
 
 function retentionOf({ mode, untilMs }: Retention): FileRetention {
   return { mode, until: dateOf(Math.min(untilMs, latestRetentionEndMs())) };
+}
+
+/** The options that give a put its lock and its storage class. */
+export function lockAndClassOf({ lock, storageClass }: { lock: VersionLock; storageClass: string }, random: Random) {
+  return {
+    ...((lock.retention ?? lock.legalHold) && { lock: fileLockOf(lock) }),
+    // DataNodes read the class from the id under which the content is uploaded.
+    ...(storageClass !== "STANDARD" && {
+      requestId: Buffer.from(withStorageClass(random.bytes(16), storageClass)).toString("hex"),
+    }),
+  };
 }
 
 function fileLockOf({ retention, legalHold }: VersionLock): FileLock {

@@ -2,7 +2,7 @@
  * A version as each side lists it, and how the two histories of a key line up. An import needs no checkpoint: a version
  * is written in one step with its time and id, so the cluster's listing says what is done.
  */
-import { canKeepVersionId, parseS3Tags, retentionMsMax, type VersionLock } from "@quorumfs/core";
+import { canKeepVersionId, parseS3Tags, retentionMsMax, type VersionLock, counterOfVersionId } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import type { History } from "./history.js";
 
@@ -47,19 +47,22 @@ export interface Copy extends Version {
   readonly lock: VersionLock;
 }
 
-export interface Histories {
-  readonly source: History<SourceVersion>;
+export interface Histories<Original extends SourceVersion = SourceVersion> {
+  readonly source: History<Original>;
   readonly copies: History<Copy>;
 }
 
-export type Match =
-  | { readonly kind: "both"; readonly version: SourceVersion; readonly copy: Copy }
+export type Match<Original = SourceVersion> =
+  | { readonly kind: "both"; readonly version: Original; readonly copy: Copy }
   /** Only in the source. A `new` one can be added; a `passed` one is older than a version that the cluster has. */
-  | { readonly kind: "new" | "passed"; readonly version: SourceVersion }
+  | { readonly kind: "new" | "passed"; readonly version: Original }
   | { readonly kind: "extra"; readonly copy: Copy };
 
 /** Every version of both histories once, oldest first. */
-export async function* matchesOf({ source, copies }: Histories): AsyncGenerator<Match> {
+export async function* matchesOf<Original extends SourceVersion>({
+  source,
+  copies,
+}: Histories<Original>): AsyncGenerator<Match<Original>> {
   const remaining = copies.oldestFirst();
   let copy = (await remaining.next()).value;
   const comesLater = (later: Copy, version: SourceVersion): boolean =>
@@ -92,8 +95,8 @@ export async function findById(source: Histories["source"], { id }: Copy): Promi
 }
 
 /** Whether the cluster could not keep the source's id, so that the source cannot be asked about the version. */
-export function hasNewId({ id, sequence }: Copy): boolean {
-  return id === String(sequence);
+export function hasNewId({ id, sequence }: Pick<Copy, "id" | "sequence">): boolean {
+  return counterOfVersionId(id) === sequence;
 }
 
 export function keepsId({ id }: SourceVersion): boolean {

@@ -7,13 +7,13 @@ import { type Clock, pause, QuorumError } from "@quorumfs/core";
 import type { Reporter } from "../reporter.js";
 import { Backlog, type BacklogEntry, backlogMax, type PendingTask } from "./backlog.js";
 import { type Checkpoint, completeUntilMs, type Pass, requireSameSource } from "./checkpoint.js";
-import { comparedPaths } from "./compared-paths.js";
+import { comparedPaths, type ComparedPath } from "./compared-paths.js";
 import { Downtimes } from "./downtimes.js";
-import { reconcile, type Sides } from "./reconcile.js";
+import { reconcile, type Sides, type Outcome } from "./reconcile.js";
 import { onceAttemptsMax, isOutage, type Retries } from "./retries.js";
 import { probePrefix } from "./s3-probe.js";
 import { SourceHistory, type SourceHistoryOptions } from "./source-history.js";
-import { hasFiles } from "./target.js";
+import { hasFiles, type Task } from "./target.js";
 
 // An idle feed answers every two seconds, so a silence shorter than this means that nothing has changed.
 const feedSilenceMs = 3000;
@@ -40,7 +40,14 @@ export interface ReplicationStatus {
   readonly bytes: number;
 }
 
+/** Replicates all versions of each path, in place of the current one. */
+export interface HistoryCopier {
+  compare(after: string): AsyncIterable<ComparedPath>;
+  reconcile(task: Task, history: Pick<SourceHistory, "confirm">): Promise<Outcome>;
+}
+
 export interface ReplicatorOptions extends Sides, SourceHistoryOptions {
+  readonly histories?: HistoryCopier;
   /** Catch up and then end, instead of following the feed forever. */
   readonly once: boolean;
   /** Time between routine passes; Infinity for none. */
@@ -133,10 +140,12 @@ export class Replicator {
     };
   }
 
-  /** All changes before this time have been read from the feed. While a followed feed is idle, that time is now. */
+  /** All changes before this time have been read from the feed. While a followed feed is idle, that time is now, which is too rough for a promotion. */
   #readUntilMs(): number {
     const nowMs = this.#options.clock.wallMs();
-    return nowMs <= this.#feedIdleUntilMs && !this.#options.once ? nowMs : this.#position.readUntilMs;
+    return nowMs <= this.#feedIdleUntilMs && !this.#options.once && !this.#options.histories
+      ? nowMs
+      : this.#position.readUntilMs;
   }
 
   async #catchUp(): Promise<void> {
@@ -158,7 +167,11 @@ export class Replicator {
       }
       const cursor = await this.#confirmSource();
       reporter.note("the change feed no longer reaches back far enough; comparing all files");
-      this.#position.pass = { after: "", sinceMs: completeUntilMs(this.checkpoint), proof: "missed" };
+      this.#position.pass = {
+        after: "",
+        sinceMs: completeUntilMs(this.checkpoint),
+        proof: this.#options.histories ? "forked" : "missed",
+      };
       this.#position.cursor = cursor;
     }
   }
@@ -166,7 +179,13 @@ export class Replicator {
   async #readFeed(): Promise<void> {
     const { source, once, clock } = this.#options;
     const { bucket, prefix } = source.place;
-    const watch = source.client.watch(bucket, { ...source.call, prefix, since: this.#position.cursor, follow: !once });
+    const watch = source.client.watch(bucket, {
+      ...source.call,
+      prefix,
+      since: this.#position.cursor,
+      follow: !once,
+      withHistory: this.#options.histories && true,
+    });
     let requestedAtMs = clock.wallMs();
     for await (const { changes, cursor, caughtUp } of watch.batches()) {
       const sinceMs = this.#readUntilMs();
@@ -197,10 +216,11 @@ export class Replicator {
   }
 
   async #compare(pass: Pass): Promise<void> {
-    const { clock, readsBack } = this.#options;
-    for await (const { path, isEqual, isListed } of comparedPaths(this.#options, pass.after)) {
+    const { clock, readsBack, histories } = this.#options;
+    for await (const { path, isEqual, isListed } of histories?.compare(pass.after) ??
+      comparedPaths(this.#options, pass.after)) {
       // A process that was killed can leave scratch objects behind.
-      const proof = path.startsWith(probePrefix) ? "deleted" : pass.proof;
+      const proof = !histories && path.startsWith(probePrefix) ? "deleted" : pass.proof;
       if (isEqual && !readsBack) this.#totals.unchanged += 1;
       else await this.#add({ path, isListed, proof, sinceMs: pass.sinceMs ?? clock.wallMs() });
       pass.after = path;
@@ -233,10 +253,7 @@ export class Replicator {
     const { source, once, reporter, retries, clock, stop } = this.#options;
     const name = source.nameOf(entry.path);
     try {
-      const { action, bytes } = await reconcile(
-        { ...this.#options, history: this.#history, downtimes: this.#downtimes },
-        entry,
-      );
+      const { action, bytes } = await this.#reconcile(entry);
       this.#kept.delete(entry.path);
       if (action !== "kept") this.#totals[action] += 1;
       else if (this.#kept.size < keptMax) this.#kept.add(entry.path);
@@ -266,6 +283,14 @@ export class Replicator {
       if (isSideDown) await pause(clock, outagePauseMs, stop.signal);
       return delayMs;
     }
+  }
+
+  #reconcile(task: Task): Promise<Outcome> {
+    const { histories } = this.#options;
+    if (!histories) return reconcile({ ...this.#options, history: this.#history, downtimes: this.#downtimes }, task);
+    // The feed may name a path before the pass has reached it.
+    if (this.#position.pass?.proof === "forked") task.proof = "forked";
+    return histories.reconcile(task, this.#history);
   }
 
   #bothSidesAnswer(): Promise<boolean> {

@@ -13,8 +13,9 @@ export interface OpenUpload {
  * - `written`: the feed has reported a write, so the copy may be replaced.
  * - `missed`: the same, because changes are missing from the feed.
  * - `deleted`: the feed has reported a delete, or the operator has ordered a resync. The copy may also be deleted.
+ * - `forked`: the two sides have histories of their own. What only the copy has must be set aside first.
  */
-const proofs = [undefined, "written", "missed", "deleted"] as const;
+const proofs = [undefined, "written", "missed", "deleted", "forked"] as const;
 export type Proof = (typeof proofs)[number];
 
 export function strongerProof(a: Proof, b: Proof): Proof {

@@ -48,6 +48,8 @@ export interface ReplicationView {
   readonly lagMs: number;
   readonly pending: number;
   readonly failing: number;
+  /** For a second site: what holds it up. */
+  readonly problem?: string | undefined;
   /** The time since its last report. */
   readonly silentMs: number;
 }

@@ -97,6 +97,7 @@ export const eventKinds = {
     severity: "info",
     meaning: "The change feed of a bucket was turned on or off, or got another retention.",
   },
+  "site.changed": { severity: "info", meaning: "Another site was added or removed, or a bucket's role changed." },
   "bucket.settings-changed": {
     severity: "info",
     meaning: "Settings of a bucket, such as its policy, versioning or quota, were changed.",

@@ -19,7 +19,7 @@ import {
   withoutBlock,
 } from "./block.js";
 import { changesOnlyTagsAndAcl } from "./locked-attributes.js";
-import { numberOfVersionId, type VersionOrigin } from "./origin.js";
+import { numberOfVersionId, type VersionOrigin, siteVersionId } from "./origin.js";
 
 /** A version as users name it; `current` is whichever is the newest. */
 export type VersionName = number | "null" | "current" | ForeignVersionId;
@@ -68,6 +68,8 @@ export interface History {
   /** If the current version is purged: the newest older one. */
   readonly successor?: Value | undefined;
   readonly isSuspended: boolean;
+  /** This cluster's id, if the bucket has had a second site. */
+  readonly siteId?: string | undefined;
   /** The creation time of a new version, unless it has an origin. */
   readonly nowMs: number;
   /** For a put or a delete. Its vote must use a counter above `reservedIds`. */
@@ -144,8 +146,8 @@ function newVersion(
   const { body, lock } = details;
   const before = blockOf(head);
   const modifiedAtMs = origin?.modifiedAtMs ?? history.nowMs;
-  const alias = origin?.versionId === "null" ? undefined : origin?.versionId;
-  if (before.id !== 0 && (numberOfVersionId(alias ?? "") ?? 0) >= (before.aliasesBelow ?? 1)) {
+  const keptId = origin?.versionId === "null" ? undefined : origin?.versionId;
+  if (before.id !== 0 && (numberOfVersionId(keptId ?? "") ?? 0) >= (before.aliasesBelow ?? 1)) {
     return refusalPlan(history, { kind: "not_reserved" });
   }
   const wantsNull = origin?.versionId === undefined ? history.isSuspended : origin.versionId === "null";
@@ -157,6 +159,7 @@ function newVersion(
   const removesChunks = removedId !== undefined && (removedId !== before.id || hasChunks(head));
   const update = updateOf(head, (version) => {
     const id = version.counter;
+    const alias = keptId ?? (history.siteId && !isSuspended ? siteVersionId(id, history.siteId) : undefined);
     const block: VersionBlock = {
       id,
       isNull: isSuspended || undefined,

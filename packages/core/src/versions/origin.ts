@@ -50,3 +50,13 @@ export function checkOrigin({ modifiedAtMs, versionId, reservedIds }: VersionOri
   }
   return { modifiedAtMs, versionId, reservedIds: Math.max(reservedIds, numberOfVersionId(versionId ?? "") ?? 0) };
 }
+
+/** The id of a version in a bucket with a second site. A bare counter could name another version there. */
+export function siteVersionId(counter: number | string, clusterId: string): string {
+  return `${counter}.${clusterId.slice(0, 16).padEnd(16, "0")}`;
+}
+
+/** The counter in an id of ours, which is the version's place at the site that has written it. */
+export function counterOfVersionId(text: string): number | undefined {
+  return numberOfVersionId(text.replace(/\.[\da-f]{16}$/, ""));
+}

@@ -57,6 +57,9 @@ export interface BucketView {
   readonly full?: boolean | undefined;
   /** Gateways take the key `/a` for `a`. */
   readonly dropsLeadingSlash?: boolean | undefined;
+  readonly site?: Bucket["site"];
+  /** This cluster's id, if the bucket has had a second site. */
+  readonly siteId?: string | undefined;
   /** Its default encryption. */
   readonly encryption?: string | undefined;
   /** Which operations the audit log records. Refusals are always recorded. */
@@ -178,7 +181,7 @@ export class ClusterView {
     );
     this.#formerNodeIds = new Set(cluster.formerNodes);
     this.#tombstones = cluster.tombstones;
-    const namedBuckets = cluster.buckets.map((bucket) => bucketView(bucket, cluster.replicas));
+    const namedBuckets = cluster.buckets.map((bucket) => bucketView(bucket, cluster.replicas, cluster.clusterId));
     const twins = namedBuckets.filter(({ versioning }) => versioning).map(twinOf);
     this.buckets = new Map([...namedBuckets, ...twins].map((bucket) => [bucket.id, bucket]));
     this.#bucketsByName = new Map(namedBuckets.map((bucket) => [bucket.name, bucket]));
@@ -352,7 +355,7 @@ function stateOf(state: NodeState): NodeView["state"] {
 }
 
 /** @throws RangeError */
-export function bucketView(bucket: Bucket, replicas: number): BucketView {
+export function bucketView(bucket: Bucket, replicas: number, clusterId?: string): BucketView {
   return {
     id: bucketId(bucket.id),
     name: bucket.name,
@@ -361,6 +364,8 @@ export function bucketView(bucket: Bucket, replicas: number): BucketView {
     deleting: bucket.deleting,
     full: bucket.full,
     dropsLeadingSlash: bucket.dropsLeadingSlash,
+    site: bucket.site,
+    siteId: bucket.site && clusterId,
     encryption: bucket.encryption,
     store: bucket.store,
     policyRevision: bucket.policy?.revision,

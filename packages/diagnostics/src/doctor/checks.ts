@@ -26,6 +26,7 @@ import { checkShards } from "./check-shards.js";
 import { checkTls } from "./check-tls.js";
 import type { Facts } from "./facts.js";
 import type { Finding, CheckResult } from "./finding.js";
+import { checkSites } from "./check-sites.js";
 
 /** The checks by name, in report order. */
 const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>> = {
@@ -39,6 +40,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   shards: checkShards,
   damage: checkDamage,
   quarantine: checkQuarantine,
+  sites: checkSites,
   space: checkSpace,
   machines: checkMachines,
   zones: checkZones,

@@ -13,7 +13,9 @@ import type {
   ProcessInfo,
   QuorumFs,
   SuperNodeInfo,
+  SiteBucketStatus,
 } from "@quorumfs/client";
+import { siteBucketsOf } from "./check-sites.js";
 
 /** What the doctor has gathered about the cluster. Every check is a pure function of it. */
 export interface Facts {
@@ -28,6 +30,7 @@ export interface Facts {
   readonly superNode: ProcessInfo;
   readonly superNodes?: readonly SuperNodeInfo[];
   readonly gateways?: readonly GatewayInfo[];
+  readonly sites?: readonly SiteBucketStatus[];
   readonly processes: readonly NodeProcess[];
   /** Undefined if the disk measurement was skipped. */
   readonly disks: readonly NodeDisk[] | undefined;
@@ -117,6 +120,7 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
     disks,
     plaintextCallers,
     policies: status.tls === "off" ? [] : await track("policies", () => policiesOf(cluster, call)),
+    sites: await siteBucketsOf(cluster, status, call),
     errors: recentErrors,
   };
 }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { runLifecycle } from "@quorumfs/connectors";
+import { runLifecycle, runSite } from "@quorumfs/connectors";
 import { startConsole } from "@quorumfs/console";
 import { invalidArgument, type Log, replicasMax, silentLog, type Tracer } from "@quorumfs/core";
 import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
@@ -190,6 +190,10 @@ function superNodeMember(options: {
         runLifecycle: ({ address }, bucket, pass) => {
           const { network, clock, random, log } = ports;
           return runLifecycle({ endpoints: [address], login: false, network, clock, random, log }, bucket, pass);
+        },
+        runSite: ({ address }, link, signal) => {
+          const { network, clock, random, log } = ports;
+          return runSite({ here: { endpoints: [address], login: false, network }, link, signal, clock, random, log });
         },
         config: superNodeConfig({ ...settings, host, port, replicas, initialNodes }),
       }),

@@ -56,6 +56,7 @@ import { stsOperationNames } from "../sts/sts.js";
 import { bucketWebsite } from "../website/configuration.js";
 import type { Call } from "./call.js";
 import { extractHeader, extractOperation, forceDeleteHeader } from "./request-headers.js";
+import { bucketReplication } from "../buckets/replication-operations.js";
 
 export interface Operation extends GuardedOperation {
   /** The query parameter that selects it, if any. */
@@ -114,7 +115,7 @@ function isPartial(name: string, permission: Permission): boolean {
 const bucketConfigurations = [
   ...["abac", "accelerate", "analytics", "default-storage-class", "intelligent-tiering"],
   ...["inventory", "logging", "metadataConfiguration", "metadataTable", "metrics", "notification"],
-  ...["object-lock", "ownershipControls", "replication", "requestPayment", "versioning"],
+  ...["object-lock", "ownershipControls", "requestPayment", "versioning"],
 ];
 
 /** The first match wins. The rest of the request is then checked by `checkParameters` and `checkHeaders`. */
@@ -219,25 +220,17 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "OwnershipControlsNotFoundError",
       "The bucket ownership controls were not found",
     ),
-    neverConfigured(
+    ...setting(
       "replication",
-      "GetBucketReplication",
-      "s3:GetReplicationConfiguration",
-      "ReplicationConfigurationNotFoundError",
-      "The replication configuration was not found",
+      "BucketReplication",
+      ["s3:GetReplicationConfiguration", "s3:PutReplicationConfiguration"],
+      bucketReplication,
     ),
     [
       "DELETE",
       { parameter: "ownershipControls" },
       "DeleteBucketOwnershipControls",
       "s3:PutBucketOwnershipControls",
-      deleteMissingConfiguration,
-    ],
-    [
-      "DELETE",
-      { parameter: "replication" },
-      "DeleteBucketReplication",
-      "s3:PutReplicationConfiguration",
       deleteMissingConfiguration,
     ],
     ...bucketConfigurations.flatMap((parameter) => [

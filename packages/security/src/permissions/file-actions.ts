@@ -134,7 +134,7 @@ function actionsOf({ $case, value }: FileOperation): readonly ActionRequest[] {
         facts: { ...request.facts, versionId: "" },
       }));
     case "changeVersion":
-      return changeActions(value);
+      return [...changeActions(value), ...originActions(value.mutation)];
     case "cancel":
       return [];
   }
@@ -165,7 +165,7 @@ export function deleteActions({ bucket, path, mutation }: DeleteRequest): Action
 
 /** Times decide what lifecycle rules remove and what a file held in the past, so only an operator may set them. */
 function originActions(mutation: Mutation | undefined): ActionRequest[] {
-  return mutation?.origin ? [{ action: "quorumfs:Operate" }] : [];
+  return mutation?.origin || mutation?.siteTurn !== undefined ? [{ action: "quorumfs:Operate" }] : [];
 }
 
 function changeActions({

@@ -21,6 +21,7 @@ import type {
   SuperNodeServiceService,
   SyncServiceService,
   TrustServiceService,
+  SiteServiceService,
 } from "@quorumfs/proto";
 import { deleteActions, listActions, putActions } from "./file-actions.js";
 
@@ -40,6 +41,7 @@ type AnyMethod =
   | MethodIn<RecoveryServiceService>
   | MethodIn<ReplicaServiceService>
   | MethodIn<SnapshotServiceService>
+  | MethodIn<SiteServiceService>
   | MethodIn<SuperNodeServiceService>
   | MethodIn<SyncServiceService>
   | MethodIn<TrustServiceService>;
@@ -256,6 +258,11 @@ export const routePermissions = {
   "/quorumfs.v1.SnapshotService/LockSnapshot": configureSnapshots,
   "/quorumfs.v1.SnapshotService/ReviewPreserved": superNodes,
   "/quorumfs.v1.SnapshotService/SettleVotes": superNodes,
+
+  "/quorumfs.v1.SiteService/ListSites": observe,
+  // The handler asks for an operator, unless the call only chooses among the registered sites.
+  "/quorumfs.v1.SiteService/SetBucketSite": onBucket("s3:PutReplicationConfiguration"),
+  "/quorumfs.v1.SiteService/SetSite": operate,
 
   "/quorumfs.v1.SuperNodeService/ChangeSuperNodes": operate,
   "/quorumfs.v1.SuperNodeService/JoinGroup": superNodes,

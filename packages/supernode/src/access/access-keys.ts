@@ -175,7 +175,7 @@ export class AccessKeys {
    *
    * @throws QuorumError as {@link create}
    */
-  async import(exported: AccessKeySecrets | undefined, by: string): Promise<void> {
+  async import(exported: AccessKeySecrets | undefined, by: string, replaces = false): Promise<void> {
     if (!exported?.key) throw invalidArgument("there is no access key to import");
     const { key, secrets } = exported;
     const name = checkKeyName(key.name);
@@ -186,20 +186,26 @@ export class AccessKeys {
     for (const { accessKey } of key.pairs) checkKeyPair({ accessKey, secretKey: secrets.get(accessKey) ?? "" });
     const requireSupported = await this.#prepareIdentity(key.identity);
     return this.#options.changes.run(async () => {
-      this.#requireNewName(name);
+      const before = replaces ? this.#keys.get(name) : undefined;
+      if (before?.key.createdAtMs !== key.createdAtMs) this.#requireNewName(name);
+      const revokedAtMs = Math.max(key.revokedAtMs, before?.key.revokedAtMs ?? 0);
       const change = key.identity && changeTo(key.identity);
       const identity = changedIdentity({ name, rules }, change, { state: this.state, isNew: true });
       requireSupported(identity);
-      for (const { accessKey } of key.pairs) this.#requireUnusedAccessKey(accessKey);
+      for (const { accessKey } of key.pairs)
+        if (!before?.secrets.has(accessKey)) this.#requireUnusedAccessKey(accessKey);
       const wallMs = this.#options.clock.wallMs();
       // A pair dated in the future would survive a revocation.
       const pairs = key.pairs
         .map((pair) => ({ ...pair, createdAtMs: Math.min(pair.createdAtMs, wallMs) }))
-        .filter(({ createdAtMs }) => createdAtMs > key.revokedAtMs);
-      await this.#put(
-        withoutExpired({ key: { ...key, rules, pairs, identity, lastUsedAtMs: undefined }, secrets }, wallMs),
+        .filter(({ createdAtMs }) => createdAtMs > revokedAtMs);
+      const stored = withoutExpired(
+        { key: { ...key, rules, pairs, identity, revokedAtMs, lastUsedAtMs: undefined }, secrets },
+        wallMs,
       );
-      this.#recordEvent("key.created", name, "was imported", by);
+      if (before) this.#checkOperatorsRemain(name, stored);
+      await this.#put(stored);
+      this.#recordEvent(before ? "key.changed" : "key.created", name, "was imported", by);
     });
   }
 

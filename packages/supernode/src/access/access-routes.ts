@@ -98,8 +98,8 @@ export function accessRoutes({
     ),
     unaryRoute(
       AccessServiceService.importAccessKey,
-      withClusterCheck(async ({ key }, by) => {
-        await keys.import(key, by);
+      withClusterCheck(async ({ key, replaces }, by) => {
+        await keys.import(key, by, replaces);
         return {};
       }),
     ),

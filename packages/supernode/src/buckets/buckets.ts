@@ -78,13 +78,13 @@ export class Buckets {
   /**
    * @throws QuorumError `invalid_argument`, `precondition_failed` if it exists, `unavailable` while the cluster forms
    */
-  async create(request: CreateBucketRequest, principal: Principal | undefined): Promise<Bucket> {
+  async create(request: CreateBucketRequest, principal: Principal | undefined, site?: Bucket["site"]): Promise<Bucket> {
     const requireUpgradedCluster = request.settings === undefined ? noop : await prepareUpgradeCheck(this.#options);
     const requireShards = request.store ? await this.#prepareShardsCheck() : noop;
     return this.#options.changes.run(() => {
       requireUpgradedCluster();
       requireShards();
-      return this.#create(request, principal);
+      return this.#create(request, principal, site);
     });
   }
 
@@ -163,6 +163,10 @@ export class Buckets {
         const message = `the notifications of bucket ${name} need its change feed; remove their rules first`;
         throw new QuorumError({ code: "precondition_failed", message });
       }
+      if (keepMs === 0 && bucket.site && bucket.site.role !== "off") {
+        const message = `the second site of bucket ${name} needs its change feed; stop the replication first`;
+        throw new QuorumError({ code: "precondition_failed", message });
+      }
       const before = bucket.feed ?? { epoch: 0, keepMs: 0 };
       // A new epoch begins each time the feed is turned on.
       const changed = { ...bucket, feed: { epoch: before.epoch + (before.keepMs === 0 ? 1 : 0), keepMs } };
@@ -180,7 +184,7 @@ export class Buckets {
     return prepareUpgradeCheck(this.#options, "buckets cannot have a scheme", shardsFormat);
   }
 
-  async #create(request: CreateBucketRequest, principal: Principal | undefined): Promise<Bucket> {
+  async #create(request: CreateBucketRequest, principal: Principal | undefined, site: Bucket["site"]): Promise<Bucket> {
     const { name, durability, requestId } = request;
     const by = describeCaller(principal, request.actsFor);
     const { state, requests, initialNodes, notice, clock, log } = this.#options;
@@ -206,6 +210,7 @@ export class Buckets {
       createdAtMs: clock.wallMs(),
       deleting: false,
       audit: auditMode,
+      ...(site && { site }),
       ...(storePlan && { store: storePlan.store }),
     };
     const settings = request.settings === undefined ? undefined : initialSettings(request.settings, name);

@@ -7,13 +7,18 @@ import { AdminServiceService, type ReplicationReport } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireMayWatch } from "./settings.js";
+import type { Sites } from "../sites/sites.js";
 
 /** Beyond this limit, the oldest report is dropped. */
 const replicationsMax = 1000;
 const textLengthMax = 2048;
 
-export function replicationRoutes(options: { readonly state: ClusterState; readonly clock: Clock }): readonly Route[] {
-  const { state, clock } = options;
+export function replicationRoutes(options: {
+  readonly state: ClusterState;
+  readonly sites: Sites;
+  readonly clock: Clock;
+}): readonly Route[] {
+  const { state, sites, clock } = options;
   const latestReports = new Map<string, { readonly bucketId: number; readonly report: ReplicationReport }>();
   return [
     unaryRoute(AdminServiceService.reportReplication, async ({ name, report }, call) => {
@@ -25,7 +30,7 @@ export function replicationRoutes(options: { readonly state: ClusterState; reado
       // The caller is part of the key, so that nobody can overwrite the report of another access key.
       const key = JSON.stringify([bucketId, report.prefix, report.target, describePrincipal(call.principal)]);
       latestReports.delete(key);
-      latestReports.set(key, { bucketId, report: { ...report, reportedAtMs: clock.wallMs() } });
+      latestReports.set(key, { bucketId, report: { ...report, problem: undefined, reportedAtMs: clock.wallMs() } });
       for (const oldest of [...latestReports.keys()].slice(0, -replicationsMax)) latestReports.delete(oldest);
       return {};
     }),
@@ -34,6 +39,11 @@ export function replicationRoutes(options: { readonly state: ClusterState; reado
       requireMayWatch(call.principal, name);
       const { id } = state.requireBucket(name);
       const reports = [...latestReports.values()].flatMap(({ bucketId, report }) => (bucketId === id ? report : []));
+      for (const { site, ...status } of sites.status.filter((one) => one.name === name)) {
+        const target = `${site.role === "source" ? "site" : "read-only here, from site"} ${site.peer}`;
+        const problem = status.problem || (status.isComplete ? undefined : "the first copy is not complete");
+        reports.push({ ...status, prefix: "", target, problem, reportedAtMs: clock.wallMs() });
+      }
       return { reports: reports.filter(({ reportedAtMs }) => clock.wallMs() - reportedAtMs < dayMs) };
     }),
   ];

@@ -25,6 +25,7 @@ import {
   requireAction,
   type Route,
   unaryRoute,
+  isReadOnlyHere,
 } from "@quorumfs/core";
 import {
   AdminServiceService,
@@ -144,6 +145,9 @@ export async function setSettings(
     hadPolicy = bucket.policy !== undefined;
     const hasPolicy = after.policy !== undefined && (isEnforcedByAll?.() ?? hadPolicy);
     if (isDeepStrictEqual(before, after) && hasPolicy === hadPolicy) return stored;
+    // Neither can be undone, so the bucket could never be like its source again.
+    if ((change.versioning ?? change.objectLock) && isReadOnlyHere(bucket) && principal?.kind !== "supernode")
+      throw refused(`bucket ${name} gets its versioning and Object Lock from site ${bucket.site?.peer}`);
     requireUpgraded();
     const cursors = { before: stored.notificationCursors, now: feedCursor };
     const notificationCursors = targets.cursorsFor(after.notifications ?? [], cursors);
@@ -206,7 +210,7 @@ function hasDeny(policy: string, bucket: string): boolean {
  * Waits until every DataNode that is not down follows the current cluster view. A node that is down gets it when it
  * joins again.
  */
-async function awaitDataNodes(bucket: string, { state, clock, timeoutMs }: SettingsOptions): Promise<void> {
+export async function awaitDataNodes(bucket: string, { state, clock, timeoutMs }: SettingsOptions): Promise<void> {
   const { revision } = state;
   const laggingMembers = () =>
     state.members.filter(

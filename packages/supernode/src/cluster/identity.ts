@@ -54,6 +54,8 @@ export const policiesFormat = 6;
 export const minioFormat = 7;
 /** The format once an object has had a data key. Earlier DataNodes would hand out its ciphertext as content. */
 export const envelopesFormat = 8;
+/** The format once a bucket has had a snapshot. Earlier DataNodes would overwrite what it shows. */
+export const snapshotsFormat = 9;
 
 export function encodeIdentity(identity: Identity): Uint8Array {
   return Buffer.from(JSON.stringify(identity));
@@ -63,8 +65,8 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const content = parse(Buffer.from(bytes).toString("utf8"));
   const { format, clusterId, replicas, starts, changes, bucketsMade } = content;
-  if (!isCount(format) || format < identityFormat || format > envelopesFormat) {
-    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${envelopesFormat}`);
+  if (!isCount(format) || format < identityFormat || format > snapshotsFormat) {
+    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${snapshotsFormat}`);
   }
   const isComplete =
     isCount(replicas) && isCount(starts) && isCount(changes) && isCount(bucketsMade) && typeof clusterId === "string";

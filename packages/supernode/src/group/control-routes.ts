@@ -2,7 +2,7 @@ import { type CallContext, type Clock, notAllowed, type Route, unaryRoute } from
 import { ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
 import { Callers, type KeyLookup } from "@quorumfs/security";
 import type { TlsSetting } from "../authority/tls-setting.js";
-import { envelopesFormat } from "../cluster/identity.js";
+import { snapshotsFormat } from "../cluster/identity.js";
 import { addressesOf } from "./group.js";
 import type { LeaderGate } from "./leader-gate.js";
 import type { Participant } from "./participant.js";
@@ -48,7 +48,7 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
         leads: gate.term?.isFollowed ?? false,
         term: gate.term?.number ?? 0,
         ...(voter.isRejoining && { rejoining: true }),
-        storeFormat: envelopesFormat,
+        storeFormat: snapshotsFormat,
       };
     }),
     unaryRoute(ControlServiceService.controlVote, async (request, call) => {

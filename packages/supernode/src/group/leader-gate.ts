@@ -10,6 +10,7 @@ import {
   RecoveryServiceService,
   SuperNodeServiceService,
   TrustServiceService,
+  SiteServiceService,
 } from "@quorumfs/proto";
 import { sharedWatchLayout } from "../watch.js";
 import { notLeader, type Term } from "./term.js";
@@ -30,6 +31,7 @@ const leaderMethods: readonly Method<unknown, unknown>[] = [
   AuditServiceService.listAuditHeads,
   FeedServiceService.startFeed,
   FeedServiceService.setFeed,
+  ...Object.values(SiteServiceService),
   MaintenanceServiceService.listPlaintextCallers,
   RecoveryServiceService.planRecovery,
   RecoveryServiceService.startRecovery,

@@ -2,7 +2,7 @@
  * Schedules the lifecycle passes of buckets that have rules. It runs only on the leader, so each bucket has one
  * scheduler.
  */
-import { dayMs, type LifecycleRule, noop, pause, QuorumError, Semaphore } from "@quorumfs/core";
+import { dayMs, type LifecycleRule, noop, pause, QuorumError, Semaphore, isReadOnlyHere } from "@quorumfs/core";
 import { type Bucket, LifecyclePass } from "@quorumfs/proto";
 import type { LifecyclePasses, LifecyclePassesOptions } from "./passes.js";
 
@@ -75,7 +75,7 @@ export class LifecycleSchedule {
     for (const bucket of state.buckets) {
       const { id, name, settingsRevision, deleting } = bucket;
       // A bucket without a settings revision has never had settings, and so has no rules.
-      if (settingsRevision === undefined || deleting) continue;
+      if (settingsRevision === undefined || deleting || isReadOnlyHere(bucket)) continue;
       const schedule = this.#scheduleOf(bucket, previousSchedules.get(id));
       this.#schedules.set(id, schedule);
       const dueRules = [...schedule.rules].filter(([, fromMs]) => fromMs <= clock.wallMs());

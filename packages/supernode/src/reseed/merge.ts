@@ -115,6 +115,7 @@ function withSettingsOf(view: Cluster, bucket: Bucket): Bucket {
     objectLock,
     versioning: objectLock ? Versioning.VERSIONING_ENABLED : (later.versioning ?? earlier.versioning),
     store: bucket.store ?? other.store,
+    site: (other.site?.turn ?? 0) > (bucket.site?.turn ?? 0) ? other.site : bucket.site,
   };
 }
 

@@ -23,6 +23,7 @@ import {
   type VersionName,
   type VersionPage,
   visibleEntry,
+  counterOfVersionId,
 } from "@quorumfs/core";
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -99,6 +100,9 @@ export class VersionHistory {
     const id = versionIdOf(name, head);
     if (id !== "older") return id;
     if (!file.bucket.versioning) return 0;
+    const guess = (typeof name === "string" && counterOfVersionId(name)) || 0;
+    const guessed = await this.older(file, { head, id: guess }, { withContent: false, signal });
+    if (guessed && blockOf(guessed.value).alias === name) return guess;
     for await (const entry of this.allOlder(file, head, { deadlineMs: () => file.deadlineMs, signal })) {
       const block = blockOf(entry);
       if (block.alias === String(name)) return block.id;

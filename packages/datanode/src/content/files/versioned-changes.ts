@@ -248,7 +248,17 @@ export class VersionedChanges {
     const isSuspended = bucket.versioning === "suspended";
     const forbidden = run.checkTarget?.(target);
     const planAt = (certainMs: number) =>
-      planChange(change, { head, target, forbidden, successor, isSuspended, nowMs, origin, certainMs });
+      planChange(change, {
+        siteId: bucket.siteId,
+        head,
+        target,
+        forbidden,
+        successor,
+        isSuspended,
+        nowMs,
+        origin,
+        certainMs,
+      });
     const plan = planAt(expiryTimeMs(clock));
     if (plan.refusal?.kind === "locked" && clock.isInDoubt === true && !planAt(nowMs).refusal) {
       throw unavailable("no retention ends while the cluster is not sure of the time; run `quorumfs doctor`");

@@ -1,7 +1,12 @@
 /** The change logs of all DataNodes, this one included. */
 import { setMaxListeners } from "node:events";
 import { type CancelSignal, type Channel, type NodeFailure, type NodeId, noop, QuorumError } from "@quorumfs/core";
-import { type FeedCursor, FeedServiceService, type ReadChangeLogResponse } from "@quorumfs/proto";
+import {
+  type FeedCursor,
+  FeedServiceService,
+  type ReadChangeLogResponse,
+  type ReadChangesRequest,
+} from "@quorumfs/proto";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { LocalLog } from "./local-log.js";
@@ -17,6 +22,8 @@ export interface ClusterLogsOptions {
 // so that it cannot stall the feed.
 const pageTimeoutMs = { up: 3000, suspect: 1000, down: 250 } as const;
 
+export type LogFilter = Pick<ReadChangesRequest, "prefix" | "withHistory">;
+
 export class ClusterLogs {
   readonly #options: ClusterLogsOptions;
 
@@ -28,7 +35,7 @@ export class ClusterLogs {
   async read(
     view: ClusterView,
     cursor: FeedCursor,
-    prefix: string,
+    { prefix, withHistory }: LogFilter,
   ): Promise<{ readonly pages: LogPages; readonly failures: readonly NodeFailure[] }> {
     const { localLog, isLocal } = this.#options;
     const pages = new Map<NodeId, ReadChangeLogResponse>();
@@ -36,7 +43,14 @@ export class ClusterLogs {
     const reads = [...view.nodes.values()].map(async ({ id: node, state }) => {
       // A log without a position is read from its start (0), or from its end (undefined) if the reader has skipped it.
       const after = cursor.positions.get(node) ?? (cursor.gaps.includes(node) ? undefined : 0);
-      const request = { bucket: cursor.bucket, epoch: cursor.epoch, prefix, after, stamp: cursor.stamps.get(node) };
+      const request = {
+        bucket: cursor.bucket,
+        epoch: cursor.epoch,
+        prefix,
+        withHistory,
+        after,
+        stamp: cursor.stamps.get(node),
+      };
       try {
         const page = isLocal(node)
           ? localLog.read(request)

@@ -1,5 +1,5 @@
 /** Log entries are only votes. This resolves them to the file's actual state with a linearizable read. */
-import { QuorumError, type Value } from "@quorumfs/core";
+import { QuorumError, type Value, revisionOf } from "@quorumfs/core";
 import { type ChangeLogEntry, type FileChange, FileInfo } from "@quorumfs/proto";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { Done, FileRequest } from "../../vote/coordinator/operations.js";
@@ -37,7 +37,8 @@ export async function currentChange(
 }
 
 /** Whether the node that logged this vote still holds it, and the read found neither it nor anything newer. */
-function isUndecided({ held, deleted, version }: ChangeLogEntry, value: Value | undefined): boolean {
+function isUndecided({ held, deleted, version, historyOnly }: ChangeLogEntry, value: Value | undefined): boolean {
+  if (historyOnly && value) return held && version > revisionOf(value);
   return held && (value ? version > value.version.counter : !deleted);
 }
 

@@ -18,7 +18,7 @@ import type { Buckets } from "../../cluster/buckets.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { ClusterLogs } from "./cluster-logs.js";
+import type { ClusterLogs, LogFilter } from "./cluster-logs.js";
 import { breakInLogs, breakInView, isVouchedFor, stampsAfter } from "./continuity.js";
 import { currentChange } from "./current-change.js";
 import { waitMsMax } from "./local-log.js";
@@ -82,7 +82,7 @@ export class FeedReader {
       return this.#readSlots.run(() => this.#firstCursor(bucket, request), signal);
     if (waitMs > 0 && cursor.layout === store.view.layoutNumber)
       await this.#wait(cursor, Math.min(waitMs, waitMsMax), signal);
-    return this.#readSlots.run(() => this.#nextChanges(bucket, cursor, prefix), signal);
+    return this.#readSlots.run(() => this.#nextChanges(bucket, cursor, request), signal);
   }
 
   /** Reads only the ends of the logs: for a new cursor, or to check the stamps of one from an earlier feed. */
@@ -104,7 +104,7 @@ export class FeedReader {
       formerNodes: view.formerNodeCount,
       stamps: new Map(earlier && withoutFormerNodes(earlier, view).stamps),
     };
-    const { pages, failures } = await this.#readLogs(view, emptyCursor, "");
+    const { pages, failures } = await this.#readLogs(view, emptyCursor, { prefix: "" });
     const broken = breakInLogs(pages);
     if (broken) return expired(broken, { wentBack: true });
     if (!coversAllWrites({ view, bucket, cursor: emptyCursor }, (node) => pages.has(node))) throw tooFewLogs(failures);
@@ -131,11 +131,11 @@ export class FeedReader {
     await pause(clock, lingerMs, signal);
   }
 
-  async #nextChanges(bucket: BucketView, requestCursor: FeedCursor, prefix: string): Promise<ReadChangesResponse> {
+  async #nextChanges(bucket: BucketView, requestCursor: FeedCursor, filter: LogFilter): Promise<ReadChangesResponse> {
     const { view } = this.#options.store;
     const cursor = withoutFormerNodes(requestCursor, view);
     const scope = { view, bucket, cursor };
-    const { pages, failures } = await this.#readLogs(view, cursor, prefix);
+    const { pages, failures } = await this.#readLogs(view, cursor, filter);
     const broken = breakInLogs(pages);
     if (broken) return expired(broken, { wentBack: true });
     if (hasLostWrites(scope, pages)) {
@@ -158,9 +158,9 @@ export class FeedReader {
   }
 
   /** Only the newest layout shows which nodes' logs are needed. */
-  async #readLogs(view: ClusterView, cursor: FeedCursor, prefix: string): ReturnType<ClusterLogs["read"]> {
+  async #readLogs(view: ClusterView, cursor: FeedCursor, filter: LogFilter): ReturnType<ClusterLogs["read"]> {
     const { logs, store, follow } = this.#options;
-    const answers = await logs.read(view, cursor, prefix);
+    const answers = await logs.read(view, cursor, filter);
     const newestLayout = Math.max(cursor.layout, ...[...answers.pages.values()].map(({ layout }) => layout));
     // A restored cluster may never reach the cursor's layout.
     if (newestLayout <= view.layoutNumber || breakInLogs(answers.pages)) return answers;

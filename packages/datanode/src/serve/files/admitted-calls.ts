@@ -1,4 +1,4 @@
-import { type Clock, isInternalBucket, noop, QuorumError } from "@quorumfs/core";
+import { type Clock, isInternalBucket, noop, QuorumError, siteWriteRefusal } from "@quorumfs/core";
 import type { Buckets } from "../../cluster/buckets.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
@@ -28,6 +28,8 @@ export interface OperationSubject {
   readonly path?: string;
   /** For a mutation: the outcome of an earlier attempt is unknown. */
   readonly mayHaveRun?: boolean | undefined;
+  /** For a mutation by the replicator of a second site. */
+  readonly siteTurn?: number | undefined;
 }
 
 /** Starts an operation in its bucket. */
@@ -64,6 +66,9 @@ export class AdmittedCalls {
       return noop;
     }
     const finish: Done<FileResult> = (error, result) => {
+      // The other site may have read its last change already.
+      if (result && call.kind === "write" && this.#siteRefusal(subject))
+        return finish(demotedMeanwhile(subject), undefined);
       const tookMs = admission.leave(call);
       const isDecided = result !== undefined || error?.code === "precondition_failed";
       if (isDecided && call.kind === "write") this.#lastWriteAtMs = call.atMs + tookMs;
@@ -73,6 +78,8 @@ export class AdmittedCalls {
     };
     call.tracer?.admitted();
     const beginInBucket: Begin = (bucket) => {
+      const readOnly = call.kind === "write" && siteWriteRefusal(bucket, subject.siteTurn);
+      if (readOnly) throw readOnly;
       const clocksRead = call.kind === "write" ? time.beforeWrite(bucket, subject.path ?? "") : undefined;
       if (!clocksRead) return begin(bucket, finish);
       // The bucket's settings may change meanwhile.
@@ -83,6 +90,11 @@ export class AdmittedCalls {
     return bucket
       ? beginOrFail(beginInBucket, bucket, finish)
       : this.#beginWhenFound(buckets.lookUp(subject.bucket), beginInBucket, finish);
+  }
+
+  #siteRefusal({ bucket: name, siteTurn }: OperationSubject): QuorumError | undefined {
+    const bucket = this.#options.buckets.named(name);
+    return bucket && siteWriteRefusal(bucket, siteTurn);
   }
 
   #logOutcome(
@@ -154,4 +166,8 @@ function isInternalRetry({ code, details }: QuorumError, mayHaveRun: boolean): b
   if (code === "unknown_outcome") return !mayHaveRun;
   // There was write contention, or the client must resend with the version that it has seen.
   return code === "unavailable" && (details.retryAfterMs !== undefined || details.currentVersion !== undefined);
+}
+
+function demotedMeanwhile({ bucket }: OperationSubject): QuorumError {
+  return new QuorumError({ code: "unknown_outcome", message: `bucket ${bucket} became read-only during the write` });
 }

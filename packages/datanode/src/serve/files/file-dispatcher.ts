@@ -109,7 +109,13 @@ export class FileDispatcher {
     const { deadlineMs, tracer } = call;
     checkFile(request);
     call.contentBytes = content.byteLength + request.manifest.byteLength;
-    const subject = { kind: "put", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
+    const subject = {
+      kind: "put",
+      bucket: request.bucket,
+      path,
+      mayHaveRun: request.mutation?.mayHaveRun,
+      siteTurn: request.mutation?.siteTurn,
+    } as const;
     return this.#calls.run(subject, call, done, (bucket, finish) => {
       // A put that may be a repeat is refused later, unless it took effect before the bucket became full. The completion
       // of an upload may be one even without `mayHaveRun`.
@@ -138,7 +144,10 @@ export class FileDispatcher {
         manifest,
         receipts: request.receipts,
         checkBase: call.checkTags,
-        refusal: isPlaintext ? plaintextRefusal(bucket, this.#options.store.view) : undefined,
+        refusal:
+          isPlaintext && subject.siteTurn === undefined
+            ? plaintextRefusal(bucket, this.#options.store.view)
+            : undefined,
         condition,
         requestId,
         mayHaveRun,
@@ -168,7 +177,13 @@ export class FileDispatcher {
     const { path } = request;
     const { deadlineMs, tracer } = call;
     checkFile(request);
-    const subject = { kind: "delete", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
+    const subject = {
+      kind: "delete",
+      bucket: request.bucket,
+      path,
+      mayHaveRun: request.mutation?.mayHaveRun,
+      siteTurn: request.mutation?.siteTurn,
+    } as const;
     return this.#calls.run(subject, call, done, (bucket, finish) => {
       checkFileRules(this.#options.store.view, request);
       const params = parseDelete(request, this.#options.random, bucket);

@@ -202,7 +202,7 @@ export function subjectOf({ $case, value }: VersionOperation): OperationSubject 
   checkFile(value);
   if ($case === "readVersion") return { kind: value.withContent ? "get" : "stat", bucket, path: value.path };
   const kind = value.change?.$case === "purge" ? "delete" : "put";
-  return { kind, bucket, path: value.path, mayHaveRun: value.mutation?.mayHaveRun };
+  return { kind, bucket, path: value.path, mayHaveRun: value.mutation?.mayHaveRun, siteTurn: value.mutation?.siteTurn };
 }
 
 /** @throws QuorumError `invalid_argument` unless the bucket has Object Lock */

@@ -9,6 +9,7 @@ import {
   withoutBlock,
   type Table,
   type TableWrite,
+  revisionOf,
 } from "@quorumfs/core";
 import type { ChangeLogEntry, ReadChangeLogResponse } from "@quorumfs/proto";
 import { asBuffer } from "../records/as-buffer.js";
@@ -34,6 +35,7 @@ export interface ChangeLogOptions {
 
 export interface LogRange {
   readonly prefix: string;
+  readonly withHistory?: boolean | undefined;
   /** The page starts after this position. */
   readonly after: number;
   /** The last position to include. It must be a {@link ChangeLog.head} that is durable by now. */
@@ -66,7 +68,7 @@ export class ChangeLog {
   }
 
   /**
-   * Logs a vote if it gave the file another version.
+   * Logs a vote if it gave the file another version, or changed its history.
    *
    * @returns a write that must go into the vote's own commit
    */
@@ -77,16 +79,19 @@ export class ChangeLog {
     const { record, path } = file;
     if (!record || record === previousRecord) return undefined;
     const feed = this.#options.feedOf(file.bucket);
-    if (!feed || (previousRecord && sameBallot(previousRecord.version, record.version))) return undefined;
+    if (!feed) return undefined;
+    const historyOnly = previousRecord !== undefined && sameBallot(previousRecord.version, record.version);
+    if (historyOnly && revisionOf(previousRecord) === revisionOf(record)) return undefined;
 
     const tail = this.#tailOf(feed);
     const previous = tail.head;
     tail.head = Math.max(previous + 1, Math.trunc(this.#options.clock.wallMs()) * positionsPerMs);
     for (const listener of tail.listeners) listener();
     const key = changeKey(feed, tail.head);
-    const { versionCounter: version, isTombstone: deleted, modifiedAtMs } = record;
+    const { isTombstone: deleted, modifiedAtMs } = record;
+    const version = historyOnly ? revisionOf(record) : record.versionCounter;
     const attributesOnly = previousRecord !== undefined && differsOnlyInAttributes(previousRecord, record);
-    const row = { previous, path, version, deleted, attributesOnly, modifiedAtMs };
+    const row = { previous, path, version, deleted, attributesOnly, historyOnly, modifiedAtMs };
     return { table: this.table, key, value: encodeChange(key, row) };
   }
 
@@ -104,7 +109,7 @@ export class ChangeLog {
 
   page(
     feed: FeedId,
-    { prefix, after, head }: LogRange,
+    { prefix, after, head, withHistory }: LogRange,
   ): Pick<ReadChangeLogResponse, "entries" | "through" | "gap" | "more"> {
     const entries: ChangeLogEntry[] = [];
     let [through, rowsScanned, gap] = [after, 0, false];
@@ -118,7 +123,7 @@ export class ChangeLog {
       // The reader has missed entries if the chain of predecessors is broken, or at the marker that trimming leaves.
       gap ||= row.previous !== through || row.path === "";
       through = row.position;
-      if (row.path !== "" && row.path.startsWith(prefix))
+      if (row.path !== "" && row.path.startsWith(prefix) && (withHistory || !row.historyOnly))
         entries.push({ ...row, held: this.#isCurrentVersion(feed, row) });
     }
     return { entries, through: head, gap: gap || through !== head, more: false };
@@ -133,10 +138,11 @@ export class ChangeLog {
     return this.head(feed) < position;
   }
 
-  #isCurrentVersion(feed: FeedId, { path, version }: ChangeRow): boolean {
+  #isCurrentVersion(feed: FeedId, { path, version, historyOnly }: ChangeRow): boolean {
     const key = recordKey(bucketId(feed.bucket), path);
     const bytes = this.#records.get(key.bytes);
-    return bytes !== undefined && openRecord(key, asBuffer(bytes))?.versionCounter === version;
+    const record = bytes && openRecord(key, asBuffer(bytes));
+    return record !== undefined && (historyOnly ? revisionOf(record) : record.versionCounter) === version;
   }
 
   #tailOf(feed: FeedId): Tail {

@@ -3,7 +3,7 @@
  *
  *     key, big-endian        0  u32 bucket      4  u32 epoch of its feed      8  f64 position
  *     value, little-endian   0  u32 CRC-32 of the rest, started from the key's seed
- *                            4  u8  1 for a delete, 2 if only attributes have changed, else 0
+ *                            4  u8  1 for a delete, 2 if only attributes have changed, 3 if only the history has, else 0
  *                            5  f64 position of the previous entry, 0 for the first
  *                           13  f64 version    21  f64 modified at, ms       29  the path in UTF-8
  *
@@ -28,6 +28,8 @@ export interface ChangeRow {
   readonly version: number;
   readonly deleted: boolean;
   readonly attributesOnly?: boolean;
+  /** Only a lock or an older version has changed, and `version` is the revision of that change. */
+  readonly historyOnly?: boolean;
   readonly modifiedAtMs: number;
 }
 
@@ -61,7 +63,7 @@ export function feedOfKey(key: Uint8Array): FeedId {
 
 export function encodeChange(key: Uint8Array, row: Omit<ChangeRow, "position">): Buffer {
   const value = Buffer.allocUnsafe(valueOffsets.path + Buffer.byteLength(row.path));
-  value[valueOffsets.kind] = row.attributesOnly ? 2 : Number(row.deleted);
+  value[valueOffsets.kind] = row.historyOnly ? 3 : row.attributesOnly ? 2 : Number(row.deleted);
   value.writeDoubleLE(row.previous, valueOffsets.previous);
   value.writeDoubleLE(row.version, valueOffsets.version);
   value.writeDoubleLE(row.modifiedAtMs, valueOffsets.modifiedAt);
@@ -82,6 +84,7 @@ export function decodeChange(key: Uint8Array, bytes: Uint8Array): ChangeRow | un
     version: value.readDoubleLE(valueOffsets.version),
     deleted: value[valueOffsets.kind] === 1,
     ...(value[valueOffsets.kind] === 2 && { attributesOnly: true }),
+    ...(value[valueOffsets.kind] === 3 && { historyOnly: true }),
     modifiedAtMs: value.readDoubleLE(valueOffsets.modifiedAt),
   };
 }

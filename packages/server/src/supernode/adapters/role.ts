@@ -106,6 +106,12 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
     cleanup.defer(() => certificate?.close());
     const ports = { ...system, network: grpcNetwork({ log, tls: security?.tls }), version };
     const metrics = new Metrics();
+    const connectionTo = ({ address, clusterId }: { readonly address: string; readonly clusterId: string }) => {
+      const endpoints = [reachable(address)];
+      // The network presents this SuperNode's certificate, so the login needs no key.
+      const login = activeTls ? { endpoints, clusterId, authority: activeTls.tls.authority } : (false as const);
+      return { ...ports, endpoints, login };
+    };
     const superNode = await startSuperNode({
       ...ports,
       config: config.superNode,
@@ -120,13 +126,10 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
         keepLogin: (login) => keepAdminLogin(login, config.dataDirectory),
         operatorKey: secret?.key,
       },
-      runLifecycle: async ({ address, clusterId }, bucket, pass) => {
-        const { runLifecycle } = await import("@quorumfs/connectors");
-        const endpoints = [reachable(address)];
-        // The network presents this SuperNode's certificate, so the login needs no key.
-        const login = activeTls ? { endpoints, clusterId, authority: activeTls.tls.authority } : false;
-        return runLifecycle({ ...ports, endpoints, login }, bucket, pass);
-      },
+      runLifecycle: async (own, bucket, pass) =>
+        (await import("@quorumfs/connectors")).runLifecycle(connectionTo(own), bucket, pass),
+      runSite: async (own, link, signal) =>
+        (await import("@quorumfs/connectors")).runSite({ ...system, here: connectionTo(own), link, signal }),
       hostName: hostname(),
       onLeft: () => leave(),
       onFatal: (error) => fail(error),

@@ -22,6 +22,12 @@ export interface ClusterOptions {
   readonly dataNode: Partial<DataNodeConfig>;
   /** Gives each server a pace, as its real process has. */
   readonly mayRest?: boolean;
+  /** For several clusters on one network: the prefix of this one's machines, and its replicator. */
+  readonly site?: {
+    readonly name: string;
+    readonly network: SimulatedNetwork;
+    readonly runnerFor: (process: SimulatedProcess) => NonNullable<Parameters<typeof startSuperNode>[0]["runSite"]>;
+  };
 }
 
 export function superNodeAddress({ machine }: { readonly machine: Machine }): string {
@@ -47,7 +53,7 @@ export class SimulatedCluster {
     this.#options = options;
     this.world = options.world;
     this.#random = options.world.random.fork();
-    this.network = new SimulatedNetwork(options.world);
+    this.network = options.site?.network ?? new SimulatedNetwork(options.world);
     this.superNode = this.addSuperNode();
     for (let index = 0; index < options.nodes; index += 1) this.addDataNode();
   }
@@ -135,6 +141,7 @@ export class SimulatedCluster {
           clock: this.#clockOf(process),
           random: process.random,
           log: logs.of(process),
+          ...(this.#options.site && { runSite: this.#options.site.runnerFor(process) }),
           runLifecycle: async ({ address }, bucket, pass) => {
             const client = await this.#connectFrom(process, [address], { signal: pass.signal });
             try {
@@ -175,6 +182,10 @@ export class SimulatedCluster {
   }
 
   #machine(name: string): Machine {
-    return new Machine({ name, world: this.world, turnMs: this.#random.pick([0, 0.01, 0.05]) });
+    return new Machine({
+      name: (this.#options.site?.name ?? "") + name,
+      world: this.world,
+      turnMs: this.#random.pick([0, 0.01, 0.05]),
+    });
   }
 }

@@ -25,7 +25,7 @@ export async function all(items) {
   return list;
 }
 
-class Disaster {
+export class Disaster {
   readonly cluster: SimulatedCluster;
   readonly world: World;
   fs;

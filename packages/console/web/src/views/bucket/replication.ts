@@ -1,4 +1,4 @@
-/** The lag of a bucket's replications, as `quorumfs replicate` reports it. */
+/** The lag of a bucket's replications: by `quorumfs replicate`, and to or from a second site. */
 import type { ReplicationView } from "../../../../src/api/index.js";
 import { slot } from "../../ui/dynamic.js";
 import { every } from "../../ui/every.js";
@@ -35,13 +35,17 @@ function item(replication: ReplicationView): HTMLElement {
     prefix === "" ? "the whole bucket" : `${displayName(prefix)}*`,
     pending > 0 && `${plural(pending, "file")} waiting`,
     failing > 0 && `${failing} failing`,
+    replication.problem,
   ];
   return listItem(displayName(target), facts.filter(Boolean).join(" · "), stateBadge(styleOf(replication)));
 }
 
-function styleOf({ lagMs, failing, silentMs }: ReplicationView): StateStyle {
+function styleOf({ lagMs, failing, problem, silentMs }: ReplicationView): StateStyle {
   if (silentMs > missedReportsMax * reportEveryMs) {
     return { tone: "error", word: `silent for ${formatRoughly(silentMs)}` };
   }
-  return { tone: failing > 0 || lagMs > lagWarningMs ? "warning" : "good", word: `${formatDuration(lagMs)} behind` };
+  return {
+    tone: problem || failing > 0 || lagMs > lagWarningMs ? "warning" : "good",
+    word: `${formatDuration(lagMs)} behind`,
+  };
 }

@@ -229,7 +229,11 @@ export interface ImportAccessKeyRequest {
    * Pairs that have expired or were revoked are dropped. A key without pairs works once RotateAccessKey has given it
    * one.
    */
-  key: AccessKeySecrets | undefined;
+  key:
+    | AccessKeySecrets
+    | undefined;
+  /** Replaces the key that has this name and the same time of creation, if there is one. */
+  replaces?: boolean | undefined;
 }
 
 export interface ImportAccessKeyResponse {
@@ -2389,13 +2393,16 @@ export const ExportAccessKeysResponse: MessageFns<ExportAccessKeysResponse> = {
 };
 
 function createBaseImportAccessKeyRequest(): ImportAccessKeyRequest {
-  return { key: undefined };
+  return { key: undefined, replaces: undefined };
 }
 
 export const ImportAccessKeyRequest: MessageFns<ImportAccessKeyRequest> = {
   encode(message: ImportAccessKeyRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.key !== undefined) {
       AccessKeySecrets.encode(message.key, writer.uint32(10).fork()).join();
+    }
+    if (message.replaces !== undefined) {
+      writer.uint32(480).bool(message.replaces);
     }
     return writer;
   },
@@ -2421,6 +2428,14 @@ export const ImportAccessKeyRequest: MessageFns<ImportAccessKeyRequest> = {
             message.key = AccessKeySecrets.decode(reader, reader.uint32());
             continue;
           }
+          case 60: {
+            if (tag !== 480) {
+              break;
+            }
+
+            message.replaces = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2441,6 +2456,7 @@ export const ImportAccessKeyRequest: MessageFns<ImportAccessKeyRequest> = {
     message.key = (object.key !== undefined && object.key !== null)
       ? AccessKeySecrets.fromPartial(object.key)
       : undefined;
+    message.replaces = object.replaces ?? undefined;
     return message;
   },
 };

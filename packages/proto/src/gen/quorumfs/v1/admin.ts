@@ -75,6 +75,8 @@ export interface ReplicationReport {
   failing: number;
   /** Set by the SuperNode. */
   reportedAtMs: number;
+  /** For a second site: what holds it up. */
+  problem?: string | undefined;
 }
 
 export interface ReportReplicationRequest {
@@ -870,7 +872,7 @@ export const UsageSample: MessageFns<UsageSample> = {
 };
 
 function createBaseReplicationReport(): ReplicationReport {
-  return { prefix: "", target: "", lagMs: 0, pending: 0, failing: 0, reportedAtMs: 0 };
+  return { prefix: "", target: "", lagMs: 0, pending: 0, failing: 0, reportedAtMs: 0, problem: undefined };
 }
 
 export const ReplicationReport: MessageFns<ReplicationReport> = {
@@ -892,6 +894,9 @@ export const ReplicationReport: MessageFns<ReplicationReport> = {
     }
     if (message.reportedAtMs !== 0) {
       writer.uint32(48).uint64(message.reportedAtMs);
+    }
+    if (message.problem !== undefined) {
+      writer.uint32(482).string(message.problem);
     }
     return writer;
   },
@@ -957,6 +962,14 @@ export const ReplicationReport: MessageFns<ReplicationReport> = {
             message.reportedAtMs = reader.safeUint64();
             continue;
           }
+          case 60: {
+            if (tag !== 482) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -980,6 +993,7 @@ export const ReplicationReport: MessageFns<ReplicationReport> = {
     message.pending = object.pending ?? 0;
     message.failing = object.failing ?? 0;
     message.reportedAtMs = object.reportedAtMs ?? 0;
+    message.problem = object.problem ?? undefined;
     return message;
   },
 };

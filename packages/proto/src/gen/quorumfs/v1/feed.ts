@@ -89,7 +89,11 @@ export interface ReadChangesRequest {
   /** How long to wait if there is nothing new; at most 10 s. */
   waitMs: number;
   /** Only without `cursor`. The response is `expired` if the bucket has gone back since this cursor, whatever its age. */
-  continues: FeedCursor | undefined;
+  continues:
+    | FeedCursor
+    | undefined;
+  /** Also reports the files of which only a lock or an older version has changed. */
+  withHistory?: boolean | undefined;
 }
 
 export interface ReadChangesResponse {
@@ -123,7 +127,11 @@ export interface ReadChangeLogRequest {
     | number
     | undefined;
   /** The last stamp that the reader got from this node. */
-  stamp: LogStamp | undefined;
+  stamp:
+    | LogStamp
+    | undefined;
+  /** See ReadChangesRequest. */
+  withHistory?: boolean | undefined;
 }
 
 export interface ReadChangeLogResponse {
@@ -156,7 +164,11 @@ export interface ChangeLogEntry {
   /** The node's record of the file still has this version. */
   held: boolean;
   /** The node's previous version had the same content and modification time, and other attributes. */
-  attributesOnly?: boolean | undefined;
+  attributesOnly?:
+    | boolean
+    | undefined;
+  /** Only a lock or an older version has changed, and `version` is the revision of that change. */
+  historyOnly?: boolean | undefined;
 }
 
 export interface AwaitChangeLogRequest {
@@ -805,7 +817,7 @@ export const LogStamp: MessageFns<LogStamp> = {
 };
 
 function createBaseReadChangesRequest(): ReadChangesRequest {
-  return { bucket: "", prefix: "", cursor: undefined, waitMs: 0, continues: undefined };
+  return { bucket: "", prefix: "", cursor: undefined, waitMs: 0, continues: undefined, withHistory: undefined };
 }
 
 export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
@@ -824,6 +836,9 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
     }
     if (message.continues !== undefined) {
       FeedCursor.encode(message.continues, writer.uint32(642).fork()).join();
+    }
+    if (message.withHistory !== undefined) {
+      writer.uint32(480).bool(message.withHistory);
     }
     return writer;
   },
@@ -881,6 +896,14 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
             message.continues = FeedCursor.decode(reader, reader.uint32());
             continue;
           }
+          case 60: {
+            if (tag !== 480) {
+              break;
+            }
+
+            message.withHistory = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -907,6 +930,7 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
     message.continues = (object.continues !== undefined && object.continues !== null)
       ? FeedCursor.fromPartial(object.continues)
       : undefined;
+    message.withHistory = object.withHistory ?? undefined;
     return message;
   },
 };
@@ -1096,7 +1120,7 @@ export const FileChange: MessageFns<FileChange> = {
 };
 
 function createBaseReadChangeLogRequest(): ReadChangeLogRequest {
-  return { bucket: 0, epoch: 0, prefix: "", after: undefined, stamp: undefined };
+  return { bucket: 0, epoch: 0, prefix: "", after: undefined, stamp: undefined, withHistory: undefined };
 }
 
 export const ReadChangeLogRequest: MessageFns<ReadChangeLogRequest> = {
@@ -1115,6 +1139,9 @@ export const ReadChangeLogRequest: MessageFns<ReadChangeLogRequest> = {
     }
     if (message.stamp !== undefined) {
       LogStamp.encode(message.stamp, writer.uint32(642).fork()).join();
+    }
+    if (message.withHistory !== undefined) {
+      writer.uint32(480).bool(message.withHistory);
     }
     return writer;
   },
@@ -1172,6 +1199,14 @@ export const ReadChangeLogRequest: MessageFns<ReadChangeLogRequest> = {
             message.stamp = LogStamp.decode(reader, reader.uint32());
             continue;
           }
+          case 60: {
+            if (tag !== 480) {
+              break;
+            }
+
+            message.withHistory = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1196,6 +1231,7 @@ export const ReadChangeLogRequest: MessageFns<ReadChangeLogRequest> = {
     message.stamp = (object.stamp !== undefined && object.stamp !== null)
       ? LogStamp.fromPartial(object.stamp)
       : undefined;
+    message.withHistory = object.withHistory ?? undefined;
     return message;
   },
 };
@@ -1351,7 +1387,16 @@ export const ReadChangeLogResponse: MessageFns<ReadChangeLogResponse> = {
 };
 
 function createBaseChangeLogEntry(): ChangeLogEntry {
-  return { position: 0, path: "", version: 0, deleted: false, modifiedAtMs: 0, held: false, attributesOnly: undefined };
+  return {
+    position: 0,
+    path: "",
+    version: 0,
+    deleted: false,
+    modifiedAtMs: 0,
+    held: false,
+    attributesOnly: undefined,
+    historyOnly: undefined,
+  };
 }
 
 export const ChangeLogEntry: MessageFns<ChangeLogEntry> = {
@@ -1376,6 +1421,9 @@ export const ChangeLogEntry: MessageFns<ChangeLogEntry> = {
     }
     if (message.attributesOnly !== undefined) {
       writer.uint32(720).bool(message.attributesOnly);
+    }
+    if (message.historyOnly !== undefined) {
+      writer.uint32(480).bool(message.historyOnly);
     }
     return writer;
   },
@@ -1449,6 +1497,14 @@ export const ChangeLogEntry: MessageFns<ChangeLogEntry> = {
             message.attributesOnly = reader.bool();
             continue;
           }
+          case 60: {
+            if (tag !== 480) {
+              break;
+            }
+
+            message.historyOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1473,6 +1529,7 @@ export const ChangeLogEntry: MessageFns<ChangeLogEntry> = {
     message.modifiedAtMs = object.modifiedAtMs ?? 0;
     message.held = object.held ?? false;
     message.attributesOnly = object.attributesOnly ?? undefined;
+    message.historyOnly = object.historyOnly ?? undefined;
     return message;
   },
 };

@@ -154,7 +154,11 @@ export interface Mutation {
    */
   mayBeRepeated: boolean;
   /** Only for a put, or a delete in a versioned bucket, by an operator, once all DataNodes have file rules 6. */
-  origin?: Origin | undefined;
+  origin?:
+    | Origin
+    | undefined;
+  /** For the replicator of a second site: BucketSite.turn of the copy that it writes. Only an operator may set it. */
+  siteTurn?: number | undefined;
 }
 
 /**
@@ -1271,6 +1275,7 @@ function createBaseMutation(): Mutation {
     condition: undefined,
     mayBeRepeated: false,
     origin: undefined,
+    siteTurn: undefined,
   };
 }
 
@@ -1293,6 +1298,9 @@ export const Mutation: MessageFns<Mutation> = {
     }
     if (message.origin !== undefined) {
       Origin.encode(message.origin, writer.uint32(50).fork()).join();
+    }
+    if (message.siteTurn !== undefined) {
+      writer.uint32(480).uint64(message.siteTurn);
     }
     return writer;
   },
@@ -1358,6 +1366,14 @@ export const Mutation: MessageFns<Mutation> = {
             message.origin = Origin.decode(reader, reader.uint32());
             continue;
           }
+          case 60: {
+            if (tag !== 480) {
+              break;
+            }
+
+            message.siteTurn = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1385,6 +1401,7 @@ export const Mutation: MessageFns<Mutation> = {
     message.origin = (object.origin !== undefined && object.origin !== null)
       ? Origin.fromPartial(object.origin)
       : undefined;
+    message.siteTurn = object.siteTurn ?? undefined;
     return message;
   },
 };

@@ -291,7 +291,11 @@ export interface Bucket {
     | string
     | undefined;
   /** Absent if the bucket has never had a snapshot. */
-  snapshots?: BucketSnapshots | undefined;
+  snapshots?:
+    | BucketSnapshots
+    | undefined;
+  /** Absent if the bucket has never had a second site. */
+  site?: BucketSite | undefined;
 }
 
 /** See PROTOCOL.md, "Snapshots". */
@@ -442,6 +446,31 @@ export interface StorePosition {
 /** Where the last runs of a DataNode's store began, oldest first. */
 export interface StoreHistory {
   starts: StorePosition[];
+}
+
+/** A bucket's part in the replication between two sites. See docs/PROTOCOL.md, "A second site". */
+export interface BucketSite {
+  /** "source", "copy", "demoted", or "off". A copy and a demoted bucket are read-only. */
+  role: string;
+  /** The other site: its name here, and its cluster's id. */
+  peer: string;
+  peerCluster: string;
+  /** Random. A bucket shares it with its copies. */
+  family: string;
+  /** Rises with each promotion. */
+  generation: number;
+  /** Rises with each change of this message. Writes to a copy must name it. */
+  turn: number;
+  /** The turn at which the bucket became a source or a copy. */
+  since: number;
+  /** A source: it was promoted without a handover. */
+  isForced: boolean;
+  /** A demoted bucket: every DataNode refuses writes. */
+  isFenced: boolean;
+  withSettings: boolean;
+  withUsers: boolean;
+  /** The id of the rule in S3's replication configuration. */
+  ruleId: string;
 }
 
 function createBaseBallot(): Ballot {
@@ -1064,6 +1093,7 @@ function createBaseBucket(): Bucket {
     dropsLeadingSlash: undefined,
     encryption: undefined,
     snapshots: undefined,
+    site: undefined,
   };
 }
 
@@ -1128,6 +1158,9 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.snapshots !== undefined) {
       BucketSnapshots.encode(message.snapshots, writer.uint32(162).fork()).join();
+    }
+    if (message.site !== undefined) {
+      BucketSite.encode(message.site, writer.uint32(482).fork()).join();
     }
     return writer;
   },
@@ -1305,6 +1338,14 @@ export const Bucket: MessageFns<Bucket> = {
             message.snapshots = BucketSnapshots.decode(reader, reader.uint32());
             continue;
           }
+          case 60: {
+            if (tag !== 482) {
+              break;
+            }
+
+            message.site = BucketSite.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1353,6 +1394,9 @@ export const Bucket: MessageFns<Bucket> = {
     message.encryption = object.encryption ?? undefined;
     message.snapshots = (object.snapshots !== undefined && object.snapshots !== null)
       ? BucketSnapshots.fromPartial(object.snapshots)
+      : undefined;
+    message.site = (object.site !== undefined && object.site !== null)
+      ? BucketSite.fromPartial(object.site)
       : undefined;
     return message;
   },
@@ -2682,6 +2726,206 @@ export const StoreHistory: MessageFns<StoreHistory> = {
   fromPartial<I extends Exact<DeepPartial<StoreHistory>, I>>(object: I): StoreHistory {
     const message = createBaseStoreHistory();
     message.starts = object.starts?.map((e) => StorePosition.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseBucketSite(): BucketSite {
+  return {
+    role: "",
+    peer: "",
+    peerCluster: "",
+    family: "",
+    generation: 0,
+    turn: 0,
+    since: 0,
+    isForced: false,
+    isFenced: false,
+    withSettings: false,
+    withUsers: false,
+    ruleId: "",
+  };
+}
+
+export const BucketSite: MessageFns<BucketSite> = {
+  encode(message: BucketSite, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.role !== "") {
+      writer.uint32(10).string(message.role);
+    }
+    if (message.peer !== "") {
+      writer.uint32(18).string(message.peer);
+    }
+    if (message.peerCluster !== "") {
+      writer.uint32(26).string(message.peerCluster);
+    }
+    if (message.family !== "") {
+      writer.uint32(34).string(message.family);
+    }
+    if (message.generation !== 0) {
+      writer.uint32(40).uint64(message.generation);
+    }
+    if (message.turn !== 0) {
+      writer.uint32(48).uint64(message.turn);
+    }
+    if (message.since !== 0) {
+      writer.uint32(56).uint64(message.since);
+    }
+    if (message.isForced !== false) {
+      writer.uint32(64).bool(message.isForced);
+    }
+    if (message.isFenced !== false) {
+      writer.uint32(72).bool(message.isFenced);
+    }
+    if (message.withSettings !== false) {
+      writer.uint32(80).bool(message.withSettings);
+    }
+    if (message.withUsers !== false) {
+      writer.uint32(88).bool(message.withUsers);
+    }
+    if (message.ruleId !== "") {
+      writer.uint32(98).string(message.ruleId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BucketSite {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBucketSite();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.role = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.peer = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.peerCluster = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.family = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.generation = reader.safeUint64();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.turn = reader.safeUint64();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.since = reader.safeUint64();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.isForced = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isFenced = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.withSettings = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.withUsers = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.ruleId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BucketSite>, I>>(base?: I): BucketSite {
+    return BucketSite.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BucketSite>, I>>(object: I): BucketSite {
+    const message = createBaseBucketSite();
+    message.role = object.role ?? "";
+    message.peer = object.peer ?? "";
+    message.peerCluster = object.peerCluster ?? "";
+    message.family = object.family ?? "";
+    message.generation = object.generation ?? 0;
+    message.turn = object.turn ?? 0;
+    message.since = object.since ?? 0;
+    message.isForced = object.isForced ?? false;
+    message.isFenced = object.isFenced ?? false;
+    message.withSettings = object.withSettings ?? false;
+    message.withUsers = object.withUsers ?? false;
+    message.ruleId = object.ruleId ?? "";
     return message;
   },
 };

@@ -1,0 +1,251 @@
+import type { Login, QuorumFs } from "@quorumfs/client";
+import { invalidArgument, siteRoleText } from "@quorumfs/core";
+import { siteBucketText } from "@quorumfs/diagnostics";
+import { findContext, readContexts } from "../adapters/context-file.js";
+import { loginInUse } from "../adapters/logins.js";
+import { command, group } from "../command.js";
+import { confirm } from "../confirm.js";
+import { type Context, operationOptions } from "../context.js";
+import { printable } from "../output/wording.js";
+import type { ClusterAddress } from "../settings.js";
+import { dateAt } from "../adapters/parse-time.js";
+
+const text = { type: "string", requiresArg: true } as const;
+const yes = { type: "boolean", default: false, describe: "Do not ask" } as const;
+const as = { ...text, describe: "This site's name at the other one; default: its context, or main" } as const;
+const oneBucket = { operands: "<bucket>", shape: "BUCKET", completes: ["bucket"], canBeSilent: true } as const;
+
+const add = command({
+  names: ["add"],
+  operands: "<site>",
+  shape: "CONTEXT",
+  completes: ["context"],
+  describe: "Register this cluster and another with each other",
+  details:
+    "Each gets a key that can read all buckets of the other. Run it again after a site was rebuilt or has moved.",
+  options: {
+    as,
+    users: { type: "boolean", describe: "Let them copy users and policies; both keys then have the operate right" },
+  },
+  canBeSilent: true,
+  examples: [["$0 site add backup", "The owners of buckets can then replicate to it"]],
+  async run({ operands: [name = ""], values }, context) {
+    await pair(context, name, values);
+    await show(context);
+  },
+});
+
+const remove = command({
+  names: ["remove"],
+  operands: "<site>",
+  shape: "SITE",
+  describe: "Forget another site, and delete its key here",
+  options: {},
+  canBeSilent: true,
+  examples: [["$0 site remove backup", "Once no bucket is replicated with it"]],
+  async run({ operands: [name = ""] }, context) {
+    const cluster = await context.cluster();
+    const call = operationOptions(context);
+    const known = (await cluster.sites.status(call)).sites.find((one) => one.name === name);
+    if (!known) throw invalidArgument(`there is no site ${name}`);
+    await cluster.sites.remove(name, call);
+    await deleteKey(context, cluster, known.clusterId);
+    await show(context);
+  },
+});
+
+const replicate = command({
+  names: ["replicate"],
+  operands: "<bucket> [site]",
+  shape: "BUCKET [SITE]",
+  completes: ["bucket", "context"],
+  describe: "Have another site keep a read-only copy of a bucket, with all versions and snapshots",
+  details: "If SITE is a context that is not registered yet, this adds it first.",
+  options: {
+    settings: { type: "boolean", describe: "Also copy the bucket's settings, except for quota and notifications" },
+    users: { type: "boolean", describe: "Also copy the cluster's users, groups and policies" },
+    as,
+  },
+  canBeSilent: true,
+  examples: [["$0 site replicate files backup --settings --users", "Everything that backup needs to take over"]],
+  async run({ operands: [bucket = "", peer], values }, context) {
+    const { sites, buckets } = await context.cluster();
+    const call = operationOptions(context);
+    await buckets.info(bucket, call);
+    const { contexts } = await readContexts(context.environment);
+    if (peer !== undefined && contexts.some(({ name }) => name === peer)) {
+      const known = (await sites.status(call)).sites.find(({ name }) => name === peer);
+      if (!known || (values.users && !known.sharesUsers)) await pair(context, peer, values);
+    }
+    await sites.replicate(bucket, { ...call, peer, withSettings: values.settings, withUsers: values.users });
+    await showRole(context, bucket);
+  },
+});
+
+function roleChange(verb: "stop" | "demote", describe: string, example: string) {
+  return command({
+    ...oneBucket,
+    names: [verb],
+    describe,
+    options: {},
+    examples: [[`$0 site ${verb} files`, example]],
+    async run({ operands: [bucket = ""] }, context) {
+      await (await context.cluster()).sites[verb](bucket, operationOptions(context));
+      await showRole(context, bucket);
+    },
+  });
+}
+
+const promote = command({
+  ...oneBucket,
+  names: ["promote"],
+  describe: "Make this site the one that writes a bucket",
+  details: "Waits until everything has arrived from the demoted source, which then becomes the copy.",
+  options: {
+    force: { type: "boolean", default: false, describe: "The other site is lost: go on without what has not arrived" },
+    yes,
+  },
+  examples: [["$0 site promote files --force", "After a disaster"]],
+  async run({ operands: [bucket = ""], values: { force, yes: isSure } }, context) {
+    const { sites } = await context.cluster();
+    const call = operationOptions(context);
+    const askedAtMs = context.clock.wallMs();
+    const copy = (await sites.status(call)).buckets.find(
+      ({ name, site }) => force && name === bucket && site.role === "copy",
+    );
+    const completeUntil = copy?.isComplete ? dateAt(askedAtMs - copy.lagMs).toISOString() : undefined;
+    if (copy)
+      context.printer.note(
+        completeUntil ? `the copy has every change until ${completeUntil}` : "the copy is not complete",
+      );
+    if (force && !isSure) await confirm(context, `Write ${bucket} here from now on, without what has not arrived?`);
+    await sites.promote(bucket, { ...call, force });
+    await showRole(context, bucket, { completeUntil });
+  },
+});
+
+const follow = command({
+  ...oneBucket,
+  names: ["follow"],
+  describe: "Make a bucket here the copy of the other site's, and compare all files",
+  details: "Versions that the other site lacks are moved to the bucket .site-kept, which only operators can read.",
+  options: { site: { ...text, describe: "The other site, if there are several" }, yes },
+  examples: [["$0 site follow files", "At a site that is back after the other was promoted"]],
+  async run({ operands: [bucket = ""], values }, context) {
+    if (!values.yes) await confirm(context, `Make ${bucket} here read-only, and equal to the other site's?`);
+    await (await context.cluster()).sites.follow(bucket, { ...operationOptions(context), peer: values.site });
+    await showRole(context, bucket);
+  },
+});
+
+const status = command({
+  names: ["status"],
+  operands: "",
+  shape: "",
+  describe: "Show the other sites, and each replicated bucket's role, lag and problems",
+  options: {},
+  examples: [["$0 site status", "Works at either site, also while the other is down"]],
+  run: (_input, context) => show(context),
+});
+
+export const site = group({
+  name: "site",
+  describe: "Replicate buckets to a second site, which can take over",
+  commands: [
+    replicate,
+    status,
+    roleChange(
+      "demote",
+      "Make a source read-only, so that its copy can be promoted without loss",
+      "Then promote the copy",
+    ),
+    promote,
+    follow,
+    roleChange("stop", "End the replication of a source", "The copy stays as it is, and read-only"),
+    add,
+    remove,
+  ],
+});
+
+async function show(context: Context): Promise<void> {
+  const state = await (await context.cluster()).sites.status(operationOptions(context));
+  const lines = [
+    ...state.sites.map(({ name, endpoints }) => `site ${name} at ${endpoints.join(", ")}`),
+    ...state.buckets.map(siteBucketText),
+  ];
+  await context.printer.one(state, lines.map(printable).join("\n") || "no other site");
+}
+
+async function showRole(context: Context, bucket: string, facts: object = {}): Promise<void> {
+  const { role = "off", peer } =
+    (await (await context.cluster()).buckets.info(bucket, operationOptions(context))).site ?? {};
+  await context.printer.one({ bucket, role, peer, ...facts }, siteRoleText(bucket, { role, peer }));
+}
+
+interface Side {
+  readonly cluster: QuorumFs;
+  readonly address: ClusterAddress;
+  readonly clusterId: string;
+  readonly name: string;
+}
+
+async function pair(
+  context: Context,
+  name: string,
+  values: { as: string | undefined; users: boolean | undefined },
+): Promise<void> {
+  const call = operationOptions(context);
+  const address = { ...findContext(await readContexts(context.environment), name), context: name };
+  const [cluster, other] = [await context.cluster(), await context.connect(address)];
+  try {
+    const [ours, theirs] = [await cluster.sites.status(call), await other.sites.status(call)];
+    if (ours.clusterId === theirs.clusterId) throw invalidArgument(`context ${name} is this cluster`);
+    const knownName = theirs.sites.find(({ clusterId }) => clusterId === ours.clusterId)?.name;
+    const ownName = values.as ?? knownName ?? context.config.context ?? "main";
+    if (!values.as && !knownName && theirs.sites.some((one) => one.name === ownName))
+      throw invalidArgument(
+        `site ${name} knows another cluster as ${ownName}; choose a name with --as, or that one to replace it`,
+      );
+    const here = { cluster, address: context.config, clusterId: ours.clusterId, name: ownName };
+    const there = { cluster: other, address, clusterId: theirs.clusterId, name };
+    const earlier = ours.sites.find((one) => one.name === name) ?? theirs.sites.find((one) => one.name === ownName);
+    const sharesUsers = values.users ?? earlier?.sharesUsers ?? false;
+    await register(context, { site: there, at: here, sharesUsers });
+    await register(context, { site: here, at: there, sharesUsers });
+  } finally {
+    await other.close();
+  }
+}
+
+async function register(context: Context, options: { site: Side; at: Side; sharesUsers: boolean }): Promise<void> {
+  const {
+    site: { cluster, address, clusterId, name },
+    at,
+    sharesUsers,
+  } = options;
+  const call = operationOptions(context);
+  // An address on this machine's loopback would mean another cluster at the other site.
+  const known = [...address.endpoints, ...(await cluster.superNodes.list(call)).map((one) => one.address)];
+  const remote = known.filter((endpoint) => !/^(127\.|localhost:|\[::1\])/.test(endpoint));
+  const endpoints = [...new Set(remote.length > 0 ? remote : known)];
+  const own = await loginInUse(address, context.environment);
+  let login: Login | undefined;
+  if (own) {
+    await deleteKey(context, cluster, at.clusterId);
+    const allow = [`read,list,${sharesUsers ? "operate" : "observe"}:*`];
+    const { accessKey, secretKey } = await cluster.keys.create(keyNameOf(at.clusterId), { ...call, allow });
+    login = { endpoints, clusterId, authority: own.authority, key: { accessKey, secretKey } };
+  }
+  const replaced = (await at.cluster.sites.status(call)).sites.find((one) => one.name === name);
+  await at.cluster.sites.add({ name, clusterId, endpoints, login, sharesUsers }, call);
+  if (replaced && replaced.clusterId !== clusterId) await deleteKey(context, at.cluster, replaced.clusterId);
+}
+
+async function deleteKey(context: Context, { keys }: QuorumFs, clusterId: string): Promise<void> {
+  const [key, call] = [keyNameOf(clusterId), operationOptions(context)];
+  if ((await keys.list(call)).some(({ name }) => name === key)) await keys.delete(key, call);
+}
+
+function keyNameOf(clusterId: string): string {
+  return `site-${clusterId.slice(0, 16)}`;
+}

@@ -1,0 +1,109 @@
+import { invalidArgument, type SiteBucketStatus, siteOf, type Clock, QuorumError } from "@quorumfs/core";
+import { SetBucketSiteRequest, Site, SiteServiceService } from "@quorumfs/proto";
+import { formatLogin, type Login } from "@quorumfs/security";
+import type { ControlPlane } from "../cluster/control-plane.js";
+import { required } from "../model/required.js";
+import { toCallOptions } from "../operation/call-options.js";
+import type { OperationOptions } from "../options.js";
+
+/** Another cluster, as this one knows it. */
+export interface SiteInfo {
+  /** 1 to 32 letters, digits, `-` and `_`. */
+  readonly name: string;
+  readonly clusterId: string;
+  /** Its SuperNodes. */
+  readonly endpoints: readonly string[];
+  /** Whether its users and policies may be copied to this cluster. */
+  readonly sharesUsers?: boolean;
+}
+
+export interface SitesStatus {
+  /** This cluster's. */
+  readonly clusterId: string;
+  readonly sites: readonly SiteInfo[];
+  readonly buckets: readonly SiteBucketStatus[];
+}
+
+/** What is omitted stays as it is. */
+export interface ReplicateOptions extends OperationOptions {
+  /** The other site. Default: the bucket's present one, or else the only one. */
+  readonly peer?: string | undefined;
+  /** Also copy the bucket's settings, except for its quota and notifications. */
+  readonly withSettings?: boolean | undefined;
+  /** Also copy the cluster's users, groups and policies. Needs the `operate` right. */
+  readonly withUsers?: boolean | undefined;
+  readonly ruleId?: string | undefined;
+  /** For gateways: the caller's name in the event. */
+  readonly actsFor?: string | undefined;
+}
+
+/**
+ * Replication to a second site, by the servers. `status` needs the right `observe`, `replicate` and `stop` need `admin`
+ * on the bucket, and the others `operate`. All calls are safe to repeat.
+ *
+ * @throws QuorumError `precondition_failed` if the bucket's role does not allow the change; `invalid_argument` for an
+ *   unknown site
+ */
+export interface Sites {
+  /**
+   * Registers another cluster, or replaces the one of this name. Each of the two must register the other.
+   *
+   * @param site.login if it has TLS: may read, list and observe there, and with `sharesUsers` operate
+   */
+  add(site: SiteInfo & { readonly login?: Login | undefined }, options?: OperationOptions): Promise<void>;
+  /** Refused while a bucket is replicated to or from it. */
+  remove(name: string, options?: OperationOptions): Promise<void>;
+  status(options?: OperationOptions): Promise<SitesStatus>;
+  /** The other site then creates a read-only bucket of the same name, and keeps it up to date. */
+  replicate(bucket: string, options?: ReplicateOptions): Promise<void>;
+  /** No change that begins after this call reaches the copy. */
+  stop(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "actsFor">): Promise<void>;
+  /** Makes a source read-only, so that its copy can be promoted without loss. */
+  demote(bucket: string, options?: OperationOptions): Promise<void>;
+  /** Makes the bucket the source. Without `force`, waits until everything has arrived from a demoted one. */
+  promote(bucket: string, options?: OperationOptions & { readonly force?: boolean }): Promise<void>;
+  /** Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`. */
+  follow(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "peer">): Promise<void>;
+}
+
+export function sitesOf(control: ControlPlane, clock: Clock): Sites {
+  const set = async (site: Partial<Site>, options: OperationOptions = {}) => {
+    await control.ask(SiteServiceService.setSite, { site: Site.fromPartial(site) }, toCallOptions(options));
+  };
+  const change =
+    (action: string) =>
+    async (name: string, options: ReplicateOptions = {}) => {
+      const { peer = "", signal: _, timeoutMs: _ms, ...fields } = options;
+      const request = SetBucketSiteRequest.fromPartial({ ...fields, peer, name, action });
+      const call = toCallOptions(options);
+      for (const deadlineMs = clock.nowMs() + call.timeoutMs; ;) {
+        try {
+          return void (await control.ask(SiteServiceService.setBucketSite, request, call));
+        } catch (thrown) {
+          // The SuperNode waits only a moment for a handover.
+          const { code, details } = QuorumError.from(thrown);
+          if (code !== "unavailable" || details.retryAfterMs === undefined || clock.nowMs() >= deadlineMs) throw thrown;
+        }
+      }
+    };
+  return {
+    async add({ login, endpoints, ...site }, options) {
+      if (endpoints.length === 0) throw invalidArgument("a site needs the HOST:PORT of a SuperNode");
+      await set({ ...site, endpoints: [...endpoints], login: login ? formatLogin(login) : "" }, options);
+    },
+    remove: (name, options) => set({ name }, options),
+    async status(options = {}) {
+      const { clusterId, sites, buckets } = await control.ask(SiteServiceService.listSites, {}, toCallOptions(options));
+      return {
+        clusterId,
+        sites: sites.map(({ login: _, ...site }) => site),
+        buckets: buckets.map((bucket) => ({ ...bucket, site: required(siteOf(bucket), "site") })),
+      };
+    },
+    replicate: change("replicate"),
+    stop: change("stop"),
+    demote: change("demote"),
+    promote: change("promote"),
+    follow: change("follow"),
+  };
+}

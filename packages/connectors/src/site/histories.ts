@@ -1,0 +1,178 @@
+/** Makes the copy's history of a key equal to the source's (PROTOCOL.md, "A second site"). */
+import { canKeepVersionId, type Clock, comparePaths, numberOfVersionId, QuorumError } from "@quorumfs/core";
+import { consuming } from "@quorumfs/platform";
+import { historiesOf, History } from "../import/history.js";
+import type { Expected } from "../import/target-bucket.js";
+import { type Copy, findById, type Histories, isCopyOf, isSameLock, type Match, matchesOf } from "../import/version.js";
+import type { ComparedPath } from "../replicate/compared-paths.js";
+import type { Outcome } from "../replicate/reconcile.js";
+import type { HistoryCopier } from "../replicate/replicator.js";
+import type { SourceHistory } from "../replicate/source-history.js";
+import type { Task } from "../replicate/target.js";
+import { hasSameAttributes, type SiteBucket, type SiteVersion } from "./site-bucket.js";
+
+interface Sides {
+  readonly source: Pick<SiteBucket, "versions" | "history" | "versionOf" | "has" | "read">;
+  readonly target: SiteBucket;
+  readonly clock: Clock;
+}
+
+interface Key extends Histories<SiteVersion> {
+  readonly proof: Task["proof"];
+  readonly history: Pick<SourceHistory, "confirm">;
+}
+
+/** A round ends early if the source changes under it, or once it has made room. */
+const roundsMax = 4;
+/** A retention that has ended at the source may last this much longer by our clocks. */
+const clockLeewayMs = 3_600_000;
+
+export class SiteHistories implements HistoryCopier {
+  readonly #sides: Sides;
+
+  constructor(sides: Sides) {
+    this.#sides = sides;
+  }
+
+  async *compare(after: string): AsyncGenerator<ComparedPath> {
+    const originals = historiesOf(this.#sides.source.versions("", after));
+    const allCopies = historiesOf(this.#sides.target.versions("", after));
+    let original: History<SiteVersion> | undefined, copy: typeof original;
+    try {
+      for (;;) {
+        original ??= (await originals.next()).value;
+        copy ??= (await allCopies.next()).value;
+        const path = (!original || (copy && comparePaths(copy.key, original.key) < 0) ? copy : original)?.key;
+        if (path === undefined) return;
+        const source = original?.key === path ? original : new History<SiteVersion>(path);
+        const copies = copy?.key === path ? copy : new History<SiteVersion>(path);
+        yield { path, isEqual: (await differencesOf({ source, copies })).size === 0, isListed: copies === copy };
+        if (source === original) original = undefined;
+        if (copies === copy) copy = undefined;
+        await Promise.all([source.close(), copies.close()]);
+      }
+    } finally {
+      await Promise.all([original?.close(), copy?.close(), originals.return(undefined), allCopies.return(undefined)]);
+    }
+  }
+
+  async reconcile(task: Task, history: Key["history"]): Promise<Outcome> {
+    const { path, proof } = task;
+    for (let round = 1; round <= roundsMax; round += 1) {
+      // The copy first, so that what is read from the source is at least as new.
+      const copies = await this.#sides.target.history(path);
+      let source: Key["source"] | undefined;
+      try {
+        source = await this.#sides.source.history(path);
+        const action = await this.#align({ source, copies, proof, history });
+        if (action === "again") continue;
+        // A busy key stays in the backlog, and would have all its later versions set aside.
+        if (proof === "forked" && action !== "kept") task.proof = "deleted";
+        return { action, bytes: 0 };
+      } catch (thrown) {
+        const { code } = QuorumError.from(thrown);
+        if (round === roundsMax || (code !== "not_found" && code !== "precondition_failed")) throw thrown;
+      } finally {
+        await Promise.all([copies.close(), source?.close()]);
+      }
+    }
+    throw new QuorumError({ code: "unavailable", message: "its versions keep changing" });
+  }
+
+  async #align(key: Key): Promise<Outcome["action"] | "again"> {
+    const { source, target } = this.#sides;
+    const differences = await differencesOf(key);
+    if (differences.size === 0) return "unchanged";
+    if (!key.proof && [...differences].some((kind) => kind !== "new")) return "kept";
+    await key.history.confirm();
+    const room = await this.#makeRoom(key);
+    if (room) return room;
+    // Add before purging, so that an interrupted copy never lacks both the old version and the new one.
+    const hasNewNull = await this.#addNew(key);
+    let action: Outcome["action"] = "copied";
+    for await (const match of matchesOf(key)) {
+      if (match.kind === "both" && target.isVersioned && !isEqual(match)) await target.amend(match.copy, match.version);
+      if (match.kind !== "extra" || (match.copy.id === "null" && hasNewNull)) continue;
+      if (this.#isRetained(match.copy) || (await source.has(match.copy))) action = "kept";
+      else await target.purge(match.copy);
+    }
+    return action;
+  }
+
+  /** Sets aside what may be the only copy, and removes the versions that have the place or the id of a missing one. */
+  async #makeRoom(key: Key): Promise<"kept" | "again" | undefined> {
+    const { target } = this.#sides;
+    const inTheWay: Copy[] = [];
+    let hasGap = false;
+    for await (const match of matchesOf(key)) {
+      hasGap ||= match.kind === "passed";
+      if (!("copy" in match)) continue;
+      const { copy } = match;
+      const isExtra = match.kind === "extra";
+      const isInTheWay = hasGap || (isExtra && copy.id !== "null" && (await findById(key.source, copy)) !== undefined);
+      if (isInTheWay) inTheWay.push(copy);
+      if (isInTheWay || (key.proof === "forked" && !isEqual(match))) await target.setAside(copy);
+    }
+    if (inTheWay.length === 0) return undefined;
+    if (inTheWay.some((copy) => this.#isRetained(copy))) return "kept";
+    for (const copy of inTheWay) await target.purge(copy);
+    return "again";
+  }
+
+  /** @returns whether it has written a null version, which replaces the last one */
+  async #addNew(key: Key): Promise<boolean> {
+    const { newest } = key.copies;
+    let expected: Expected = newest && !newest.isMarker ? { ifVersion: newest.revision } : { ifAbsent: true };
+    let [reservedIds, hasNewNull] = [0, false];
+    for await (const { id } of key.source.oldestFirst())
+      if (canKeepVersionId(id)) reservedIds = Math.max(reservedIds, numberOfVersionId(id) ?? 0);
+    for await (const match of matchesOf(key)) {
+      if (match.kind === "extra" || isEqual(match) || (match.kind === "both" && this.#sides.target.isVersioned))
+        continue;
+      const { version } = match;
+      const add = (keepsNumber: boolean) => this.#add(key, version, { expected, reservedIds, keepsNumber });
+      expected = await add(true).catch((thrown: unknown) => {
+        // Only the first version of a history can reserve numbers.
+        const { code, details } = QuorumError.from(thrown);
+        if (code !== "precondition_failed" || details.currentVersion !== undefined || !numberOfVersionId(version.id))
+          throw thrown;
+        return add(false);
+      });
+      hasNewNull ||= version.id === "null";
+    }
+    return hasNewNull;
+  }
+
+  async #add(key: Key, listed: SiteVersion, options: Parameters<SiteBucket["add"]>[2]): Promise<Expected> {
+    const { source, target } = this.#sides;
+    if (listed.isMarker) return target.add(listed, undefined, options);
+    const content = await source.read(listed);
+    return consuming(content.body, async () => {
+      const found = source.versionOf(content.file);
+      if (isCopyOf({ ...found, id: listed.id }, listed)) return target.add(listed, content, options);
+      if (target.isVersioned)
+        throw new QuorumError({ code: "not_found", message: `version ${listed.id} was replaced` });
+      // Starting over could go on forever with a busy file.
+      await key.history.confirm();
+      return target.add(found, content, options);
+    });
+  }
+
+  #isRetained({ lock: { retention } }: Copy): boolean {
+    return retention?.mode === "compliance" && retention.untilMs > this.#sides.clock.wallMs() + clockLeewayMs;
+  }
+}
+
+function isEqual(match: Match<SiteVersion>): boolean {
+  return (
+    match.kind === "both" &&
+    isSameLock(match.copy.lock, match.version.lock) &&
+    hasSameAttributes(match.copy, match.version)
+  );
+}
+
+async function differencesOf(histories: Histories<SiteVersion>): Promise<ReadonlySet<Match["kind"]>> {
+  const kinds = new Set<Match["kind"]>();
+  for await (const match of matchesOf(histories)) if (!isEqual(match)) kinds.add(match.kind);
+  return kinds;
+}

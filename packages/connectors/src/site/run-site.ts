@@ -1,0 +1,85 @@
+/** Serves one other site for the leading SuperNode: asks it for its roles, and runs a replicator for each copy here. */
+import { setMaxListeners } from "node:events";
+import { connect, type ConnectOptions, parseLogin, type QuorumFs } from "@quorumfs/client";
+import {
+  type Clock,
+  invalidArgument,
+  type Log,
+  noop,
+  pause,
+  QuorumError,
+  type Random,
+  type SiteLink,
+} from "@quorumfs/core";
+import { BucketCopy, outdated, tickMs, timeoutMs } from "./bucket-copy.js";
+import { UserCopy } from "./users.js";
+
+export interface RunSiteOptions {
+  readonly here: ConnectOptions;
+  /** For a simulation. */
+  readonly there?: Pick<ConnectOptions, "network">;
+  readonly link: SiteLink;
+  readonly signal: AbortSignal;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+}
+
+const contactTimeoutMs = 5000;
+
+/** Runs until the signal is aborted. */
+export async function runSite(options: RunSiteOptions): Promise<void> {
+  const { link, signal, clock, random, log } = options;
+  const { name, endpoints, login } = link.peer;
+  setMaxListeners(0, signal);
+  const common = { clock, random, signal, pinWrites: false };
+  const here = await connect({ ...options.here, ...common });
+  const copies = new Map<
+    number,
+    { readonly since: number; readonly stop: AbortController; readonly ended: Promise<unknown> }
+  >();
+  let connected: QuorumFs | undefined;
+  const there = async () => connected ?? Promise.reject(outdated());
+  const users = new UserCopy({ here, there, link, call: { timeoutMs, signal } });
+  const ask = async () => {
+    const client =
+      connected ??
+      (await connect({
+        ...options.there,
+        ...common,
+        endpoints,
+        login: login !== "" && parseLogin(login, `site ${name}`),
+      }));
+    try {
+      const { clusterId, buckets } = await client.sites.status({ timeoutMs: contactTimeoutMs, signal });
+      if (clusterId !== link.peer.clusterId)
+        throw invalidArgument("another cluster answers there; run quorumfs site add");
+      connected = client;
+      return buckets;
+    } finally {
+      if (!connected) await client.close();
+    }
+  };
+  try {
+    const { clusterId } = await here.sites.status({ signal });
+    for (; !signal.aborted; await pause(clock, tickMs / 2, signal)) {
+      await link.meet(await ask().catch((thrown: unknown) => QuorumError.from(thrown)));
+      const wanted = link.buckets().filter(({ site }) => site.role === "copy");
+      for (const [id, { since, stop }] of copies)
+        if (!wanted.some((bucket) => bucket.id === id && bucket.site.since === since)) stop.abort(outdated());
+      for (const bucket of wanted.filter(({ id }) => !copies.has(id))) {
+        const stop = new AbortController();
+        const copyUsers = (confirm: () => Promise<unknown>) => users.copy(clusterId, confirm);
+        const ended = new BucketCopy({ bucket, here, there, clusterId, link, copyUsers, stop, clock, random, log })
+          .run()
+          .then(() => pause(clock, tickMs, signal))
+          .finally(() => copies.delete(bucket.id));
+        copies.set(bucket.id, { since: bucket.site.since, stop, ended });
+      }
+    }
+  } finally {
+    for (const { stop } of copies.values()) stop.abort(outdated());
+    await Promise.all([...copies.values()].map(({ ended }) => ended));
+    await Promise.all([here.close(), connected?.close()]).catch(noop);
+  }
+}

@@ -1,0 +1,178 @@
+/** A bucket at either site, version by version. Content and attributes travel as they are stored, also if encrypted. */
+import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import type { FileInfo, QuorumFs, ReadResult } from "@quorumfs/client";
+import {
+  canKeepVersionId,
+  isContentHash,
+  numberOfVersionId,
+  QuorumError,
+  s3ClassAttribute,
+  s3EnvelopeAttribute,
+  s3FactsAttribute,
+  s3FactsBoundDigits,
+  s3FactsOf,
+  siteVersionId,
+} from "@quorumfs/core";
+import { consuming } from "@quorumfs/platform";
+import { dateOf } from "../backup/adapters/host.js";
+import { History, historyOf } from "../import/history.js";
+import { type Expected, lockAndClassOf, TargetBucket, type TargetOptions } from "../import/target-bucket.js";
+import { type Copy, isSameLock, type SourceVersion } from "../import/version.js";
+import { unlessMissing } from "../unless-missing.js";
+
+export type SiteVersion = Copy & SourceVersion;
+
+/** Internal, so that only operators can read it. */
+const keptBucket = ".site-kept";
+/** Leaves room for the bucket's name and a suffix. */
+const keptPathBytesMax = 900;
+/** Ends the id of a copy whose number could not be kept. */
+const renumbered = siteVersionId("", "");
+
+export class SiteBucket {
+  readonly isVersioned: boolean;
+  readonly #options: Omit<TargetOptions, "sourceUrl">;
+  readonly #bucket: TargetBucket;
+
+  constructor(options: Omit<TargetOptions, "sourceUrl">) {
+    this.isVersioned = options.state === "versioned";
+    this.#options = options;
+    this.#bucket = new TargetBucket({ ...options, sourceUrl: "" });
+  }
+
+  async *versions(prefix: string, after = ""): AsyncGenerator<SiteVersion> {
+    for await (const copy of this.#bucket.versions(prefix, after)) yield siteVersionOf(copy);
+  }
+
+  async history(key: string): Promise<History<SiteVersion>> {
+    if (this.isVersioned) return historyOf(key, this.versions(key));
+    // A listing asks every partition.
+    const { cluster, name, call } = this.#options;
+    const found = await unlessMissing(cluster.stat(`${name}/${key}`, call));
+    const history = new History<SiteVersion>(key);
+    if (found) await history.addOlder(this.versionOf(found.file));
+    return history;
+  }
+
+  versionOf(file: FileInfo): SiteVersion {
+    const { versionId = "null", version: sequence } = file;
+    return siteVersionOf(this.#bucket.copyOf({ ...file, versionId, sequence, isLatest: true, isDeleteMarker: false }));
+  }
+
+  /** Asks by name, since a listing leaves out a version whose record is lost. */
+  async has({ key, id, modifiedMs, isMarker }: Copy): Promise<boolean> {
+    const { cluster, name, call } = this.#options;
+    if (!this.isVersioned || isMarker) return false;
+    const found = await unlessMissing(cluster.stat(`${name}/${key}`, { ...call, versionId: id }));
+    return found?.file.modifiedAt.getTime() === modifiedMs;
+  }
+
+  read({ key, sequence }: Copy): Promise<ReadResult> {
+    const { cluster, name, call } = this.#options;
+    return cluster.read(`${name}/${key}`, {
+      ...call,
+      ciphertext: true,
+      ...(this.isVersioned && { versionId: String(sequence) }),
+    });
+  }
+
+  /** @param content undefined for a marker. @returns what the next write has to expect */
+  async add(
+    version: SiteVersion,
+    content: ReadResult | undefined,
+    { expected, reservedIds, keepsNumber }: { expected: Expected; reservedIds: number; keepsNumber: boolean },
+  ): Promise<Expected> {
+    const { cluster, name, call, random } = this.#options;
+    const isKept = canKeepVersionId(version.id) && (keepsNumber || numberOfVersionId(version.id) === undefined);
+    const id = isKept ? version.id : version.id + renumbered;
+    if (!content)
+      return this.#bucket.addMarker({ version: { ...version, id }, expected, reservedIds, needsTurn: false });
+    const { file } = await cluster.put(`${name}/${version.key}`, content.body, {
+      ...call,
+      ...expected,
+      ...lockAndClassOf(version, random),
+      ...storedAs(version),
+      origin: { modifiedAt: dateOf(version.modifiedMs), ...(this.isVersioned && { versionId: id, reservedIds }) },
+    });
+    return { ifVersion: file.version };
+  }
+
+  /** Gives a copy the lock and the attributes of its original. Only in a versioned bucket. */
+  async amend(copy: Copy, version: SiteVersion): Promise<void> {
+    const { cluster, name, call } = this.#options;
+    const isLocked = Boolean(copy.lock.retention ?? copy.lock.legalHold);
+    const changesLock = !isSameLock(copy.lock, version.lock);
+    // A lock freezes most attributes, so it goes first and comes last.
+    if (changesLock && isLocked) await this.#bucket.setLock(copy, version.lock);
+    const attributes = attributesFor(version, copy.hash);
+    const set = (rewrap: boolean) =>
+      cluster.setAttributes(`${name}/${copy.key}`, attributes, { ...call, versionId: String(copy.sequence), rewrap });
+    if (attributes[s3EnvelopeAttribute] !== copy.attributes[s3EnvelopeAttribute]) await set(true);
+    if (!hasSameAttributes(copy, version)) await set(false);
+    if (changesLock && !isLocked) await this.#bucket.setLock(copy, version.lock);
+  }
+
+  purge(copy: Copy): Promise<void> {
+    return this.#bucket.purge(copy);
+  }
+
+  /** Saves a version for the operator, under a name that no other version has. A marker becomes an empty file. */
+  async setAside(copy: Copy): Promise<void> {
+    const {
+      cluster,
+      name,
+      call: { timeoutMs, signal },
+    } = this.#options;
+    const { key, id, hash, attributes, isMarker } = copy;
+    const modifiedAt = dateOf(copy.modifiedMs);
+    const digest = createHash("sha256")
+      .update(JSON.stringify([key, id, hash, attributes]))
+      .digest("hex")
+      .slice(0, 12);
+    const path =
+      Buffer.byteLength(key) > keptPathBytesMax
+        ? Array.from(key)
+            .slice(0, keptPathBytesMax / 4)
+            .join("")
+        : key;
+    const kept = `${keptBucket}/${name}/${path}~${modifiedAt.toISOString().replaceAll(/[-:]/g, "")}-${digest}${isMarker ? ".deleted" : ""}`;
+    const options = { timeoutMs, signal, origin: { modifiedAt } };
+    await ensureBucket(cluster, keptBucket, options);
+    if (await unlessMissing(cluster.stat(kept, options))) return;
+    if (isMarker) return void (await cluster.put(kept, "", options));
+    const { body } = await this.read(copy);
+    await consuming(body, () => cluster.put(kept, body, { ...options, ...storedAs(copy) }));
+  }
+}
+
+export async function ensureBucket(cluster: QuorumFs, name: string, call: TargetOptions["call"]): Promise<void> {
+  if (cluster.buckets.known().some((bucket) => bucket.name === name)) return;
+  await cluster.buckets.create(name, call).catch((thrown: unknown) => {
+    if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
+  });
+}
+
+export function hasSameAttributes(a: Copy, b: Copy): boolean {
+  return isDeepStrictEqual({ ...a.attributes, [s3FactsAttribute]: "" }, { ...b.attributes, [s3FactsAttribute]: "" });
+}
+
+function siteVersionOf(copy: Copy): SiteVersion {
+  const id = copy.id.endsWith(renumbered) ? copy.id.slice(0, -renumbered.length) : copy.id;
+  return { ...copy, id, storageClass: copy.attributes[s3ClassAttribute] ?? "STANDARD" };
+}
+
+function storedAs(version: Copy) {
+  const attributes = ({ etag }: { readonly etag: string }) => {
+    if (etag === version.hash || !isContentHash(version.hash)) return attributesFor(version, etag);
+    throw new QuorumError({ code: "corrupt", message: "the content does not match its SHA-256" });
+  };
+  return { size: version.storedBytes, ciphertext: true, keepOnFailure: false, attributes };
+}
+
+/** The copy of a multipart upload has another hash. S3's ETag, checksums and parts are bound to that one. */
+function attributesFor({ hash, attributes }: Copy, etag: string): Readonly<Record<string, string>> {
+  if (etag === hash) return attributes;
+  const facts = { ...s3FactsOf({ etag: hash, attributes }), of: etag.slice(-s3FactsBoundDigits) };
+  return { ...attributes, [s3FactsAttribute]: JSON.stringify(facts) };
+}

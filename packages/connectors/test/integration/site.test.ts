@@ -1,0 +1,110 @@
+/** A second site through S3 and the command line. The simulator has the failures. */
+import { S3Client } from "@aws-sdk/client-s3";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { connect } from "@quorumfs/client";
+import { AccessKeys, silentLog } from "@quorumfs/core";
+import { startCluster } from "@quorumfs/local-cluster";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { send } from "@quorumfs/test-support/s3";
+import { CliBench } from "../../../cli/test/fakes/cli.js";
+
+const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
+const Bucket = "photos";
+const rule = { ID: "all", Status: "Enabled", Destination: { Bucket: `arn:quorumfs:replication::other:${Bucket}` } };
+let a, b;
+
+async function start(superNodes) {
+  const cluster = await startCluster({ nodes: 1, superNodes, superNode: { partitions: 8 } });
+  const fs = await cluster.client();
+  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await fs.keys.create("owner", { allow: ["all:*"] });
+  const credentials = new AccessKeys();
+  for await (const keys of fs.keys.watch()) {
+    credentials.install(keys);
+    break;
+  }
+  const gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs, credentials, ...ports });
+  const where = { endpoint: `http://${gateway.address}`, region: "us-east-1", forcePathStyle: true, maxAttempts: 1 };
+  const client = new S3Client({ ...where, credentials: { accessKeyId, secretAccessKey } });
+  const bench = new CliBench(fs);
+  const { endpoints } = cluster;
+  return {
+    cluster,
+    fs,
+    site: { name: "other", clusterId: (await fs.status()).clusterId, endpoints },
+    s3: (operation, input = {}) => send(client, operation, { Bucket, ...input }),
+    cli: async (line) =>
+      (await bench.run(line.split(" "), { connectTo: () => connect({ endpoints }), clock: ports.clock })).out,
+    async close() {
+      bench.close();
+      client.destroy();
+      await gateway.close();
+      await cluster.close();
+    },
+  };
+}
+
+beforeAll(async () => {
+  [a, b] = [await start(1), await start(3)];
+  await Promise.all([a.fs.sites.add(b.site), b.fs.sites.add(a.site)]);
+  await a.fs.buckets.create(Bucket, { versioning: "enabled" });
+}, 60_000);
+
+afterAll(() => Promise.all([a.close(), b.close()]));
+
+const put = (changed = {}) =>
+  a.s3("PutBucketReplication", { ReplicationConfiguration: { Role: "", Rules: [{ ...rule, ...changed }] } });
+const arrival = (path) =>
+  b.cluster.waitUntil(
+    `${path} has arrived`,
+    () =>
+      b.fs.stat(`${Bucket}/${path}`).then(
+        () => true,
+        () => false,
+      ),
+    20_000,
+  );
+
+test.each([
+  [{ Filter: { Prefix: "a/" } }, "NotImplemented"],
+  [{ DeleteMarkerReplication: { Status: "Disabled" } }, "NotImplemented"],
+  [{ Destination: { Bucket: "arn:aws:s3:::elsewhere" } }, "InvalidArgument"],
+  [{ Destination: { Bucket: `arn:quorumfs:replication::unknown:${Bucket}` } }, "InvalidArgument"],
+])("a rule with %j is refused", (changed, name) => expect(put(changed)).rejects.toMatchObject({ name }));
+
+test("a rule brings a multipart object over as S3 has shown it", async () => {
+  await put();
+  expect((await a.s3("GetBucketReplication")).ReplicationConfiguration.Rules).toMatchObject([rule]);
+  const Key = "parts";
+  const { UploadId } = await a.s3("CreateMultipartUpload", { Key, Metadata: { by: "ada" } });
+  const part = await a.s3("UploadPart", { Key, UploadId, PartNumber: 1, Body: Buffer.alloc(200_000, "p") });
+  await a.s3("CompleteMultipartUpload", {
+    Key,
+    UploadId,
+    MultipartUpload: { Parts: [{ PartNumber: 1, ETag: part.ETag }] },
+  });
+  await arrival(Key);
+  const { $metadata: _, ...head } = await a.s3("HeadObject", { Key, PartNumber: 1 });
+  expect(await b.s3("HeadObject", { Key, PartNumber: 1, VersionId: head.VersionId })).toMatchObject(head);
+  await expect(b.s3("DeleteObject", { Key })).rejects.toMatchObject({ name: "AccessDenied" });
+}, 30_000);
+
+test("the next leader goes on copying", async () => {
+  await b.cluster.kill(await b.cluster.leader());
+  await a.fs.put(`${Bucket}/later`, "later");
+  await arrival("later");
+  expect(await b.cli("status")).toContain("bucket photos is a read-only copy from site other");
+  expect(await b.cli("site follow photos --site other --yes")).toContain("read-only copy");
+}, 30_000);
+
+test("the copy reports that its rule is gone, and can go its own way", async () => {
+  await a.s3("DeleteBucketReplication");
+  await expect(a.s3("GetBucketReplication")).rejects.toMatchObject({ name: "ReplicationConfigurationNotFoundError" });
+  await b.cluster.waitUntil("it is noticed", async () =>
+    (await b.fs.buckets.replications(Bucket))[0].problem?.includes("does not replicate"),
+  );
+  expect(await b.cli("doctor -o json")).toContain("site other does not replicate this bucket");
+  await b.cli("site promote photos --force --yes");
+  expect(await b.cli("site stop photos")).toContain("is not replicated");
+  expect(await b.cli("site remove other")).toContain("no other site");
+}, 30_000);

@@ -1,0 +1,92 @@
+/** Loses a site and gets it back, with the commands of the manual, on real processes with TLS. */
+import { execFile } from "node:child_process";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { expect, test } from "@jest/globals";
+import { formatLogin } from "@quorumfs/client";
+import { noop } from "@quorumfs/core";
+import { binary, SecureCluster, waitUntil } from "@quorumfs/test-support";
+
+test("a site is destroyed under load, the other takes over, and hands back to the rebuilt one", async () => {
+  const manual = await readFile(new URL("../../../../docs/SITES.md", import.meta.url), "utf8");
+  const [setUp, takeOver, rebuild, handBack, ...others] = [...manual.matchAll(/```sh\n([^`]+)\n```/g)].map(
+    ([, block]) => block,
+  );
+  expect(others).toEqual([]);
+  await using main = await SecureCluster.start({ nodes: 1 });
+  await using backup = await SecureCluster.start({ nodes: 1 });
+  const type = async (block) => {
+    let output = "";
+    for (const line of block.split("\n")) {
+      const words = [binary("client"), ...line.split(" ").slice(1)];
+      const { stdout, stderr } = await promisify(execFile)(process.execPath, words, {
+        env: { HOME: backup.directory },
+      });
+      output += stdout + stderr;
+    }
+    return output;
+  };
+  const operate = async (name, cluster) => {
+    const [file, login] = [join(cluster.directory, "login.json"), await cluster.login()];
+    await writeFile(file, formatLogin(login), { mode: 0o600 });
+    await type(`quorumfs context add ${name} --login ${file}`);
+    return cluster.client(login);
+  };
+  const [a, b] = [await operate("main", main), await operate("backup", backup)];
+  await a.buckets.create("photos", { versioning: "enabled" });
+  const { accessKey, secretKey } = await a.keys.create("app", { allow: ["all:photos"] });
+  const appAt = async (cluster) => cluster.client({ ...(await cluster.login()), key: { accessKey, secretKey } });
+  expect(await type(setUp)).toContain("bucket photos is replicated to site backup");
+
+  const written = [];
+  const write = async (client) => {
+    const content = Buffer.alloc(written.length % 10 === 0 ? 200_000 : 100, `${written.length};`);
+    const { file } = await client.put(`photos/${written.length % 25}`, content);
+    written.push({ file, content, atMs: Date.now() });
+    return written.at(-1);
+  };
+  const expectAll = async (client, versions) => {
+    for (const { file, content } of versions) {
+      const found = await client.get(file.name, { versionId: file.versionId });
+      expect([content.equals(found.content), found.file.modifiedAt]).toEqual([true, file.modifiedAt]);
+    }
+  };
+  const writer = await appAt(main);
+  const load = waitUntil("the site is gone", () =>
+    write(writer).then(
+      () => false,
+      () => true,
+    ),
+  ).catch(noop);
+  await waitUntil("some writes have arrived", async () => {
+    const [askedMs, [copy]] = [Date.now(), (await b.sites.status()).buckets];
+    return copy?.isComplete && askedMs - copy.lagMs > written[40]?.atMs;
+  });
+  await Promise.all([main.stop(1, "SIGKILL"), main.stop("supernode", "SIGKILL")]);
+  await writer.close();
+  await load;
+
+  const survivor = await appAt(backup);
+  const siteTurn = (await b.buckets.info("photos")).site.turn;
+  await expect(write(survivor)).rejects.toThrow("read-only at this site");
+  await expect(survivor.put("photos/0", "", { siteTurn })).rejects.toThrow("only an operator");
+  await expect(survivor.sites.promote("photos", { force: true })).rejects.toThrow("only an operator");
+  const untilMs = Date.parse(/every change until (\S+)/.exec(await type(takeOver))[1]);
+  const promised = [...written.filter(({ atMs }) => atMs < untilMs), await write(survivor)];
+  expect(promised.length).toBeGreaterThan(30);
+  await expectAll(survivor, promised);
+
+  await using rebuilt = await SecureCluster.start({ nodes: 1 });
+  await type("quorumfs context remove main");
+  await operate("main", rebuilt);
+  await type(rebuild);
+  await type(handBack);
+  const home = await appAt(rebuilt);
+  await expectAll(home, promised);
+  const { file } = await write(home);
+  await waitUntil(
+    "the copy follows again",
+    async () => (await survivor.stat(file.name)).file.versionId === file.versionId,
+  );
+}, 90_000);

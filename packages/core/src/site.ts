@@ -1,0 +1,128 @@
+/** Decides which of two sites may write a bucket (PROTOCOL.md, "A second site"). */
+import { QuorumError } from "./errors.js";
+
+/** A bucket's part in the replication between two sites. */
+export interface BucketSite {
+  /** A `copy` and a `demoted` bucket are read-only. `off`: it is no longer replicated. */
+  readonly role: "source" | "copy" | "demoted" | "off";
+  /** The other site: its name here, and its cluster's id. */
+  readonly peer: string;
+  readonly peerCluster: string;
+  /** Random. A bucket shares it with its copies, and with no other bucket of its name. */
+  readonly family: string;
+  /** Rises with each promotion. */
+  readonly generation: number;
+  /** Rises with each change of these fields. Writes to a copy must name it. */
+  readonly turn: number;
+  /** The turn at which the bucket became a source or a copy. */
+  readonly since: number;
+  /** A source: it was promoted without a handover. */
+  readonly isForced: boolean;
+  /** A demoted bucket: every DataNode refuses writes. */
+  readonly isFenced: boolean;
+  readonly withSettings: boolean;
+  readonly withUsers: boolean;
+  /** The id of the rule in S3's replication configuration. */
+  readonly ruleId: string;
+}
+
+interface Sited {
+  readonly site?: (Omit<BucketSite, "role"> & { readonly role: string }) | undefined;
+}
+
+/** Decodes the field of a message. */
+export function siteOf(bucket: Sited | undefined): BucketSite | undefined {
+  return bucket?.site as BucketSite | undefined;
+}
+
+export function isReadOnlyHere({ site }: Sited): boolean {
+  return site !== undefined && site.role !== "source" && site.role !== "off";
+}
+
+export function siteRoleText(
+  bucket: string,
+  { role, peer }: { role: BucketSite["role"]; peer: string | undefined },
+): string {
+  const texts = { source: "replicated to", copy: "a read-only copy from", demoted: "read-only in favor of" };
+  return `bucket ${bucket} is ${role === "off" ? "not replicated" : `${texts[role]} site ${peer}`}`;
+}
+
+/** @param turn that of the replicator; undefined for any other writer */
+export function siteWriteRefusal(
+  bucket: Sited & { readonly name: string },
+  turn: number | undefined,
+): QuorumError | undefined {
+  const { name, site } = bucket;
+  if (turn === undefined) {
+    if (!isReadOnlyHere(bucket)) return undefined;
+    const message = `bucket ${name} is read-only at this site; write at site ${site?.peer}, or run: quorumfs site promote ${name}`;
+    return new QuorumError({ code: "permission_denied", message });
+  }
+  if (site?.role === "copy" && turn === site.turn) return undefined;
+  return turn > (site?.turn ?? 0)
+    ? new QuorumError({ code: "unavailable", message: `this DataNode does not know the replicator of ${name} yet` })
+    : new QuorumError({ code: "permission_denied", message: `this replicator may no longer write bucket ${name}` });
+}
+
+/** Whether a copy may take what it reads from a bucket at its peer. */
+export function mayCopy(own: BucketSite, theirs: BucketSite): boolean {
+  const isOffered = theirs.role === "source" || theirs.role === "demoted";
+  return own.role === "copy" && isOffered && theirs.family === own.family && theirs.generation >= own.generation;
+}
+
+/** The role that a bucket takes when it learns of its namesake at its peer. It never becomes writable this way. */
+export function roleBeside(own: BucketSite, theirs: BucketSite): BucketSite["role"] {
+  if (theirs.role !== "source" || theirs.family !== own.family || theirs.generation <= own.generation) return own.role;
+  if (own.role === "source") return "demoted";
+  // After a forced promotion, this site may be the better one, so the operator chooses.
+  return own.role === "demoted" && own.isFenced && !theirs.isForced ? "copy" : own.role;
+}
+
+/** How far a copy is, as its replicator sees it. */
+export interface CopyProgress {
+  /** The copy has every change from before this time; 0 until the first comparison has ended. */
+  readonly completeUntilMs: number;
+  readonly pending: number;
+  readonly failing: number;
+  readonly diverged: number;
+  /** Empty if nothing holds it up. */
+  readonly problem: string;
+  /** The turn of a fenced source, all of which has arrived. */
+  readonly handedOverAt?: number | undefined;
+}
+
+/** How far the copy of a bucket is, whichever site has it. */
+export interface SiteBucketStatus {
+  readonly name: string;
+  readonly site: BucketSite;
+  /** With `isComplete`, the copy has every change that is older than this. Otherwise, the time since it was set up. */
+  readonly lagMs: number;
+  readonly isComplete: boolean;
+  /** Files that are known to need work, and those among them whose last attempt failed. */
+  readonly pending: number;
+  readonly failing: number;
+  /** Files that differ for no known reason, and were left alone; counted up to 1,000. */
+  readonly diverged: number;
+  /** What holds the replication up; empty if nothing does. */
+  readonly problem: string;
+}
+
+/** What the leading SuperNode offers to the replicator that serves one other site. */
+export interface SiteLink {
+  readonly peer: {
+    readonly name: string;
+    readonly clusterId: string;
+    readonly endpoints: readonly string[];
+    readonly login: string;
+    readonly sharesUsers: boolean;
+  };
+  /** This site's buckets whose peer it is. */
+  buckets(): readonly { readonly name: string; readonly id: number; readonly site: BucketSite }[];
+  /** Tells what the peer has answered, and changes roles accordingly. */
+  meet(answer: readonly SiteBucketStatus[] | QuorumError): Promise<void>;
+  /** Locks all earlier replicators out of a copy that still has this `since`. @returns the new turn */
+  takeTurn(bucket: string, since: number): Promise<number>;
+  /** @param documents a change of settings, as JSON */
+  setSettings(bucket: string, documents: string): Promise<void>;
+  report(bucket: string, since: number, progress: Partial<CopyProgress>): void;
+}

@@ -1,0 +1,74 @@
+/** A bucket's second site as S3's replication configuration. It copies everything, so a rule that asks for less is refused. */
+import { auditNameOf, QuorumError } from "@quorumfs/core";
+import type { Answer } from "../http/answer.js";
+import { element, text } from "../http/xml.js";
+import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
+import type { Call } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
+import { documentBytesMax, messageAsSentence, requireOnlyChildren, xmlAnswer } from "./settings-operations.js";
+
+const arnPattern = /^arn:(?:aws:s3::|(?:quorumfs|minio):replication:[\w-]*:([\w-]+)):([^:]+)$/;
+const alwaysOn = ["DeleteMarkerReplication", "DeleteReplication", "ExistingObjectReplication"];
+
+export const bucketReplication = {
+  async get(call: Call): Promise<Answer> {
+    const { name, site } = await call.fs.buckets.info((await call.bucketInfo()).name);
+    if (site?.role !== "source" && site?.role !== "demoted")
+      throw new S3Error("ReplicationConfigurationNotFoundError", "The replication configuration was not found");
+    const enabled = text("Status", "Enabled");
+    const rule = element(
+      "Rule",
+      text("ID", site.ruleId),
+      enabled,
+      text("Priority", "1"),
+      element("Filter", text("Prefix", "")),
+      ...alwaysOn.map((kind) => element(kind, enabled)),
+      element("Destination", text("Bucket", `arn:quorumfs:replication::${site.peer}:${name}`)),
+    );
+    return xmlAnswer("ReplicationConfiguration", [text("Role", ""), rule]);
+  },
+
+  async put(call: Call): Promise<Answer> {
+    const { name } = await call.bucketInfo();
+    const root = parseXml(await call.readDocument({ bytesMax: documentBytesMax }), "ReplicationConfiguration");
+    const [rule, second] = requireOnlyChildren(root, ["Role", "Rule"]).all("Rule");
+    if (!rule) throw malformed();
+    if (second) throw unsupported("A bucket can have one replication rule");
+    const options = { peer: siteOfRule(rule, name), ruleId: rule.text("ID"), actsFor: auditNameOf(call.identity) };
+    await call.fs.sites.replicate(name, options).catch(rethrow);
+    return { status: 200 };
+  },
+
+  async delete(call: Call): Promise<Answer> {
+    const { name, site } = await call.fs.buckets.info((await call.bucketInfo()).name);
+    if (site && site.role !== "copy")
+      await call.fs.sites.stop(name, { actsFor: auditNameOf(call.identity) }).catch(rethrow);
+    return { status: 204 };
+  },
+};
+
+/** @returns undefined if the rule names no site */
+function siteOfRule(rule: XmlElement, bucket: string): string | undefined {
+  requireOnlyChildren(rule, ["ID", "Priority", "Status", "Prefix", "Filter", "Destination", ...alwaysOn]);
+  const [filter, destination] = [rule.first("Filter"), rule.first("Destination")];
+  if (!destination) throw malformed();
+  if (rule.text("Prefix") || filter?.text("Prefix") || filter?.first("And") || filter?.first("Tag"))
+    throw unsupported("A bucket is replicated as a whole, without a filter");
+  if ([rule, ...alwaysOn.flatMap((kind) => rule.all(kind))].some((one) => one.text("Status") !== "Enabled"))
+    throw unsupported(
+      "Existing objects, delete markers and deletes are always replicated, so each Status must be Enabled",
+    );
+  const [, site, name] =
+    arnPattern.exec(requireOnlyChildren(destination, ["Bucket"]).text("Bucket")?.trim() ?? "") ?? [];
+  if (name === bucket) return site;
+  throw new S3Error("InvalidArgument", `The destination must be arn:quorumfs:replication::SITE:${bucket}.`);
+}
+
+function unsupported(reason: string): S3Error {
+  return new S3Error("NotImplemented", `${reason}.`);
+}
+
+function rethrow(cause: unknown): never {
+  if (QuorumError.from(cause).code !== "precondition_failed") throw cause;
+  throw new S3Error("InvalidRequest", messageAsSentence(cause), { cause });
+}

@@ -1,0 +1,106 @@
+/** What the leader knows of one other site, from the replicator that it runs for it. */
+import {
+  type BucketSite,
+  type CopyProgress,
+  mayCopy,
+  QuorumError,
+  type SiteBucketStatus,
+  type SiteLink,
+  siteOf,
+} from "@quorumfs/core";
+import { SetBucketSettingsRequest, type Site } from "@quorumfs/proto";
+import { setSettings } from "../buckets/settings.js";
+import { refused, type Roles, type RolesOptions } from "./roles.js";
+
+export const noProgress: CopyProgress = { completeUntilMs: 0, pending: 0, failing: 0, diverged: 0, problem: "" };
+
+/** The other site looks once a second, and needs a moment to create a copy. */
+const setUpMs = 15_000;
+
+export class Peer implements SiteLink {
+  readonly peer: Site;
+  readonly stop = new AbortController();
+  readonly #options: RolesOptions;
+  readonly #roles: Roles;
+  /** By bucket name: the roles in its last answer, and how far each copy is, here or there. */
+  #theirs = new Map<string, BucketSite>();
+  readonly #progress = new Map<string, CopyProgress & { readonly since: number }>();
+  #failure: QuorumError | undefined;
+  /** How often it was asked, with or without an answer. */
+  contacts = 0;
+
+  constructor(peer: Site, roles: Roles, options: RolesOptions) {
+    this.peer = peer;
+    this.#roles = roles;
+    this.#options = options;
+  }
+
+  buckets(): ReturnType<SiteLink["buckets"]> {
+    return this.#options.state.buckets.flatMap((bucket) => {
+      const site = siteOf(bucket);
+      return site?.peer === this.peer.name && site.role !== "off" ? { name: bucket.name, id: bucket.id, site } : [];
+    });
+  }
+
+  async meet(answer: readonly SiteBucketStatus[] | QuorumError): Promise<void> {
+    const { state, clock, log } = this.#options;
+    this.contacts += 1;
+    this.#failure = answer instanceof QuorumError ? answer : undefined;
+    if (answer instanceof QuorumError) return;
+    const ours = answer.filter(({ site }) => site.peerCluster === state.clusterId);
+    const nowMs = clock.wallMs();
+    this.#theirs = new Map(ours.map(({ name, site }) => [name, site]));
+    for (const { name, site, lagMs, isComplete, ...counts } of ours) {
+      await this.#roles.meet(name, this.peer, site).catch((thrown: unknown) => {
+        log.warn("site.failed", { bucket: name, reason: QuorumError.from(thrown).message });
+      });
+      const own = siteOf(state.bucket(name));
+      if (own && mayCopy(site, own))
+        this.report(name, own.since, { ...counts, completeUntilMs: isComplete ? nowMs - lagMs : 0 });
+    }
+  }
+
+  takeTurn(bucket: string, since: number): Promise<number> {
+    return this.#roles.takeTurn(bucket, since);
+  }
+
+  async setSettings(name: string, documents: string): Promise<void> {
+    if (this.#options.state.bucket(name)?.site?.role !== "copy") throw refused(`bucket ${name} is no longer a copy`);
+    const request = SetBucketSettingsRequest.fromPartial({ name, documents });
+    await setSettings(request, { kind: "supernode", certificateId: "" }, this.#options);
+  }
+
+  report(bucket: string, since: number, progress: Partial<CopyProgress>): void {
+    if (this.#options.state.bucket(bucket)?.site?.since !== since) return;
+    const before = this.#progress.get(bucket);
+    this.#progress.set(bucket, { ...(before?.since === since ? before : noProgress), ...progress, since });
+  }
+
+  /** Undefined while the site does not answer. */
+  roleOf(bucket: string): BucketSite | undefined {
+    return this.#failure ? undefined : this.#theirs.get(bucket);
+  }
+
+  progressOf(bucket: string, own: BucketSite): CopyProgress {
+    const known = this.#progress.get(bucket);
+    const isCopyGone = own.role !== "copy" && !this.#theirs.has(bucket);
+    const progress = known?.since === own.since && !isCopyGone ? known : noProgress;
+    return { ...progress, problem: this.#problemOf(bucket, own) ?? progress.problem };
+  }
+
+  #problemOf(bucket: string, own: BucketSite): string | undefined {
+    const site = `site ${this.peer.name}`;
+    if (this.#failure) return `${site} cannot be reached: ${this.#failure.message}`;
+    const theirs = this.#theirs.get(bucket);
+    if (this.contacts === 0 || (theirs && (mayCopy(own, theirs) || mayCopy(theirs, own)))) return undefined;
+    const [follow, promote] = [`quorumfs site follow ${bucket}`, `quorumfs site promote ${bucket} --force`];
+    if (own.role === "source") {
+      if (this.#options.clock.wallMs() - own.turn < setUpMs) return undefined;
+      return `${site} keeps no copy; if it has a bucket of this name, run there: ${follow}`;
+    }
+    if (theirs?.role !== "source") return `${site} does not replicate this bucket; to write here, run: ${promote}`;
+    const finding =
+      own.role === "demoted" ? "was promoted" : "has another bucket of this name, or an older state of it";
+    return `${site} ${finding}; to accept that, run ${follow}, or else ${promote}`;
+  }
+}

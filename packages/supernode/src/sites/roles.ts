@@ -1,0 +1,191 @@
+/** Stores the changes of a bucket's role between two sites (PROTOCOL.md, "A second site"). */
+import { isDeepStrictEqual } from "node:util";
+import {
+  type BucketSite,
+  invalidArgument,
+  isInternalBucket,
+  isReadOnlyHere,
+  mayCopy,
+  noop,
+  QuorumError,
+  type Random,
+  roleBeside,
+  siteOf,
+  siteRoleText,
+} from "@quorumfs/core";
+import { CreateBucketRequest, Durability, type SetBucketSiteRequest, type Site } from "@quorumfs/proto";
+import { type Buckets, requireChangeable } from "../buckets/buckets.js";
+import { awaitDataNodes, type SettingsOptions } from "../buckets/settings.js";
+import { requireConfirmed } from "../cluster/confirmation.js";
+
+export interface RolesOptions extends SettingsOptions {
+  readonly buckets: Buckets;
+  readonly random: Random;
+}
+
+/** Each keeps a request open on the source's change feed, and adds 200 bytes to the cluster view. */
+const replicatedMax = 200;
+
+export class Roles {
+  readonly #options: RolesOptions;
+
+  constructor(options: RolesOptions) {
+    this.#options = options;
+  }
+
+  async replicate(request: SetBucketSiteRequest, peer: Site, by: string): Promise<void> {
+    const { state, random } = this.#options;
+    const { name } = request;
+    if (isInternalBucket(name) || state.requireBucket(name).durability === Durability.DURABILITY_MEMORY)
+      throw invalidArgument(`bucket ${name} is internal or has the durability memory, and cannot be replicated`);
+    if ((request.ruleId?.length ?? 0) > 255) throw invalidArgument("the id of a rule has at most 255 characters");
+    if (request.withUsers && !peer.sharesUsers) throw refused(`site ${peer.name} was added without --users`);
+    await this.#change(name, by, (site, turn) => {
+      requireWritable(name, site);
+      const running = site?.role === "source" ? site : undefined;
+      if (running && running.peer !== peer.name)
+        throw refused(`bucket ${name} is replicated to site ${running.peer}; stop that first`);
+      if (!running && state.buckets.filter((one) => one.site?.role === "source").length >= replicatedMax)
+        throw refused(`a cluster can replicate at most ${replicatedMax} buckets`);
+      return {
+        ...(site ?? {
+          family: Buffer.from(random.bytes(8)).toString("hex"),
+          generation: 0,
+          turn,
+          isForced: false,
+          isFenced: false,
+        }),
+        role: "source",
+        peer: peer.name,
+        peerCluster: peer.clusterId,
+        since: running?.since ?? turn,
+        withSettings: request.withSettings ?? running?.withSettings ?? false,
+        withUsers: request.withUsers ?? running?.withUsers ?? false,
+        ruleId: request.ruleId ?? running?.ruleId ?? peer.name,
+      };
+    });
+    await awaitDataNodes(name, this.#options);
+  }
+
+  async stop(name: string, by: string): Promise<void> {
+    await this.#change(name, by, (site) => {
+      requireWritable(name, site);
+      return site && { ...site, role: "off" };
+    });
+  }
+
+  async demote(name: string, by: string): Promise<void> {
+    const { state } = this.#options;
+    const turn = await this.#change(name, by, (site) => {
+      if (site?.role !== "source" && site?.role !== "demoted") throw refused(`bucket ${name} is not a source`);
+      return { ...site, role: "demoted" };
+    });
+    const { revision } = state;
+    await awaitDataNodes(name, this.#options);
+    // A node that is down for us may still serve clients.
+    const unaware = state.members.find(({ id, role }) => role !== "lost" && state.confirmedRevisionOf(id) < revision);
+    if (unaware) {
+      throw refused(
+        `bucket ${name} is demoted, but DataNode ${unaware.id} is down and may still take writes; repeat this when it is back, or promote either site with --force`,
+      );
+    }
+    await this.#change(name, by, (site) => (site?.turn === turn ? { ...site, isFenced: true } : site));
+  }
+
+  /** @param options.above the generation at the other site, as far as it is known */
+  async promote(name: string, { isForced, above }: { isForced: boolean; above: number }, by: string): Promise<void> {
+    await this.#change(name, by, (site, turn) => {
+      if (!site || !isReadOnlyHere({ site })) return site;
+      // A turn follows the clock, so of two sites that are promoted while cut off, the later one prevails.
+      const generation = Math.max(site.generation + 1, above + 1, turn);
+      return { ...site, role: "source", generation, since: turn, isForced, isFenced: false };
+    });
+    await awaitDataNodes(name, this.#options);
+  }
+
+  async follow(name: string, { peer, theirs }: { peer: Site; theirs: BucketSite }, by: string): Promise<void> {
+    await this.#change(name, by, (_site, turn) => copyOf(theirs, peer, turn));
+    await awaitDataNodes(name, this.#options);
+  }
+
+  /** Follows a site that was registered again, as another cluster. */
+  async repoint(name: string, { clusterId }: Site, by: string): Promise<void> {
+    await this.#change(name, by, (site) => site && { ...site, peerCluster: clusterId });
+  }
+
+  /** Reacts to what another site says of its bucket. It cannot take over a bucket of another family. */
+  async meet(name: string, peer: Site, theirs: BucketSite): Promise<void> {
+    const { state, buckets, clock } = this.#options;
+    const by = `site ${peer.name}`;
+    if (!state.bucket(name)) {
+      if ((theirs.role !== "source" && theirs.role !== "demoted") || isInternalBucket(name)) return;
+      requireConfirmed(state);
+      const request = CreateBucketRequest.fromPartial({ name });
+      await buckets.create(request, { kind: "supernode", certificateId: "" }, copyOf(theirs, peer, clock.wallMs()));
+    }
+    await this.#change(name, by, (own, turn) => {
+      if (own?.peerCluster !== peer.clusterId) return own;
+      if (mayCopy(own, theirs)) return { ...copyOf(theirs, peer, own.turn), since: own.since };
+      const role = roleBeside(own, theirs);
+      if (role === own.role) return own;
+      return role === "copy" ? copyOf(theirs, peer, turn) : { ...own, role };
+    });
+  }
+
+  async takeTurn(name: string, since: number): Promise<number> {
+    const taken = await this.#change(name, "", (site, turn) => {
+      if (site?.role !== "copy" || site.since !== since) throw refused(`the role of bucket ${name} has changed`);
+      return { ...site, turn };
+    });
+    // One slow node must not hold the copy up. The conditions of the writes cover what it lets through.
+    await awaitDataNodes(name, this.#options).catch(noop);
+    return taken;
+  }
+
+  /** @returns the bucket's turn afterwards */
+  #change(
+    name: string,
+    by: string,
+    next: (site: BucketSite | undefined, turn: number) => BucketSite | undefined,
+  ): Promise<number> {
+    const { state, changes, notice, clock, log } = this.#options;
+    return changes.run(async () => {
+      const bucket = requireChangeable(state, name);
+      const before = siteOf(bucket);
+      // By the clock, so that a restored store does not give a turn out again.
+      const turn = Math.max((before?.turn ?? 0) + 1, clock.wallMs());
+      const site = next(before, turn);
+      if (!site || isDeepStrictEqual({ ...site }, { ...before })) return before?.turn ?? 0;
+      requireConfirmed(state);
+      if (site.role !== "off" && bucket.feed?.keepMs === 0)
+        throw refused(`a second site needs the change feed; run: quorumfs feed on ${name}`);
+      await state.apply({ buckets: [{ ...bucket, site: { ...site, turn } }] });
+      if (site.role === before?.role && site.since === before.since) return turn;
+      const fields = { bucket: name, role: site.role, site: site.peer, by };
+      log.info("site.changed", fields);
+      notice("site.changed", `${siteRoleText(name, site)}; changed by ${by}`, { fields });
+      return turn;
+    });
+  }
+}
+
+function copyOf(theirs: BucketSite, { name, clusterId }: Site, turn: number): BucketSite {
+  return {
+    ...theirs,
+    role: "copy",
+    peer: name,
+    peerCluster: clusterId,
+    turn,
+    since: turn,
+    isForced: false,
+    isFenced: false,
+  };
+}
+
+function requireWritable(name: string, site: BucketSite | undefined): void {
+  if (isReadOnlyHere({ site })) throw refused(`bucket ${name} is read-only at this site; promote it first`);
+}
+
+export function refused(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}

@@ -1,0 +1,227 @@
+/**
+ * The other sites that an operator has registered. The leader runs a replicator for each, which only reads there, and
+ * writes the copies here. So a promotion needs nothing from the site that was lost.
+ */
+import {
+  describePrincipal,
+  type Disk,
+  invalidArgument,
+  isReadOnlyHere,
+  mayCopy,
+  parseEndpoint,
+  pause,
+  type Principal,
+  QuorumError,
+  requireAction,
+  type Route,
+  type SiteBucketStatus,
+  type SiteLink,
+  siteOf,
+  unaryRoute,
+} from "@quorumfs/core";
+import { type SetBucketSiteRequest, Site, SiteServiceService } from "@quorumfs/proto";
+import { parseLogin } from "@quorumfs/security";
+import { SealedTable } from "@quorumfs/storage";
+import { prepareUpgradeCheck } from "../buckets/upgrade-gate.js";
+import { checkCallersCluster, describeCaller } from "../caller.js";
+import { snapshotsFormat } from "../cluster/identity.js";
+import { noProgress, Peer } from "./peer.js";
+import { refused, Roles, type RolesOptions } from "./roles.js";
+
+export interface SitesOptions extends RolesOptions {
+  /** Runs the replicator until the signal is aborted. */
+  readonly run: ((link: SiteLink, signal: AbortSignal) => Promise<void>) | undefined;
+  readonly disk: Disk;
+}
+
+const sitesMax = 16;
+const restartAfterMs = 2000;
+/** For an answer of the other site. */
+const waitMsMax = 4000;
+const checkEveryMs = 50;
+
+export class Sites {
+  readonly #options: SitesOptions;
+  /** A `Site` by its name. */
+  readonly #table: SealedTable;
+  readonly #roles: Roles;
+  readonly #peers = new Map<string, Peer>();
+  #running: Promise<unknown> = Promise.resolve();
+
+  constructor(options: SitesOptions) {
+    this.#options = options;
+    this.#table = new SealedTable(options.disk.table("sites"));
+    this.#roles = new Roles(options);
+  }
+
+  start(): void {
+    for (const { value } of this.#table.entries()) this.#serve(Site.decode(value));
+    this.#options.stopping.addEventListener("abort", () => this.#peers.forEach(({ stop }) => stop.abort()));
+  }
+
+  /** Resolves once `stopping` is aborted and all replicators have ended. */
+  async ended(): Promise<void> {
+    await this.#running;
+  }
+
+  get routes(): readonly Route[] {
+    const { clusterId } = this.#options.state;
+    return [
+      unaryRoute(SiteServiceService.listSites, async () => ({
+        clusterId,
+        sites: [...this.#peers.values()].map(({ peer }) => ({ ...peer, login: "" })),
+        buckets: this.status,
+      })),
+      unaryRoute(SiteServiceService.setSite, async ({ site }, call) => {
+        checkCallersCluster(call, clusterId);
+        if (!site || !/^[\w-]{1,32}$/.test(site.name))
+          throw invalidArgument("the name of a site has 1 to 32 letters, digits, - and _");
+        const by = describePrincipal(call.principal);
+        await (site.endpoints.length > 0 ? this.#add(site, by) : this.#remove(site.name, by));
+        return {};
+      }),
+      unaryRoute(SiteServiceService.setBucketSite, async (request, call) => {
+        checkCallersCluster(call, clusterId);
+        await this.#setRole(request, call.principal);
+        return {};
+      }),
+    ];
+  }
+
+  get status(): SiteBucketStatus[] {
+    const { state, clock } = this.#options;
+    return state.buckets.flatMap((bucket) => {
+      const [{ name }, site] = [bucket, siteOf(bucket)];
+      if (!site || site.role === "off") return [];
+      const unknown = { ...noProgress, problem: unknownSite(site.peer) };
+      const { completeUntilMs, pending, failing, diverged, problem } =
+        this.#peers.get(site.peer)?.progressOf(name, site) ?? unknown;
+      const lagMs = Math.max(0, Math.ceil(clock.wallMs() - (completeUntilMs || site.since)));
+      return { name, site, lagMs, isComplete: completeUntilMs > 0, pending, failing, diverged, problem };
+    });
+  }
+
+  async #add(site: Site, by: string): Promise<void> {
+    const { state, changes, run } = this.#options;
+    const { name, clusterId, endpoints, login } = site;
+    if (!run) throw refused("this SuperNode was started without a replicator");
+    if (!/^[\da-f]{32}$/.test(clusterId) || clusterId === state.clusterId)
+      throw invalidArgument("a site must be another cluster");
+    for (const endpoint of endpoints) parseEndpoint(endpoint);
+    if (login !== "") parseLogin(login, "the request");
+    const requireUpgraded = await prepareUpgradeCheck(this.#options, "there can be no second site", snapshotsFormat);
+    await changes.run(async () => {
+      const others = [...this.#peers.values()].filter(({ peer }) => peer.name !== name);
+      const twin = others.find(({ peer }) => peer.clusterId === clusterId);
+      if (twin) throw refused(`that cluster is site ${twin.peer.name} already`);
+      if (others.length >= sitesMax) throw refused(`there can be at most ${sitesMax} other sites`);
+      requireUpgraded();
+      await state.apply({ format: snapshotsFormat }, [
+        this.#table.write(Buffer.from(name), Site.encode(site).finish()),
+      ]);
+      this.#serve(site);
+    });
+    for (const bucket of this.#peerNamed(name).buckets()) await this.#roles.repoint(bucket.name, site, by);
+    this.#options.notice("site.changed", `site ${name} at ${endpoints.join(", ")} was added by ${by}`, {
+      fields: { site: name, by },
+    });
+  }
+
+  #remove(name: string, by: string): Promise<void> {
+    const { changes, disk, notice } = this.#options;
+    return changes.run(async () => {
+      const peer = this.#peers.get(name);
+      if (!peer) return;
+      const [bucket] = peer.buckets();
+      if (bucket) throw refused(`bucket ${bucket.name} is replicated with site ${name}; stop that first`);
+      await disk.commit([this.#table.write(Buffer.from(name), undefined)]);
+      peer.stop.abort();
+      this.#peers.delete(name);
+      notice("site.changed", `site ${name} was removed by ${by}`, { fields: { site: name, by } });
+    });
+  }
+
+  #serve(site: Site): void {
+    const { run, clock, stopping } = this.#options;
+    const peer = new Peer(site, this.#roles, this.#options);
+    const { signal } = peer.stop;
+    this.#peers.get(site.name)?.stop.abort();
+    this.#peers.set(site.name, peer);
+    const keepRunning = async (): Promise<void> => {
+      for (; !signal.aborted && !stopping.aborted; await pause(clock, restartAfterMs, signal))
+        await run?.(peer, signal).catch((thrown: unknown) => peer.meet(QuorumError.from(thrown)));
+    };
+    this.#running = Promise.all([this.#running, keepRunning()]);
+  }
+
+  async #setRole(request: SetBucketSiteRequest, principal: Principal | undefined): Promise<void> {
+    const { name, action } = request;
+    const by = describeCaller(principal, request.actsFor);
+    const isForOwners = action === "stop" || (action === "replicate" && request.withUsers === undefined);
+    if (!isForOwners) requireAction(principal, { action: "quorumfs:Operate" });
+    const { state } = this.#options;
+    // A site that was added a moment ago may be about to bring the bucket.
+    if (action === "promote" && !state.bucket(name))
+      await Promise.all([...this.#peers.values()].map((peer) => this.#freshRole(name, peer)));
+    const { site } = state.requireBucket(name);
+    const peerName = request.peer || (site?.role === "off" ? undefined : site?.peer);
+    switch (action) {
+      case "replicate":
+        return this.#roles.replicate(request, this.#peerNamed(peerName).peer, by);
+      case "stop":
+        return this.#roles.stop(name, by);
+      case "demote":
+        return this.#roles.demote(name, by);
+      case "promote": {
+        if (!site) throw refused(`bucket ${name} has no second site`);
+        if (!request.force && isReadOnlyHere({ site })) await this.#awaitHandover(name, this.#peerNamed(site.peer));
+        const above = this.#peers.get(site.peer)?.roleOf(name)?.generation ?? 0;
+        return this.#roles.promote(name, { isForced: request.force, above }, by);
+      }
+      case "follow": {
+        const link = this.#peerNamed(peerName);
+        const theirs = await this.#freshRole(name, link);
+        if (theirs?.role !== "source")
+          throw refused(`site ${link.peer.name} does not answer, or does not replicate ${name} to this one`);
+        return this.#roles.follow(name, { peer: link.peer, theirs }, by);
+      }
+      default:
+        throw invalidArgument("the action must be replicate, stop, demote, promote or follow");
+    }
+  }
+
+  async #awaitHandover(name: string, peer: Peer): Promise<void> {
+    const theirs = await this.#freshRole(name, peer);
+    const own = siteOf(this.#options.state.bucket(name));
+    if (!own || !theirs?.isFenced || !mayCopy(own, theirs)) {
+      throw refused(
+        `site ${peer.peer.name} has not handed ${name} over; run quorumfs site demote there or, if that site is lost, add --force`,
+      );
+    }
+    const { handedOverAt, problem, pending } = peer.progressOf(name, own);
+    if (handedOverAt === theirs.turn) return;
+    const message = `not all of ${name} has arrived yet: ${problem || `${pending} files are pending`}`;
+    throw new QuorumError({ code: "unavailable", message, details: { retryAfterMs: checkEveryMs } });
+  }
+
+  /** The bucket's role at the other site, by a request that begins after this call. */
+  async #freshRole(name: string, peer: Peer) {
+    const { clock, stopping } = this.#options;
+    const [contacts, deadlineMs] = [peer.contacts + 2, clock.nowMs() + waitMsMax];
+    while (peer.contacts < contacts && clock.nowMs() < deadlineMs && !stopping.aborted)
+      await pause(clock, checkEveryMs, stopping);
+    return peer.contacts < contacts ? undefined : peer.roleOf(name);
+  }
+
+  #peerNamed(name: string | undefined): Peer {
+    const [only, second] = this.#peers.values();
+    if (name === undefined && second) throw invalidArgument("there are several sites; name one");
+    const peer = name === undefined ? only : this.#peers.get(name);
+    if (!peer) throw invalidArgument(unknownSite(name ?? "yet"));
+    return peer;
+  }
+}
+
+function unknownSite(name: string): string {
+  return `there is no site ${name}; an operator registers one with quorumfs site add`;
+}

@@ -1,0 +1,72 @@
+/** A second site loses nothing, and each rule that ensures this is needed. */
+import { expect, test } from "@jest/globals";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { mutantLoader } from "../../patched-sources.js";
+import { randomStories, stories } from "../sites/stories.js";
+
+const core = "core/src/site.ts";
+const calls = "datanode/src/serve/files/admitted-calls.ts";
+const copy = "connectors/src/site/bucket-copy.ts";
+const histories = "connectors/src/site/histories.ts";
+const roles = "supernode/src/sites/roles.ts";
+
+/** The rules that each story needs: the rule, its file, its text, and what replaces that. */
+const rules = {
+  "versions, markers, locks and purges arrive with their ids and times": [
+    ["the feed reports changes of history", "datanode/src/store/feed/change-log.ts", "withHistory || ", ""],
+    ["ids name their site", "core/src/versions/change.ts", "history.siteId && ", "false && "],
+  ],
+  "only the present replicator writes a copy": [
+    ["a copy is read-only", calls, "if (readOnly)", "if (false)"],
+    ["a write names the turn", core, "turn === site.turn", "true"],
+  ],
+  "deletes survive an outage, also one that outlasts the feed": [
+    ["a gap in the feed sets aside", "connectors/src/replicate/replicator.ts", '? "forked"', '? "missed"'],
+  ],
+  "no delete travels after the rule was removed": [
+    ["the rule is checked after each read", copy, ", this.check()", ""],
+    ["a new rule does not replay the feed", copy, "stored?.sourceSince === run.sourceSince", "stored"],
+  ],
+  "a copy that has lost its files is not in sync": [
+    ["the copy's own stamps are checked", copy, "stored?.ownCursor", ""],
+  ],
+  "a source that went back costs the copy nothing": [
+    ["the source's stamps outlast a rule", copy, "stored?.checkpoint.seen", ""],
+  ],
+  "another bucket of the same name is neither followed nor demoted": [
+    ["only its own family demotes a source", core, "theirs.family !== own.family", "false"],
+  ],
+  "both sites have written files": [
+    ["a later generation demotes", core, 'return "demoted"', "return own.role"],
+    ["only a handover is followed unasked", core, "own.isFenced && !theirs.isForced", "true"],
+    ["what never arrived is set aside", histories, 'key.proof === "forked"', "false"],
+  ],
+  "a handover waits for the last write": [
+    ["the feed is read after the fence", copy, "untilMs > fence.seenAtMs", "true"],
+  ],
+  "a handover needs every DataNode": [["all DataNodes confirm the fence", roles, "if (unaware)", "if (false)"]],
+  "a write that outlasts the demotion is not acknowledged": [
+    ["the role is checked again", calls, "this.#siteRefusal(subject)", "false"],
+  ],
+};
+
+const mutants = Object.entries(rules).flatMap(([story, rows]) =>
+  rows.map(([rule, file, find, replace]) => ({ story, rule, patches: [{ file, find, replace }] })),
+);
+const load = mutantLoader(
+  "testkit/test/system/sites/stories.ts",
+  mutants.map(({ patches }) => patches),
+);
+const seeds = Array.from({ length: isSoak ? 25 : 1 }, (_, index) => index + 1);
+
+test.each(Object.keys(stories))("%s", (story) => stories[story]());
+
+test.each(seeds.flatMap((seed) => Object.keys(randomStories).map((story) => [story, seed])))(
+  "%s, seed %d",
+  (story, seed) => randomStories[story](seed),
+);
+
+test.each(mutants)("a story fails without this rule: $rule", async ({ story, patches }) => {
+  const mutant = await load(patches);
+  await expect(mutant.stories[story]()).rejects.toMatchObject({ code: "ERR_ASSERTION" });
+});

@@ -1,0 +1,263 @@
+import assert from "node:assert/strict";
+import { dayMs, noop } from "@quorumfs/core";
+import { all, large } from "../recovery/disaster.js";
+import { story } from "./site.js";
+
+const versioned = { bucket: { versioning: "enabled" } };
+const locked = { bucket: { objectLock: { defaultRetention: { mode: "governance", days: 1 } } } };
+const denied = { code: "permission_denied" };
+const refused = { code: "precondition_failed" };
+const policyFor = (Action) =>
+  JSON.stringify({ Version: "2012-10-17", Statement: [{ Effect: "Allow", Action, Resource: "*" }] });
+
+async function handOver(from, to): Promise<void> {
+  await from.fs.sites.demote("box");
+  await to.fs.sites.promote("box");
+}
+
+/** Both sites write while they are cut off, and the old source then goes back to following. */
+async function splitBrain(a, b) {
+  await a.write({ both: "first" });
+  await b.equals(a);
+  const heal = a.cutFrom(b);
+  await a.write({ both: "lost", only: "never arrived" });
+  await assert.rejects(b.fs.sites.promote("box"), refused);
+  await b.fs.sites.promote("box", { force: true });
+  await b.write({ both: "newer" });
+  heal();
+  await a.until(({ site }) => site.role === "demoted");
+  await a.world.sleep(3000);
+  await assert.rejects(a.write({ late: "x" }), denied);
+  assert.equal(await a.read("box/both"), "lost");
+  await a.fs.sites.follow("box");
+  await a.equals(b);
+  assert.deepEqual(await a.kept(), ["lost", "never arrived"]);
+  await handOver(b, a);
+  await a.write({ both: "home again" });
+  await b.equals(a);
+}
+
+/** Writes at random while servers and links fail. At every step, the copy must have what its lag promises. */
+async function underFaults(a, b, world) {
+  const random = world.random.fork();
+  for (const [source, copy] of [
+    [a, b],
+    [b, a],
+  ]) {
+    const written = [];
+    const nowMs = () => copy.cluster.superNode.machine.wallMs();
+    for (let round = 0; round < 4; round += 1) {
+      const victim = random.pick([source, copy].flatMap(({ cluster }) => [cluster.superNode, ...cluster.dataNodes]));
+      const heal = random.pick([true, false, false]) ? a.cutFrom(b) : noop;
+      for (let step = 0; step < 8; step += 1) {
+        if (step === 3) victim.kill("killed");
+        const [path, mark] = [random.pick(["x", "y"]), `at-${nowMs()}`];
+        const { name, versionId } = random.pick(
+          (await source.versions()).filter((one) => one.path === path).concat({}),
+        );
+        await random
+          .pick([
+            () => source.write({ [path]: mark }),
+            () => source.write({ [path]: mark }),
+            () => source.write({ [path]: null }),
+            () => source.fs.delete(name, { versionId }),
+            () => source.fs.setAttributes(name, { mark }, { versionId }),
+          ])()
+          .catch(noop);
+        await source.write({ [mark]: "" });
+        written.push([mark, nowMs()]);
+        await world.sleep(random.pick([2, 30, 600]));
+      }
+      await victim.start();
+      await world.sleep(2000);
+      const [askedMs, { lagMs, isComplete }, files] = [nowMs(), await copy.status(), await copy.files()];
+      for (const [mark, atMs] of written) assert(mark in files || !isComplete || atMs >= askedMs - lagMs, mark);
+      heal();
+    }
+    await copy.equals(source);
+    await handOver(source, copy);
+    await source.equals(copy);
+  }
+  assert.deepEqual([await a.kept(), await b.kept()], [[], []]);
+}
+
+export const randomStories = {
+  "files under faults": story({ nodes: 3 }, underFaults),
+  "versions under faults": story({ ...versioned, nodes: 3 }, underFaults),
+};
+
+export const stories = {
+  "versions, markers, locks and purges arrive with their ids and times": story(locked, async (a, b) => {
+    for (const old of [large("second"), null, "third"]) await a.write({ old });
+    await b.equals(a);
+    const [, marker, second, first] = await a.versions();
+    await a.fs.lock("box/old", { versionId: second.versionId, legalHold: true });
+    await a.fs.setAttributes("box/old", { "s3:tags": "a=b" }, { versionId: second.versionId });
+    for (const { versionId } of [first, marker]) await a.fs.delete("box/old", { versionId, bypassGovernance: true });
+    await b.equals(a);
+    assert.equal(await b.read("box/old", { versionId: second.versionId }), large("second").toString());
+  }),
+
+  "versioning is turned on and suspended": story({}, async (a, b) => {
+    for (const versioning of ["enabled", "suspended"]) {
+      await a.fs.buckets.setSettings("box", { versioning });
+      for (const old of [versioning, null, "last"]) await a.write({ old });
+      await b.equals(a);
+    }
+  }),
+
+  "only the present replicator writes a copy": story({}, async (a, b) => {
+    await assert.rejects(b.write({ old: null }), denied);
+    await assert.rejects(b.fs.buckets.setSettings("box", { versioning: "enabled" }), refused);
+    await b.fs.lifecycle.run("box", { rules: [{ id: "all", expireAtMs: dayMs }] }).catch(noop);
+    const { turn } = (await b.status()).site;
+    await b.image([b.cluster.superNode])();
+    await b.equals(a);
+    await assert.rejects(b.fs.put("box/old", "late", { siteTurn: turn }), denied);
+    const siteTurn = (await b.status()).site.turn;
+    await b.fs.sites.promote("box", { force: true });
+    await assert.rejects(b.fs.put("box/old", "late", { siteTurn }), denied);
+  }),
+
+  "deletes survive an outage, also one that outlasts the feed": story({}, async (a, b, world) => {
+    await a.write({ second: "second" });
+    await b.equals(a);
+    for (const [path, keepMs] of [
+      ["old", dayMs],
+      ["second", 1000],
+    ]) {
+      const heal = a.cutFrom(b);
+      await a.write({ [path]: null });
+      await a.fs.buckets.setFeed("box", keepMs);
+      await world.sleep(15_000);
+      for (const { lagMs, problem } of [await a.status(), await b.status()])
+        assert(lagMs >= 15_000 && problem.includes("cannot be reached"));
+      await a.fs.buckets.setFeed("box", dayMs);
+      heal();
+      await b.equals(a);
+    }
+    assert.deepEqual(await b.kept(), ["second"]);
+  }),
+
+  "no delete travels after the rule was removed": story({}, async (a, b, world) => {
+    await a.fs.sites.stop("box");
+    await a.write({ old: null });
+    await world.sleep(4000);
+    assert.deepEqual(await b.files(), { old: "old" });
+    await a.fs.sites.replicate("box");
+    await b.equals(a);
+    assert.deepEqual(await b.kept(), ["old"]);
+  }),
+
+  "a resync restores what the copy lacks": story(versioned, async (a, b) => {
+    await a.write({ old: "second", other: "other" });
+    await b.equals(a);
+    const siteTurn = (await b.status()).site.turn;
+    for (const { name, versionId } of (await b.versions()).slice(1)) await b.fs.delete(name, { versionId, siteTurn });
+    await b.fs.sites.follow("box");
+    await b.equals(a);
+  }),
+
+  "a copy that has lost its files is not in sync": story({}, async (a, b) => {
+    const restore = b.image();
+    await a.write({ newer: "newer" });
+    await b.equals(a);
+    const progress = await b.files(".site-progress");
+    const heal = a.cutFrom(b);
+    await restore();
+    // As after a recovery, which has cost the files but not the progress.
+    for (const [path, text] of Object.entries(progress)) await b.fs.put(`.site-progress/${path}`, text);
+    await b.image([b.cluster.superNode])();
+    heal();
+    await b.equals(a);
+  }),
+
+  "a locked bucket gets no further versions from restarts and comparisons": story(locked, async (a, b) => {
+    const before = await all(b.fs.versions("box"));
+    await b.image([b.cluster.superNode])();
+    await b.fs.sites.follow("box");
+    await b.equals(a);
+    assert.deepEqual([await all(b.fs.versions("box")), await b.kept()], [before, []]);
+  }),
+
+  "a source that went back costs the copy nothing": story({}, async (a, b, world) => {
+    const restore = a.image();
+    await a.write({ old: "only copy" });
+    await b.equals(a);
+    await restore();
+    await a.fs.sites.stop("box");
+    await a.fs.sites.replicate("box");
+    await a.write({ old: "after the restore" });
+    await world.sleep(8000);
+    assert.match((await a.status()).problem, /was restored/);
+    assert.deepEqual(await b.files(), { old: "only copy" });
+    await b.fs.sites.follow("box");
+    await b.equals(a);
+    assert.deepEqual(await b.kept(), ["only copy"]);
+  }),
+
+  "another bucket of the same name is neither followed nor demoted": story({}, async (a, b, world) => {
+    await a.fs.sites.stop("box");
+    await a.write({ old: null });
+    await a.fs.buckets.delete("box");
+    await a.fs.buckets.create("box");
+    await a.fs.sites.replicate("box");
+    await b.until(({ problem }) => problem.includes("another bucket"));
+    await b.fs.sites.promote("box", { force: true });
+    await world.sleep(2000);
+    assert.deepEqual([(await a.status()).site.role, await b.files()], ["source", { old: "old" }]);
+  }),
+
+  "both sites have written files": story({}, splitBrain),
+  "both sites have written versions": story(versioned, splitBrain),
+
+  "a handover waits for the last write": story({}, async (a, b, world) => {
+    const heal = b.cutFrom({ cluster: { machines: [a.node(1).machine] } });
+    await a.write({ last: "last" });
+    await Promise.all([handOver(a, b), world.sleep(4000).then(heal)]);
+    assert.equal(await b.read("box/last"), "last");
+  }),
+
+  "a handover needs every DataNode": story({ nodes: 3 }, async (a, b) => {
+    await a.kill(3);
+    await assert.rejects(a.fs.sites.demote("box"), refused);
+    await assert.rejects(b.fs.sites.promote("box"), refused);
+  }),
+
+  "a write that outlasts the demotion is not acknowledged": story({ nodes: 3 }, async (a, _b, world) => {
+    const heal = a.separate(...a.cluster.dataNodes);
+    const outcome = a.write({ late: "late" }).catch(({ code }) => code);
+    await world.sleep(20);
+    await Promise.all([a.fs.sites.demote("box"), world.sleep(100).then(heal)]);
+    assert.equal(await outcome, "unknown_outcome");
+  }),
+
+  "settings and users follow the source, and back": story(
+    { rule: { withSettings: true, withUsers: true } },
+    async (a, b) => {
+      const accessOf = async ({ fs }) => [
+        (await fs.keys.export())
+          .filter(({ name }) => name !== "local")
+          .map(({ pairs, ...key }) => [key, pairs.map(({ secretKey }) => secretKey)]),
+        await fs.access.groups(),
+        await fs.access.policies(),
+        (await fs.buckets.settings("box")).settings,
+      ];
+      await a.fs.access.setPolicy("reading", policyFor("s3:GetObject"));
+      await a.fs.access.setGroup("staff", { policies: ["reading"] });
+      for (const name of ["ada", "bob"]) await a.fs.keys.create(name, { groups: ["staff"] });
+      await a.fs.keys.create("account", { parent: "ada" });
+      await b.fs.keys.create("local", { allow: ["read:box"] });
+      await a.fs.buckets.setSettings("box", { tags: { team: "blue" } });
+      await handOver(a, b);
+      assert.deepEqual(await accessOf(b), await accessOf(a));
+      assert((await b.fs.keys.list()).some(({ name }) => name === "local"));
+      await b.fs.keys.delete("bob");
+      await b.fs.keys.rotate("ada");
+      await b.fs.access.setPolicy("reading", policyFor("s3:Get*"));
+      await b.fs.buckets.setSettings("box", { tags: null });
+      await a.equals(b);
+      assert.deepEqual(await accessOf(a), await accessOf(b));
+    },
+  ),
+};
