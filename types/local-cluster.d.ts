@@ -871,6 +871,8 @@ interface SuperNodeConfig {
   readonly downAfterMs: number;
   /** A DataNode that is down for this long is removed from the layout, if enough others are up. 0 turns this off. */
   readonly deadAfterMs: number;
+  /** A DataNode may join at a new address once the old one has been silent for this long. Default: 30 s; 0 in `startCluster`. */
+  readonly movedAfterMs?: number;
   /**
    * host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster. If empty, the store is
    * never rebuilt.

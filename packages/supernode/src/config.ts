@@ -37,6 +37,8 @@ export interface SuperNodeConfig {
   readonly downAfterMs: number;
   /** A DataNode that is down for this long is removed from the layout, if enough others are up. 0 turns this off. */
   readonly deadAfterMs: number;
+  /** A DataNode may join at a new address once the old one has been silent for this long. Default: 30 s; 0 in `startCluster`. */
+  readonly movedAfterMs?: number;
   /**
    * host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster. If empty, the store is
    * never rebuilt.
@@ -93,6 +95,7 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
     max: 600_000,
   });
   requireWholeNumber("time until a node is dead, in ms,", config.deadAfterMs, { min: 0, max: 30 * 24 * 3_600_000 });
+  requireWholeNumber("time until a node may move, in ms,", config.movedAfterMs ?? 0, { min: 0, max: 600_000 });
   if (config.deadAfterMs !== 0 && config.deadAfterMs < config.downAfterMs) {
     throw invalidArgument(
       `the time until a node is dead must be at least the time until it is down, ${config.downAfterMs} ms`,

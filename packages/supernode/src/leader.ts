@@ -185,7 +185,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     initialNodes,
     hasFirstBucket: config.hasFirstBucket ?? true,
     partitions,
-    silences: silencesFor(deadAfterMs),
+    silences: silencesFor(deadAfterMs, config.movedAfterMs),
     notice,
     instruments,
     clock,

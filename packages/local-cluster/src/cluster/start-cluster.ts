@@ -195,7 +195,8 @@ function superNodeMember(options: {
           const { network, clock, random, log } = ports;
           return runSite({ here: { endpoints: [address], login: false, network }, link, signal, clock, random, log });
         },
-        config: superNodeConfig({ ...settings, host, port, replicas, initialNodes }),
+        // A cluster that reuses a data directory has new ports, and none of its nodes can still run at an old one.
+        config: superNodeConfig({ movedAfterMs: 0, ...settings, host, port, replicas, initialNodes }),
       }),
   });
 }

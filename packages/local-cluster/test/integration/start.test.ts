@@ -21,14 +21,16 @@ describe("start", () => {
     expect(await client.status()).toMatchObject({ ready: true, layout: 1 });
   });
 
-  test("an explicit data directory is kept and reused", async () => {
+  test("an explicit data directory is kept, and reused without the 30 s that a node waits at a new address", async () => {
     const directory = await temporaryDirectory("quorumfs-test-");
     try {
       {
         await using cluster = await startCluster({ nodes: 3, dataDir: directory.path });
         await (await cluster.client()).put("files/kept", "x");
       }
+      const startedMs = performance.now();
       await using cluster = await startCluster({ nodes: 3, dataDir: directory.path });
+      expect(performance.now() - startedMs).toBeLessThan(29_000);
       const { content } = await (await cluster.client()).get("files/kept");
       expect(new TextDecoder().decode(content)).toBe("x");
     } finally {

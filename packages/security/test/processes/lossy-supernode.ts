@@ -44,7 +44,7 @@ export async function startLossySuperNode() {
   const disk = openLmdbDisk({ directory: join(directory, "control"), log: silentLog });
   const superNode = await startSuperNode({
     ...ports,
-    config: superNodeConfig({ replicas: 1, partitions: 8 }),
+    config: superNodeConfig({ replicas: 1, partitions: 8, movedAfterMs: 0 }),
     network,
     disk,
     security: { tlsMode: "required", open: (clusterId) => tls.open(clusterId), openKnown: () => tls.openKnown() },

@@ -32,10 +32,10 @@ export interface Silences {
 }
 
 /** Longer than a restart of a service, and short beside the work of giving a machine a new address. */
-const movedAfterMs = 30_000;
+const movedAfterMsDefault = 30_000;
 
 /** @param deadAfterMs after which the cluster gives a node up by itself; 0 if it never does */
-export function silencesFor(deadAfterMs: number): Silences {
+export function silencesFor(deadAfterMs: number, movedAfterMs = movedAfterMsDefault): Silences {
   const restoredMs = deadAfterMs === 0 ? deadAfterMsDefault : deadAfterMs;
   return { movedMs: Math.min(movedAfterMs, restoredMs), restoredMs };
 }
