@@ -1,7 +1,7 @@
-import { type Clock, QuorumError } from "@quorumfs/core";
+import { type Clock, pause, QuorumError } from "@quorumfs/core";
 
-/** Short enough not to slow tests down, long enough that polling is cheap. */
-const pollIntervalMs = 20;
+/** The pause grows with the wait: asking a cluster 50 times a second takes the processor from the awaited work. */
+const polling = { shortestMs: 20, longestMs: 400, shareOfWait: 0.04 };
 
 /**
  * Polls `condition` until it holds. A condition that throws counts as false.
@@ -26,7 +26,8 @@ export async function waitUntil(options: {
     } catch (error) {
       cause = error;
     }
-    await new Promise<void>((resolve) => clock.after(pollIntervalMs, resolve));
+    const pauseMs = Math.round((clock.nowMs() - startedMs) * polling.shareOfWait);
+    await pause(clock, Math.min(Math.max(pauseMs, polling.shortestMs), polling.longestMs));
   } while (clock.nowMs() - startedMs < timeoutMs);
   throw new QuorumError({
     code: "unavailable",
