@@ -13,6 +13,8 @@ const fast = {
   runtime: "<rootDir>/scripts/test-runtime.cjs",
   // scripts/test-loader.mjs compiles the sources.
   transform: {},
+  // Jest need not index what is built.
+  modulePathIgnorePatterns: ["<rootDir>/(packages/[^/]+|bench|deploy)/dist/"],
 } satisfies Config;
 
 /** Jest's own module system and environment. Only with these can it measure coverage and notice changed files. */
@@ -82,7 +84,7 @@ const patterns = {
   ],
   simulation: ["/packages/testkit/test/(simulation|system)/"],
   virtual,
-  unit: ["/packages/[^/]+/test/"],
+  unit: ["/packages/[^/]+/test/", "/deploy/test/"],
 };
 
 const config: Config = {
@@ -92,6 +94,8 @@ const config: Config = {
   projects: Object.entries(patterns).map(([name, own], index, all) => ({
     ...(stockFlag ? stock : fast),
     displayName: name,
+    // Otherwise each start of Jest walks all of node_modules.
+    roots: ["bench", "compat", "deploy", "packages"].map((folder) => `<rootDir>/${folder}`),
     testRegex: own.map((pattern) => `${pattern}.*\\.test\\.ts$`),
     testPathIgnorePatterns: ["/node_modules/", ...all.slice(0, index).flatMap(([, earlier]) => earlier)],
     setupFilesAfterEnv: ["mutants", "simulation", "virtual"].includes(name)

@@ -39,10 +39,13 @@ class RunningTest {
   }
 }
 
-/** Jest asks this for the path of a module's source map when it prints a stack. */
+/** Jest asks this for the path of a module's source map for every frame of a stack. Finding it takes a hash of the source. */
 class SourceMaps extends Map {
+  #paths = new Map();
+
   get(url) {
-    return sourceMapOf(url);
+    if (!this.#paths.has(url)) this.#paths.set(url, sourceMapOf(url));
+    return this.#paths.get(url);
   }
 }
 

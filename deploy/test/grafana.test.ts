@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
-import { type Dashboard, mean, percentile } from "../../../../../deploy/src/dashboards/dashboard.js";
-import { dashboards } from "../../../../../deploy/src/dashboards/dashboards.js";
-import { familyOf, groupingLabelsOf, selectorsOf } from "../../../../../deploy/src/expression.js";
-import { grafanaJson } from "../../../../../deploy/src/grafana.js";
+import { type Dashboard, mean, percentile } from "../src/dashboards/dashboard.js";
+import { dashboards } from "../src/dashboards/dashboards.js";
+import { familyOf, groupingLabelsOf, selectorsOf } from "../src/expression.js";
+import { grafanaJson } from "../src/grafana.js";
 
-const repositoryRoot = new URL("../../../../../", import.meta.url);
+const repositoryRoot = new URL("../../", import.meta.url);
 
 interface GrafanaPanel {
   readonly id: number;

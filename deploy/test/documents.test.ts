@@ -1,14 +1,14 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
 import { eventKinds } from "@quorumfs/core";
-import { alertName, runbookOf } from "../../../../../deploy/src/alert-rules.js";
-import { alerts } from "../../../../../deploy/src/alerts.js";
-import { dashboards } from "../../../../../deploy/src/dashboards/dashboards.js";
-import { eventsTable } from "../../../../../deploy/src/event-reference.js";
-import { anchorsOf } from "../../../../../deploy/src/markdown.js";
-import { parseHelp } from "../../../../../deploy/src/settings-reference.js";
+import { alertName, runbookOf } from "../src/alert-rules.js";
+import { alerts } from "../src/alerts.js";
+import { dashboards } from "../src/dashboards/dashboards.js";
+import { eventsTable } from "../src/event-reference.js";
+import { anchorsOf } from "../src/markdown.js";
+import { parseHelp } from "../src/settings-reference.js";
 
-const repositoryRoot = new URL("../../../../../", import.meta.url);
+const repositoryRoot = new URL("../../", import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, repositoryRoot), "utf8");
 const documents = [
   "README.md",

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "@jest/globals";
-import { alertName } from "../../../../../deploy/src/alert-rules.js";
-import { alerts } from "../../../../../deploy/src/alerts.js";
-import { dashboards } from "../../../../../deploy/src/dashboards/dashboards.js";
-import { familyOf, groupingLabelsOf, selectorsOf } from "../../../../../deploy/src/expression.js";
-import { registries } from "../../../../../deploy/src/registries.js";
+import { alertName } from "../src/alert-rules.js";
+import { alerts } from "../src/alerts.js";
+import { dashboards } from "../src/dashboards/dashboards.js";
+import { familyOf, groupingLabelsOf, selectorsOf } from "../src/expression.js";
+import { registries } from "../src/registries.js";
 
 const metrics = registries().flatMap(({ metrics }) => metrics);
 const histograms = new Set(metrics.filter(({ type }) => type === "histogram").map(({ name }) => name));
