@@ -1,7 +1,7 @@
 /** Mutation tests for PROTOCOL.md, "Erasure coding": removing any one of its rules must cause a failure. */
 import { describe, expect, test } from "@jest/globals";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { loadPatched } from "../patched-sources.js";
+import { loadPatched, mutantLoader } from "../patched-sources.js";
 import { playOneChunk } from "./one-chunk.js";
 import { scripts } from "./scripts.js";
 
@@ -19,7 +19,7 @@ describe("dropping pieces while schemes and holders change", () => {
     expect(drops).toBeGreaterThan(30);
   });
 
-  test.each([
+  const mutants = [
     ["every holder has confirmed its piece", nextStep, "missing.length === 0 &&", "missing.length <= 1 &&"],
     ["only kept pieces count", survey, "own ? keptAnywhere : reported", "reported"],
     [
@@ -35,8 +35,14 @@ describe("dropping pieces while schemes and holders change", () => {
       "() => store.view.revision === view.revision",
       "() => true",
     ],
-  ])("the chunk can be left incomplete without this rule: %s", async (_rule, file, find, replace) => {
-    const mutant = await loadPatched("testkit/test/coding/one-chunk.ts", [{ file, find, replace }]);
+  ].map(([rule, file, find, replace]) => ({ rule, patches: [{ file, find, replace }] }));
+  const load = mutantLoader(
+    "testkit/test/coding/one-chunk.ts",
+    mutants.map(({ patches }) => patches),
+  );
+
+  test.each(mutants)("the chunk can be left incomplete without this rule: $rule", async ({ patches }) => {
+    const mutant = await load(patches);
     let seed = 1;
     while (seed <= 100 && !(await mutant.playOneChunk(seed)).isLost) seed += 1;
     expect(seed).toBeLessThanOrEqual(100);

@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, test } from "@jest/globals";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { type SimulationOptions, runHistory } from "../../src/index.js";
 import { buildMutant } from "./mutants/build-mutant.js";
 import { creationMutants, creationPlans } from "./mutants/creation-mutants.js";
@@ -45,7 +46,7 @@ describe("some history fails without this rule", () => {
 
 describe("every hand-written plan passes with all rules in place", () => {
   test.each(Object.entries({ ...scriptedPlans, ...creationPlans }))("%s", (_, plan) => {
-    for (let seed = 1; seed <= 300; seed += 1) {
+    for (let seed = 1; seed <= (isSoak ? 300 : 50); seed += 1) {
       const { violation } = runHistory(plan(seed));
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
     }

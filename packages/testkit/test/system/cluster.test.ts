@@ -1,4 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { SimulatedCluster } from "../../src/system/cluster/simulated-cluster.js";
 import { drawSystemPlan } from "../../src/system/plan/system-plan.js";
 import { runSystem } from "../../src/system/run-system.js";
@@ -33,7 +34,7 @@ describe("a simulated cluster", () => {
     expect(world.nowMs).toBeGreaterThan(0);
   });
 
-  test.each([2, 3, 4])("two runs of seed %i are identical", async (seed) => {
+  test.each(isSoak ? [2, 3, 4] : [2])("two runs of seed %i are identical", async (seed) => {
     const [first, second] = [await smallRun(seed), await smallRun(seed)];
     expect(second.world.trace.checksum).toBe(first.world.trace.checksum);
     expect(second.world.trace.events).toBe(first.world.trace.events);

@@ -39,6 +39,7 @@ const mutants: readonly SystemMutant[] = [
     ],
     plan: replacements,
     seedsMax: 20,
+    knownSeed: 10,
   },
   {
     rule: "a move ends only when all the new nodes have taken over",
