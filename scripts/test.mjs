@@ -22,8 +22,8 @@ const memoryLimit = "--workerIdleMemoryLimit=800MB";
 const check = (title, script) => ({ title, script, background: true });
 
 /**
- * A step runs a script of package.json, or the project of jest.config.ts that has its name. A `concurrent` step does not hold up
- * the next one, but keeps the normal priority. A `varied` step runs only the files that do more in the soak suite.
+ * A step runs a script of package.json, or the project of jest.config.ts that has its name. A step that `joins` another shares
+ * its run, so that its workers go on with the other's files. A `varied` step runs only the files that do more in the soak suite.
  */
 const suites = {
   short: {
@@ -41,7 +41,7 @@ const suites = {
   long: {
     mutants: { title: "mutation tests, and simulations of whole clusters", workers: allCores, background: true },
     faults: { title: "faults, overload and the browser", workers: 1 },
-    install: { title: "the installed package and its manual", workers: 1, concurrent: true },
+    install: { title: "the installed package and its manual", workers: 1, joins: "processes" },
     processes: { title: "tests of processes and other programs", workers: 2 },
   },
   soak: {
@@ -57,7 +57,7 @@ const suites = {
     soak: { title: "minutes of load and of faults", workers: 1 },
     alone: { title: "all variants of tests that need the machine for themselves", varied: true, workers: 1 },
     faults: { title: "all variants of faults and of the browser", varied: true, workers: 1 },
-    install: { title: "upgrades, and the package on other versions of Node.js", workers: 1, concurrent: true },
+    install: { title: "upgrades, and the package on other versions of Node.js", workers: 1, joins: "processes" },
     processes: { title: "all variants of tests of processes and other programs", varied: true, workers: 2 },
   },
 };
@@ -122,28 +122,22 @@ function usage(mistake) {
 }
 
 async function performAll(names) {
-  const running = [];
-  for (const name of names) {
-    if (steps[name].concurrent) running.push(perform(name));
-    else await perform(name);
+  for (const name of names.filter((one) => !names.includes(steps[one].joins))) {
+    const projects = [name, ...names.filter((other) => steps[other].joins === name)];
+    const title = projects.map((one) => steps[one].title).join("; ");
+    const workers = projects.reduce((sum, one) => sum + steps[one].workers, 0);
+    await perform(name, { ...steps[name], title, workers, projects });
   }
-  await Promise.all(running);
 }
 
-async function perform(name) {
-  const step = steps[name];
-  if (!printsLate(step)) console.log(`\n=== ${step.title}`);
+async function perform(name, step) {
+  if (!step.background) console.log(`\n=== ${step.title}`);
   const startedAt = performance.now();
   const { passed, failures } = await (step.script ? runScript(name, step) : runJest(name, step));
   total.passed += passed;
   total.failures.push(...failures);
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
   console.log(`=== ${step.title}: ${passed} passed, ${failures.length} failed, ${seconds} s`);
-}
-
-/** A step that runs beside others prints its output when it has ended. */
-function printsLate({ background, concurrent }) {
-  return background || concurrent;
 }
 
 async function runScript(name, step) {
@@ -155,8 +149,9 @@ async function runScript(name, step) {
 async function runJest(project, step) {
   const report = join(temporary, `${project}.json`);
   const patterns = paths.length > 0 ? paths : step.varied ? [variedFiles().join("|")] : [];
-  const tests = ["--selectProjects", project, ...patterns.map((pattern) => `--testPathPatterns=${pattern}`)];
+  const tests = ["--selectProjects", ...step.projects, ...patterns.map((pattern) => `--testPathPatterns=${pattern}`)];
   if (paths.length > 0) tests.push("--passWithNoTests");
+  if (step.projects.length > 1) tests.push("--testSequencer=./scripts/test-sequencer.cjs");
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
   const { failure } = await run(process.execPath, args, step);
@@ -197,7 +192,8 @@ function run(command, args, step) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
       cwd: root,
-      stdio: printsLate(step) ? ["ignore", "pipe", "pipe"] : "inherit",
+      // A step that runs beside others prints its output when it has ended.
+      stdio: step.background ? ["ignore", "pipe", "pipe"] : "inherit",
       timeout: stepTimeoutMs,
       killSignal: "SIGKILL",
       shell: process.platform === "win32" && command === "npm",
