@@ -11,7 +11,7 @@ import { type MetricsSettings, metricsSettings } from "./metrics-settings.js";
 import type { EncryptionSettings } from "./store/open-encryption.js";
 import type { AdmissionLimits } from "./serve/admission/admission.js";
 import { tombstoneGraceMsDefault } from "./maintain/gc/tombstone-collector.js";
-import { ownersPerSecondDefault } from "./maintain/reconcile/owner-checks.js";
+import { ownersPerSecondDefault } from "./maintain/reconcile/file-duties.js";
 import { voteTimeoutMsDefault } from "./vote/coordinator/vote-links.js";
 import { compareEveryMsDefault } from "./maintain/resync/catch-up.js";
 import { scrubPeriodMsDefault } from "./maintain/scrub/scrub.js";

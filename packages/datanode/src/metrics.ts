@@ -1,8 +1,6 @@
 import type { Metrics } from "@quorumfs/service/metrics";
 import { type ClusterSources, clusterMetrics, peerMetrics, type PeerSources } from "./cluster/metrics.js";
-import { timeMetrics, type TimeSources } from "./cluster/time/metrics.js";
 import { type MaintenanceSources, maintenanceMetrics } from "./maintain/metrics.js";
-import { auditMetrics, type AuditSources } from "./observe/audit/metrics.js";
 import { eventMetrics, type EventSources, operationMetrics, type OperationSources } from "./observe/metrics.js";
 import { admissionMetrics, type AdmissionSources } from "./serve/metrics.js";
 import { storeMetrics, type StoreSources } from "./store/metrics.js";
@@ -16,9 +14,7 @@ export type DataNodeSources = OperationSources &
   StoreSources &
   MaintenanceSources &
   ClusterSources &
-  TimeSources &
-  EventSources &
-  AuditSources;
+  EventSources;
 
 /** Declares all metrics in display order. @param sources returns undefined while no node is running */
 export function dataNodeMetrics(metrics: Metrics, sources: () => DataNodeSources | undefined): void {
@@ -29,7 +25,5 @@ export function dataNodeMetrics(metrics: Metrics, sources: () => DataNodeSources
   storeMetrics(metrics, sources);
   maintenanceMetrics(metrics, sources);
   clusterMetrics(metrics, sources);
-  timeMetrics(metrics, sources);
   eventMetrics(metrics, sources);
-  auditMetrics(metrics, sources);
 }

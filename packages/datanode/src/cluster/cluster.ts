@@ -84,7 +84,7 @@ export interface JoinOptions extends Omit<
 export class Cluster {
   /** Served even before this node has joined. */
   readonly routes: readonly Route[];
-  readonly metrics: PeerSources & ClusterSources;
+  readonly metrics: PeerSources & Omit<ClusterSources, "time">;
   readonly peers: Peers;
   readonly buckets: Buckets;
   readonly #options: ClusterOptions;

@@ -5,6 +5,7 @@ import { readings } from "../observe/readings.js";
 import type { ClusterStore } from "./cluster-store.js";
 import type { LocalNode } from "./local-node.js";
 import type { Peer, Peers } from "./peers.js";
+import type { Timekeeper } from "./time/timekeeper.js";
 
 /** Per-peer series grow quadratically with the cluster, so peers beyond this limit are aggregated. */
 const peersMax = 100;
@@ -17,6 +18,7 @@ export interface PeerSources {
 export interface ClusterSources {
   readonly self: LocalNode;
   readonly store: ClusterStore;
+  readonly time: Timekeeper;
 }
 
 /** Declares the metrics of the connections to other DataNodes. */
@@ -75,7 +77,7 @@ function peerSamples(peers: Peers, read: (peer: Peer) => number): readonly Sampl
   return all.length > peersMax ? [...perPeerSamples, sample({ peer: "other" }, all.slice(peersMax))] : perPeerSamples;
 }
 
-/** Declares the metrics of this node's place in the cluster. */
+/** Declares the metrics of this node's place in the cluster, and of its clock. */
 export function clusterMetrics(metrics: Metrics, sources: () => ClusterSources | undefined): void {
   const { one } = readings(sources);
   metrics.gauge({
@@ -106,5 +108,15 @@ export function clusterMetrics(metrics: Metrics, sources: () => ClusterSources |
         { labels: { what: "joining" }, value: countOf("joining") },
       ];
     }),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_clock_ahead_seconds",
+    help: "How far this machine's clock is ahead of the cluster's time; negative if it is behind, 0 within a second.",
+    read: one(({ time }) => time.machineAheadMs / 1000),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_expiry_paused",
+    help: "1 while this node lets nothing expire because it is not sure of the time, otherwise 0.",
+    read: one(({ time }) => (time.isExpiryPaused ? 1 : 0)),
   });
 }

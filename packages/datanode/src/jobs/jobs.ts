@@ -1,5 +1,5 @@
-import type { Log } from "@quorumfs/core";
-import type { JobStatus } from "@quorumfs/proto";
+import { type Log, type Route, unaryRoute } from "@quorumfs/core";
+import { type JobStatus, MaintenanceServiceService } from "@quorumfs/proto";
 import { Job } from "./job.js";
 import { type Priority, Throttle, type ThrottleOptions } from "./throttle.js";
 
@@ -60,4 +60,11 @@ export class Jobs {
     const jobs = Object.values(this.#jobs).filter((job) => job !== this.#jobs["deleted-chunks"]);
     await Promise.all(jobs.flatMap(({ workers }) => workers.map((worker) => worker.close())));
   }
+}
+
+export function jobsRoute(jobs: Jobs): Route {
+  return unaryRoute(MaintenanceServiceService.listJobs, async () => {
+    const limit = jobs.throttle.bytesPerSecond;
+    return { jobs: [...jobs.status], limitBytesPerSecond: limit === Infinity ? undefined : Math.round(limit) };
+  });
 }

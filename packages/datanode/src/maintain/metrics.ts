@@ -16,29 +16,20 @@ export function maintenanceMetrics(metrics: Metrics, sources: () => MaintenanceS
     type: "counter",
     help: "Records and chunks on this node found not to match their checksum, since its store was created.",
     labels: ["what"],
-    read: one(({ integrity }) => [
-      { labels: { what: "record" }, value: integrity.ledger.counts.recordsDamaged },
-      { labels: { what: "chunk" }, value: integrity.ledger.counts.chunksDamaged },
-    ]),
+    read: one(({ damage }) => byWhat({ record: damage.recordsDamaged, chunk: damage.chunksDamaged })),
   });
   metrics.gauge({
     name: "quorumfs_datanode_damage_repaired_total",
     type: "counter",
     help: "Damaged records and chunks that were replaced from other replicas, since the store was created.",
     labels: ["what"],
-    read: one(({ integrity }) => [
-      { labels: { what: "record" }, value: integrity.ledger.counts.recordsRepaired },
-      { labels: { what: "chunk" }, value: integrity.ledger.counts.chunksRepaired },
-    ]),
+    read: one(({ damage }) => byWhat({ record: damage.recordsRepaired, chunk: damage.chunksRepaired })),
   });
   metrics.gauge({
     name: "quorumfs_datanode_quarantined",
     help: "Chunk files that the records do not account for, and stores that were set aside.",
     labels: ["what"],
-    read: one(({ quarantine: { usage } }) => [
-      { labels: { what: "chunk" }, value: usage?.chunks ?? 0 },
-      { labels: { what: "store" }, value: usage?.stores ?? 0 },
-    ]),
+    read: one(({ quarantine: { usage } }) => byWhat({ chunk: usage?.chunks ?? 0, store: usage?.stores ?? 0 })),
   });
   metrics.gauge({
     name: "quorumfs_datanode_quarantined_bytes",
@@ -49,10 +40,7 @@ export function maintenanceMetrics(metrics: Metrics, sources: () => MaintenanceS
     name: "quorumfs_datanode_repairs_waiting",
     help: "Damaged records and chunks that have not been repaired yet.",
     labels: ["what"],
-    read: one(({ integrity }) => [
-      { labels: { what: "record" }, value: integrity.ledger.pendingCounts.record },
-      { labels: { what: "chunk" }, value: integrity.ledger.pendingCounts.chunk },
-    ]),
+    read: one(({ integrity }) => byWhat(integrity.ledger.pendingCounts)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_scrub_state",
@@ -147,4 +135,8 @@ export function maintenanceMetrics(metrics: Metrics, sources: () => MaintenanceS
 /** A time of 0 means never. */
 function secondsOf(wallMs: number): number | undefined {
   return wallMs === 0 ? undefined : wallMs / 1000;
+}
+
+function byWhat(values: Readonly<Record<string, number>>) {
+  return Object.entries(values).map(([what, value]) => ({ labels: { what }, value }));
 }

@@ -5,6 +5,7 @@ import {
   type Metrics,
   type Sample,
 } from "@quorumfs/service/metrics";
+import type { AuditLog } from "./audit/audit-log.js";
 import type { ChunkTraffic } from "./chunk-traffic.js";
 import type { EventOutbox } from "./event-outbox.js";
 import { operationKinds, type OperationMeter, operationOutcomes } from "./operation-meter.js";
@@ -17,6 +18,8 @@ export interface OperationSources {
 
 export interface EventSources {
   readonly events: EventOutbox;
+  /** Undefined if the node has no audit log. */
+  readonly audit: Pick<AuditLog, "counts"> | undefined;
 }
 
 /** Declares the metrics of client operations. */
@@ -58,25 +61,22 @@ export function operationMetrics(metrics: Metrics, sources: () => OperationSourc
     type: "counter",
     help: "Chunks of large files read from and written to this node, by clients and by other DataNodes.",
     labels: ["by", "direction"],
-    read: one(({ chunkTraffic: { clients, nodes } }) => [
-      { labels: { by: "clients", direction: "read" }, value: clients.chunksRead },
-      { labels: { by: "clients", direction: "written" }, value: clients.chunksWritten },
-      { labels: { by: "nodes", direction: "read" }, value: nodes.chunksRead },
-      { labels: { by: "nodes", direction: "written" }, value: nodes.chunksWritten },
-    ]),
+    read: one(({ chunkTraffic }) => trafficSamples(chunkTraffic, "chunks")),
   });
   metrics.gauge({
     name: "quorumfs_datanode_chunk_bytes_moved_total",
     type: "counter",
     help: "Bytes of chunks read from and written to this node, by clients and by other DataNodes.",
     labels: ["by", "direction"],
-    read: one(({ chunkTraffic: { clients, nodes } }) => [
-      { labels: { by: "clients", direction: "read" }, value: clients.bytesRead },
-      { labels: { by: "clients", direction: "written" }, value: clients.bytesWritten },
-      { labels: { by: "nodes", direction: "read" }, value: nodes.bytesRead },
-      { labels: { by: "nodes", direction: "written" }, value: nodes.bytesWritten },
-    ]),
+    read: one(({ chunkTraffic }) => trafficSamples(chunkTraffic, "bytes")),
   });
+}
+
+function trafficSamples(traffic: ChunkTraffic, unit: "chunks" | "bytes"): readonly Sample[] {
+  return (["clients", "nodes"] as const).flatMap((by) => [
+    { labels: { by, direction: "read" }, value: traffic[by][`${unit}Read`] },
+    { labels: { by, direction: "written" }, value: traffic[by][`${unit}Written`] },
+  ]);
 }
 
 function operationSamples(meter: OperationMeter): readonly Sample[] {
@@ -94,7 +94,7 @@ function operationSamples(meter: OperationMeter): readonly Sample[] {
   return samples;
 }
 
-/** Declares the metrics of events. */
+/** Declares the metrics of events and of the audit log. */
 export function eventMetrics(metrics: Metrics, sources: () => EventSources | undefined): void {
   const { one } = readings(sources);
   metrics.gauge({
@@ -108,5 +108,23 @@ export function eventMetrics(metrics: Metrics, sources: () => EventSources | und
     name: "quorumfs_datanode_events_undelivered",
     help: "Events that the SuperNode has not acknowledged yet.",
     read: one(({ events }) => events.undelivered),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_audit_entries_total",
+    type: "counter",
+    help: "Entries that this node has added to its audit log.",
+    read: one(({ audit }) => audit?.counts.entries ?? 0),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_audit_bytes_total",
+    type: "counter",
+    help: "Bytes that this node has written to its audit log.",
+    read: one(({ audit }) => audit?.counts.bytes ?? 0),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_audit_failures_total",
+    type: "counter",
+    help: "Failed attempts to write the audit log; until one succeeds, the node refuses operations in audited buckets.",
+    read: one(({ audit }) => audit?.counts.failures ?? 0),
   });
 }

@@ -38,7 +38,7 @@ export class Observability {
     this.activity = new ActivityReport({ meter, hotFiles, chunkTraffic, clock, isBucket });
   }
 
-  get metrics(): OperationSources & EventSources {
+  get metrics(): OperationSources & Omit<EventSources, "audit"> {
     const { meter, chunkTraffic, events } = this;
     return { meter, chunkTraffic, events };
   }

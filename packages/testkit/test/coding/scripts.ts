@@ -2,7 +2,7 @@
 import { settle } from "@quorumfs/test-support/fakes";
 import { Reconciler } from "../../../datanode/src/maintain/reconcile/reconciler.js";
 import { PieceDelivery } from "../../../datanode/src/maintain/reconcile/piece-delivery.js";
-import { buildPieces } from "../../../datanode/src/content/pieces/build-pieces.js";
+import { buildPieces } from "../../../datanode/src/content/pieces/chunk-assembler.js";
 import {
   bytesOf,
   contentOf,

@@ -7,7 +7,6 @@ import {
   blockBytes,
   type CancelSignal,
   checksumOfBlocks,
-  type Clock,
   dataShardSpan,
   invalidArgument,
   type NodeId,
@@ -18,18 +17,17 @@ import {
   type Scheme,
   Semaphore,
   shardBytes,
+  type ShardId,
   shardsByScheme,
   sizeOfShard,
 } from "@quorumfs/core";
-import { computeShards, crc32c, plainBuffers, withinMemoryLimit } from "@quorumfs/platform";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
+import { computeShards, crc32c, encodeShards, plainBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ChunkContent, ChunkDigest, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
-import { buildPieces } from "./build-pieces.js";
 import type { ChunkPlaces } from "./chunk-places.js";
+import type { BuiltPiece } from "./chunk-push.js";
 import { mayHaveShards, shardPlacesOf, targetsOf } from "./chunk-targets.js";
-import { copyAt, type PiecePeers, type ReportedPiece } from "./piece-peers.js";
+import { copyAt, type PiecePeers, type PiecePeersOptions, type ReportedPiece } from "./piece-peers.js";
 import { isReadable, searchPieces } from "./piece-search.js";
 
 /** The most chunks assembled at once. Each takes up to 8 MiB. */
@@ -45,13 +43,9 @@ export interface WholeChunk {
   readonly blocks: readonly number[];
 }
 
-export interface ChunkAssemblerOptions {
+export interface ChunkAssemblerOptions extends Pick<PiecePeersOptions, "chunks" | "store" | "isLocal" | "clock"> {
   readonly pieces: Pick<PiecePeers, "find" | "sources" | "read">;
   readonly places: Pick<ChunkPlaces, "nearestFirst">;
-  readonly chunks: Pick<ChunkStore, "pieces" | "read">;
-  readonly store: Pick<ClusterStore, "view">;
-  readonly isLocal: (node: NodeId) => boolean;
-  readonly clock: Clock;
 }
 
 /** A range of a chunk. A length of 0 extends to the end of the chunk. */
@@ -215,16 +209,11 @@ export class ChunkAssembler {
     for (const localPlace of places.filter(({ node }) => isLocal(node))) {
       const whole = chunks.pieces.readable({ ...chunk, shard: localPlace.shard })?.whole;
       if (!whole) continue;
-      // `chunk` is the chunk's position in a FindPieces request, here as if it were the only one.
-      const sharedFields = {
-        chunk: 0,
-        size: whole.size,
-        crc32c: checksumOfBlocks(whole),
-        blockCrc32c: [...whole.blocks],
-      };
+      const content = { size: whole.size, checksum: checksumOfBlocks(whole) };
+      const blockCrc32c = [...whole.blocks];
       return places
         .filter(({ node, shard }) => sameScheme(shard, localPlace.shard) && store.view.nodes.get(node)?.state === "up")
-        .map(({ node, shard }) => ({ ...sharedFields, node, shard, kept: true }));
+        .map(({ node, shard }) => ({ ...copyAt(node, content), shard, blockCrc32c, kept: true }));
     }
     return [];
   }
@@ -277,6 +266,28 @@ export class ChunkAssembler {
     if (checksumOfBlocks(digest) === source.crc32c && isIntact(blocks)) return blocks;
     throw new QuorumError({ code: "corrupt", message: "the assembled chunk does not match its checksums" });
   }
+}
+
+/**
+ * Makes pieces of a chunk whose bytes have been verified.
+ *
+ * @param shardIds the shards to build, all of one scheme; undefined stands for a copy
+ * @throws QuorumError `corrupt`: the parity that was computed does not restore the chunk
+ */
+export function buildPieces(chunk: WholeChunk, shardIds: readonly (ShardId | undefined)[]): readonly BuiltPiece[] {
+  const { bytes, checksum, blocks } = chunk;
+  const scheme = shardIds.find((shard) => shard);
+  const numbers = shardIds.flatMap((shard) => shard?.number ?? []);
+  const shards = scheme && encodeShards(bytes, scheme, numbers);
+  return shardIds.map((shard) => {
+    if (!shard) return { bytes, content: { size: bytes.length, checksum } };
+    const shardData = shards?.get(shard.number);
+    assert(shardData !== undefined && sameScheme(shard, scheme), "the wanted shards must have one scheme");
+    return {
+      bytes: shardData,
+      content: { size: shardData.length, checksum: crc32c(shardData), whole: { size: bytes.length, blocks } },
+    };
+  });
 }
 
 async function complete(write: "held" | ChunkWrite, read: () => Promise<Uint8Array>): Promise<void> {

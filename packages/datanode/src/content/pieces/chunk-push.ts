@@ -3,28 +3,28 @@ import {
   type CancelSignal,
   type Channel,
   type Clock,
-  type Duplex,
   noop,
   pieceBytesMax,
   QuorumError,
 } from "@quorumfs/core";
-import { ChunkServiceService, type WriteChunkRequest, type WriteChunkResponse } from "@quorumfs/proto";
+import { ChunkServiceService } from "@quorumfs/proto";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
-import type { ChunkContent, StoredPiece } from "../../store/chunks/chunk.js";
+import type { ChunkContent } from "../../store/chunks/chunk.js";
 import { ProgressWatch } from "./progress-watch.js";
 
 // Generous: a healthy node accepts a chunk within 100 ms, but one that is out of buffer space makes callers wait.
 const stallMs = 20_000;
 
-type Bytes = Pick<StoredPiece, "data">;
+/** A copy or a shard in memory. Its bytes must not change. */
+export interface BuiltPiece {
+  readonly content: ChunkContent;
+  readonly bytes: Uint8Array;
+}
 
-export interface ChunkPushOptions {
+export interface ChunkPushOptions extends BuiltPiece {
   /** The peer's bulk channel. */
   readonly channel: Channel;
   readonly key: ChunkKey;
-  readonly content: ChunkContent;
-  /** All of the chunk's bytes, in order. They must not change afterwards. */
-  readonly pieces: () => AsyncIterable<Bytes> | Iterable<Bytes>;
   readonly clock: Clock;
   readonly signal: CancelSignal;
 }
@@ -33,101 +33,60 @@ export interface ChunkPushOptions {
  * Uploads a chunk or a shard to another node, as a client would. Resolves when it is durable there.
  *
  * @throws QuorumError the other node's error: `unavailable` if its layout does not make it a replica, or
- * `resource_exhausted`; `corrupt`: the chunk cannot be read here; `cancelled` by `signal`
+ * `resource_exhausted`; `cancelled` by `signal`
  */
-export async function pushChunk(options: ChunkPushOptions): Promise<void> {
-  const { channel, key, content, pieces, clock, signal } = options;
+export async function pushChunk({ channel, key, content, bytes, clock, signal }: ChunkPushOptions): Promise<void> {
   const stream = channel.duplex(ChunkServiceService.writeChunk, { signal });
-  const replies = new PushReplies(stream);
-  const watch = new ProgressWatch({ clock, limitMs: stallMs, onStall: () => replies.fail(stalledError()) });
-  let isStored = false;
+  const steps: ("proceed" | "stored")[] = [];
+  let failure: QuorumError | undefined;
+  let [isWritable, wake] = [true, noop];
+  const fail = (error: QuorumError): void => {
+    failure ??= error;
+    wake();
+  };
+  const onStall = () => fail(peerError(`accepted no data for ${stallMs / 1000} s`));
+  const watch = new ProgressWatch({ clock, limitMs: stallMs, onStall });
+  const until = async (isReached: () => boolean): Promise<void> => {
+    watch.wait();
+    while (!isReached()) {
+      if (failure) throw failure;
+      await new Promise<void>((resolve) => (wake = resolve));
+    }
+  };
+  stream.onMessage(({ step }) => {
+    if (step) steps.push(step.$case);
+    wake();
+  });
+  stream.onDrain(() => {
+    isWritable = true;
+    wake();
+  });
+  stream.onEnd((error) =>
+    fail(QuorumError.from(error ?? peerError("closed the transfer before the chunk was stored"))),
+  );
   try {
     const { size, checksum: crc32c } = content;
     // Only a shard has `whole`: the size and block checksums of the chunk that it belongs to.
     const whole = content.whole && { size: content.whole.size, blockCrc32c: [...content.whole.blocks] };
     const pieceBytes = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
-    watch.wait();
     stream.write({ part: { $case: "header", value: { ...key, size, crc32c, whole } } });
-    if ((await replies.nextStep()) === "stored") {
-      isStored = true;
-      stream.end();
-      return;
+    await until(() => steps.length > 0);
+    if (steps.shift() === "stored") return stream.end();
+    for (let at = 0; at < bytes.length; at += pieceBytes) {
+      isWritable = stream.write({ part: { $case: "data", value: bytes.subarray(at, at + pieceBytes) } });
+      if (!isWritable) await until(() => isWritable);
     }
-    for await (const { data } of pieces()) {
-      for (let at = 0; at < data.length; at += pieceBytes) {
-        watch.wait();
-        const isWritable = stream.write({ part: { $case: "data", value: data.subarray(at, at + pieceBytes) } });
-        if (!isWritable) await replies.drained();
-      }
-    }
-    watch.wait();
     stream.end();
-    await replies.nextStep();
-    isStored = true;
+    await until(() => steps.length > 0);
+  } catch (thrown) {
+    // Only after a failure: cancelling sends a reset, and Node.js closes a connection after many resets.
+    stream.cancel();
+    throw thrown;
   } finally {
     watch.end();
-    // After a successful write the node ends the stream. Cancelling sends a reset, and Node.js closes a connection
-    // after many resets.
-    if (!isStored) stream.cancel();
   }
 }
 
-/** Queues the responses of the stream in order. */
-class PushReplies {
-  readonly #steps: ("proceed" | "stored")[] = [];
-  #error: QuorumError | undefined;
-  #wake: () => void = noop;
-  #isDrained = true;
-
-  constructor(stream: Duplex<WriteChunkRequest, WriteChunkResponse>) {
-    stream.onMessage(({ step }) => {
-      if (step) this.#steps.push(step.$case);
-      this.#wake();
-    });
-    stream.onDrain(() => {
-      this.#isDrained = true;
-      this.#wake();
-    });
-    stream.onEnd((error) => this.fail(error ? QuorumError.from(error) : closedEarlyError()));
-  }
-
-  fail(error: QuorumError): void {
-    this.#error ??= error;
-    this.#wake();
-  }
-
-  async nextStep(): Promise<"proceed" | "stored"> {
-    for (;;) {
-      const step = this.#steps.shift();
-      if (step) return step;
-      if (this.#error) throw this.#error;
-      await this.#nextEvent();
-    }
-  }
-
-  async drained(): Promise<void> {
-    this.#isDrained = false;
-    while (!this.#isDrained) {
-      if (this.#error) throw this.#error;
-      await this.#nextEvent();
-    }
-  }
-
-  #nextEvent(): Promise<void> {
-    return new Promise((resolve) => (this.#wake = resolve));
-  }
-}
-
-function stalledError(): QuorumError {
-  return new QuorumError({
-    code: "unavailable",
-    message: `the other DataNode accepted no data for ${stallMs / 1000} s`,
-  });
-}
-
-function closedEarlyError(): QuorumError {
-  return new QuorumError({
-    code: "unavailable",
-    message: "the other DataNode closed the transfer before the chunk was stored",
-  });
+function peerError(what: string): QuorumError {
+  return new QuorumError({ code: "unavailable", message: `the other DataNode ${what}` });
 }

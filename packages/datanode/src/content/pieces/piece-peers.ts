@@ -25,7 +25,7 @@ import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ChosenVersion, ChunkContent, LocalPiece, StoredPiece } from "../../store/chunks/chunk.js";
 import type { Confirmation, OwedFiles } from "../../store/chunks/debts/owed-files.js";
-import { pushChunk } from "./chunk-push.js";
+import { type BuiltPiece, pushChunk } from "./chunk-push.js";
 import { mayHaveShards } from "./chunk-targets.js";
 import { ProgressWatch } from "./progress-watch.js";
 
@@ -54,6 +54,7 @@ export interface FindOptions {
   readonly withBlocks?: boolean;
   /** Asks the node to check whether it has work to do on these chunks. */
   readonly review?: boolean;
+  readonly signal: CancelSignal;
 }
 
 export interface PiecePeersOptions {
@@ -81,9 +82,8 @@ export class PiecePeers {
   async find(
     node: NodeId,
     chunks: readonly ChunkKey[],
-    findOptions: FindOptions & { readonly signal: CancelSignal },
+    { withBlocks = false, review = false, signal }: FindOptions,
   ): Promise<{ readonly pieces: readonly ReportedPiece[]; readonly revision: number }> {
-    const { withBlocks = false, review = false, signal } = findOptions;
     const request = { chunks: [...chunks], withBlocks, review };
     const { pieces, revision } = this.#options.isLocal(node)
       ? await this.findHere(chunks, withBlocks)
@@ -163,14 +163,10 @@ export class PiecePeers {
    */
   async write(node: NodeId, key: ChunkKey, piece: BuiltPiece, signal: CancelSignal): Promise<void> {
     const { chunks, isLocal, clock } = this.#options;
-    const { content, bytes } = piece;
-    if (!isLocal(node)) {
-      const channel = this.#peer(node).bulk;
-      return pushChunk({ channel, key, content, pieces: () => [{ data: bytes }], clock, signal });
-    }
-    const write = await chunks.begin(key, content, signal);
+    if (!isLocal(node)) return pushChunk({ ...piece, channel: this.#peer(node).bulk, key, clock, signal });
+    const write = await chunks.begin(key, piece.content, signal);
     if (write === "held") return;
-    await write.write(bytes);
+    await write.write(piece.bytes);
     await write.commit();
   }
 
@@ -325,12 +321,6 @@ function unknownAddressError(node: NodeId): QuorumError {
 /** A copy that a node is said to have. */
 export function copyAt(node: NodeId, { size, checksum }: ChunkContent): ReportedPiece {
   return { node, chunk: 0, size, crc32c: checksum, blockCrc32c: [], kept: false };
-}
-
-/** A copy or a shard in memory. */
-export interface BuiltPiece {
-  readonly content: ChunkContent;
-  readonly bytes: Uint8Array;
 }
 
 interface PieceTarget {

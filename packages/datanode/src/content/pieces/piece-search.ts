@@ -2,9 +2,7 @@
 import {
   type CancelSignal,
   type CancelTimer,
-  chunkAssignmentOf,
   type Clock,
-  membersOf,
   type NodeId,
   noop,
   QuorumError,
@@ -14,7 +12,7 @@ import type { ClusterView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
-import { mayHaveShards, shardPlacesOf } from "./chunk-targets.js";
+import { mayHaveShards, shardPlacesOf, targetsOf } from "./chunk-targets.js";
 import type { PiecePeers, ReportedPiece } from "./piece-peers.js";
 import { uploadName } from "./upload-name.js";
 
@@ -47,9 +45,8 @@ export function isReadable(pieces: readonly ReportedPiece[]): boolean {
  */
 export async function searchPieces(options: PieceSearchOptions): Promise<readonly ReportedPiece[]> {
   const { view, chunk } = options;
-  const assignment = chunkAssignmentOf(view.layout, chunk.upload, chunk.index);
-  const holders = mayHaveShards(view, chunk) ? shardPlacesOf(view, chunk).map(({ node }) => node) : [];
-  const likelyHolders = [...holders, ...(assignment ? membersOf(assignment) : [])];
+  const shards = mayHaveShards(view, chunk) ? shardPlacesOf(view, chunk) : [];
+  const likelyHolders = [...shards, ...targetsOf(view, chunk, 0).copies].map(({ node }) => node);
   const search = new Search(options);
   await search.ask(
     likelyHolders.filter((node) => view.nodes.get(node)?.state !== "down"),
@@ -126,9 +123,6 @@ class Search {
   }
 }
 
-export function matchesContent(
-  { size, crc32c }: Pick<ReportedPiece, "size" | "crc32c">,
-  content: ChunkContent,
-): boolean {
+export function matchesContent({ size, crc32c }: ReportedPiece, content: ChunkContent): boolean {
   return size === content.size && crc32c === content.checksum;
 }

@@ -190,7 +190,7 @@ export class ChunkComparison {
     differences: readonly DigestDifference[],
     signal: AbortSignal,
   ): Promise<void> {
-    const { chunks } = this.#options;
+    const { chunks, owedFiles } = this.#options;
     const all = differences.flatMap(({ partition: group, subRanges }) =>
       [...subRanges].map((subRange) => ({ group, subRange })),
     );
@@ -201,24 +201,17 @@ export class ChunkComparison {
       const onlyTheirs: ChunkKey[] = [];
       const onlyOurs: ChunkKey[] = [];
       for (const [at, { group, subRange }] of subRanges.slice(0, lists.length).entries()) {
-        const [ours, theirs] = [
-          chunks.digests.chunksIn(group, subRange),
-          lists[at]?.chunks.map(chunkKeyFromWire) ?? [],
-        ];
+        const ours = chunks.digests.chunksIn(group, subRange);
+        const theirs = lists[at]?.chunks.map(chunkKeyFromWire) ?? [];
         onlyTheirs.push(...without(theirs, ours));
         // A peer that is far behind reads these files anyway.
         if (!compared.isPeerBehind) onlyOurs.push(...without(ours, theirs));
       }
-      await this.#record(onlyTheirs, onlyOurs);
+      const owners = byFile(onlyOurs, ({ owner }) => owner).map(({ owner }) => owner);
+      await Promise.all([chunks.owed.owe(onlyTheirs, "missing"), owedFiles.owe(owners, "check")]);
       done += lists.length;
       await this.#options.jobs.get("chunks").yieldToClients(signal);
     }
-  }
-
-  async #record(onlyTheirs: readonly ChunkKey[], onlyOurs: readonly ChunkKey[]): Promise<void> {
-    const { chunks, owedFiles } = this.#options;
-    const owners = byFile(onlyOurs, ({ owner }) => owner).map(({ owner }) => owner);
-    await Promise.all([chunks.owed.owe(onlyTheirs, "missing"), owedFiles.owe(owners, "check")]);
   }
 }
 

@@ -12,8 +12,7 @@ import { groupOf } from "../../store/chunks/kept-digests.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import { IntegrityRow } from "../scrub/integrity-row.js";
 import { ChunkComparison, type ChunkComparisonOptions } from "./chunk-comparison.js";
-import { FileDuties } from "./file-duties.js";
-import { scheduleOwnerChecks } from "./owner-checks.js";
+import { FileDuties, scheduleOwnerChecks } from "./file-duties.js";
 import { PlacementSweep, type PlacementSweepOptions } from "./placement-sweep.js";
 import { Reconciler, type ReconcilerOptions } from "./reconciler.js";
 

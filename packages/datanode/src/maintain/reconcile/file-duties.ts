@@ -1,11 +1,16 @@
-/** Works off the files that are owed a check or a notice (`owed-files.ts`). A duty ends only when it has succeeded. */
-import { type Clock, type Log, QuorumError, Semaphore } from "@quorumfs/core";
+/**
+ * Decides when files are checked. Those that are owed a check or a notice (`owed-files.ts`) are worked off until that
+ * has succeeded. Each walk of `owner-walks.ts` has a worker of its own, so a long one holds up nothing else.
+ */
+import { type Clock, isRecovering, type Log, noop, QuorumError, Semaphore } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { lacksPages } from "../../content/files/manifest-pages.js";
 import { wasOvertaken } from "../../content/files/needed-chunks.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { isRecent } from "../../store/chunks/debts/debt-row.js";
 import type { Duty, DutyKind, DutyReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { byFile } from "./grouping.js";
@@ -27,12 +32,22 @@ const retryLongestMs = 10_000;
 /** How often the work is retried that needs lost data. */
 export const lostRetryMs = 600_000;
 
+/** Each file takes a read or an identity round, so this rate uses a few percent of one core. */
+export const ownersPerSecondDefault = 20;
+/** How often to look for uploads with expired leases, unless the lease itself is shorter. */
+const lapsedEveryMsMax = 60_000;
+// The first walk needs other nodes, which usually start at the same time.
+const startDelayMs = 5_000;
+
 export interface FileDutiesOptions {
+  readonly store: ClusterStore;
+  readonly chunks: ChunkStore;
+  readonly uploadLeaseMs: number;
   readonly clock: Clock;
   readonly log: Log;
   readonly jobs: Jobs;
   readonly owedFiles: OwedFiles;
-  readonly ownerWalks: Pick<OwnerWalks, "check" | "announce">;
+  readonly ownerWalks: Pick<OwnerWalks, "check" | "announce" | "lapsed" | "owners">;
 }
 
 export class FileDuties {
@@ -116,4 +131,33 @@ export class FileDuties {
     if (has("check")) await ownerWalks.check(owner, signal);
     else await ownerWalks.announce(owner, { isRemoval: has("removed"), signal });
   }
+}
+
+/** @returns a function that has every file checked that has chunks here, slowly */
+export function scheduleOwnerChecks(options: FileDutiesOptions): () => void {
+  const { ownerWalks, store, chunks, uploadLeaseMs, jobs } = options;
+  const { ownerRound } = chunks;
+  const job = jobs.get("owner-checks");
+  const walkLapsed = async (signal: AbortSignal) => {
+    lapsed.wakeWithin(Math.min(lapsedEveryMsMax, uploadLeaseMs));
+    // The next walk finds the uploads again that this one fails to settle.
+    await ownerWalks.lapsed(signal);
+    return true;
+  };
+  const walkOwners = async (signal: AbortSignal) => {
+    await ownerWalks.owners(signal, ownerRound.owners(signal));
+    return true;
+  };
+  const lapsed = job.worker({ name: "lapsed-uploads", firstAfterMs: startDelayMs, work: walkLapsed });
+  const owners = job.worker({ firstAfterMs: ownerRound.isOwed ? startDelayMs : Infinity, work: walkOwners });
+  const checkAll = () => {
+    // The disk's failure listener reports a failed commit.
+    ownerRound.owe().catch(noop);
+    owners.wake();
+  };
+  store.onInstalled((view, before) => {
+    // No check retires anything of the files at risk until a recovery is finished.
+    if (isRecovering(before.layout) && !isRecovering(view.layout)) checkAll();
+  });
+  return checkAll;
 }

@@ -3,9 +3,8 @@ import { compareBallots, includesPiece, type NodeId, type PiecePlace, sameShard,
 import { withinMemoryLimit } from "@quorumfs/platform";
 import type { NeededChunks } from "../../content/files/needed-chunks.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
-import { buildPieces } from "../../content/pieces/build-pieces.js";
-import type { ChunkAssembler } from "../../content/pieces/chunk-assembler.js";
-import type { BuiltPiece } from "../../content/pieces/piece-peers.js";
+import { buildPieces, type ChunkAssembler } from "../../content/pieces/chunk-assembler.js";
+import type { BuiltPiece } from "../../content/pieces/chunk-push.js";
 import type { JobName, Jobs } from "../../jobs/jobs.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";

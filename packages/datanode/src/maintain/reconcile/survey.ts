@@ -19,7 +19,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import { chunkVoters } from "../../content/pieces/chunk-places.js";
-import { shardPlacesOf, shardsAtOnce, targetsOf } from "../../content/pieces/chunk-targets.js";
+import { mayHaveShards, shardPlacesOf, shardsAtOnce, targetsOf } from "../../content/pieces/chunk-targets.js";
 import { type PiecePeers, type ReportedPiece, reportOf } from "../../content/pieces/piece-peers.js";
 import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
@@ -100,7 +100,7 @@ export async function survey(
     await Promise.all([...calls].map(call));
   };
   await ask(({ task: { chunk } }) => {
-    const shards = view.buckets.get(chunk.owner.bucket)?.store ? shardPlacesOf(view, chunk) : [];
+    const shards = mayHaveShards(view, chunk) ? shardPlacesOf(view, chunk) : [];
     return [...targetsOf(view, chunk, 0).copies, ...shards].map(({ node }) => node);
   });
   await ask((census) => {

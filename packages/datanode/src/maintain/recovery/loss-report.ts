@@ -10,7 +10,6 @@ import {
   type CancelSignal,
   type ChunkPiece,
   chunksOf,
-  type Clock,
   type Extent,
   extentsBytes,
   inlineBytesMax,
@@ -23,30 +22,28 @@ import {
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
-import type { VersionHistory, VersionQuery } from "../../content/files/history.js";
+import type { VersionQuery } from "../../content/files/history.js";
 import { lacksPages, type ManifestPages } from "../../content/files/manifest-pages.js";
 import type { NeededChunks } from "../../content/files/needed-chunks.js";
 import type { ChunkPlaces } from "../../content/pieces/chunk-places.js";
+import { mayHaveShards } from "../../content/pieces/chunk-targets.js";
 import type { PiecePeers } from "../../content/pieces/piece-peers.js";
 import { searchPieces } from "../../content/pieces/piece-search.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
 import type { Quarantine } from "./quarantine.js";
+import type { ReinstateOptions } from "./reinstate.js";
 import { unlessLost, withRetries } from "./retries.js";
 
-export interface LossReportOptions {
-  readonly store: ClusterStore;
+export interface LossReportOptions extends ReinstateOptions {
   readonly chunks: ChunkStore;
   readonly neededChunks: NeededChunks;
   readonly pages: ManifestPages;
   readonly pieces: PiecePeers;
   readonly places: ChunkPlaces;
-  readonly history: VersionHistory;
-  readonly clock: Clock;
   readonly quarantine: Pick<Quarantine, "adoptNeeded">;
 }
 
@@ -68,36 +65,16 @@ export class LossReport {
 
   /** The files for which this node has chunks of a lost version. A file may come more than once. */
   async *lostVersions(signal: CancelSignal): AsyncGenerator<FileLoss> {
-    const { store, quarantine, clock } = this.#options;
+    const { store, chunks, quarantine, clock } = this.#options;
     // Clients call this first, so `checkFiles` calls nothing unreadable that a quarantine can supply.
     await withRetries(clock, signal, () => quarantine.adoptNeeded());
-    for await (const keys of this.#chunksByFile(signal)) {
+    for await (const keys of chunksByFile(chunks, signal)) {
       const [{ owner }] = keys;
       const bucket = store.view.buckets.get(owner.bucket);
       if (!bucket || !store.view.isAnyVersionAtRisk(bucket, owner.path)) continue;
       const loss =
         (await this.#lostHead(bucket, owner, signal)) ?? (await this.#lostOlderVersion(bucket, keys, signal));
       if (loss) yield loss;
-    }
-  }
-
-  /** The chunks of the index and of the quarantine, in runs that belong to one file. */
-  async *#chunksByFile(signal: CancelSignal): AsyncGenerator<FileChunkKeys> {
-    const { chunks } = this.#options;
-    let run: FileChunkKeys | undefined;
-    for await (const { key, isRetired } of chunks.entries()) {
-      if (signal.aborted) return;
-      if (isRetired) continue;
-      const { bucket, path } = key.owner;
-      if (run?.[0].owner.bucket === bucket && run[0].owner.path === path && run.length < chunksAtOnce) run.push(key);
-      else {
-        if (run) yield run;
-        run = [key];
-      }
-    }
-    if (run) yield run;
-    for await (const batch of chunks.quarantine.inspect(chunksAtOnce, signal)) {
-      for (const { piece, isLeftover } of batch) if (piece && !isLeftover) yield [piece.key];
     }
   }
 
@@ -197,9 +174,8 @@ export class LossReport {
   async #isReadable(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
     const { store, pieces, clock } = this.#options;
     const { view } = store;
-    // A bucket without a `store` has never used erasure coding.
-    if (!view.buckets.get(owner.bucket)?.store) return this.#hasCopy(owner, chunk, signal);
     const key = { owner, upload: chunk.upload, index: chunk.index };
+    if (!mayHaveShards(view, key)) return this.#hasCopy(owner, chunk, signal);
     try {
       await searchPieces({ pieces, clock, view, chunk: key, expected: undefined, signal });
       return true;
@@ -229,6 +205,25 @@ export class LossReport {
     }
     if (lastError) throw lastError;
     return false;
+  }
+}
+
+/** The chunks of the index and of the quarantine, in runs that belong to one file. */
+export async function* chunksByFile(chunks: ChunkStore, signal: CancelSignal): AsyncGenerator<FileChunkKeys> {
+  let run: FileChunkKeys | undefined;
+  for await (const { key, isRetired } of chunks.entries()) {
+    if (signal.aborted) return;
+    if (isRetired) continue;
+    const { bucket, path } = key.owner;
+    if (run?.[0].owner.bucket === bucket && run[0].owner.path === path && run.length < chunksAtOnce) run.push(key);
+    else {
+      if (run) yield run;
+      run = [key];
+    }
+  }
+  if (run) yield run;
+  for await (const batch of chunks.quarantine.inspect(chunksAtOnce, signal)) {
+    for (const { piece, isLeftover } of batch) if (piece && !isLeftover) yield [piece.key];
   }
 }
 

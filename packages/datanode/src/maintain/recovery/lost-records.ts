@@ -16,7 +16,6 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
-import type { BucketView } from "../../cluster/cluster-view.js";
 import type { Cluster } from "../../cluster/cluster.js";
 import { asPromise } from "../../content/files/current-file.js";
 import type { Jobs } from "../../jobs/jobs.js";
@@ -30,6 +29,7 @@ import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { DataIntegrity } from "../scrub/data-integrity.js";
 import { recordWalk } from "../scrub/walks.js";
 import type { SpareRecords } from "../spare/spare-records.js";
+import { chunksByFile } from "./loss-report.js";
 import { type ReinstateOptions, reinstateVersions } from "./reinstate.js";
 import { withRetries } from "./retries.js";
 
@@ -46,7 +46,6 @@ export interface LostRecordsOptions extends ReinstateOptions {
   readonly integrity: Pick<DataIntegrity, "ledger" | "onRecordDamage" | "repairRecords">;
 }
 
-const chunksAtOnce = 4096;
 const noSurvivor = { kind: LossKind.LOSS_KIND_MISSING, size: 0, modifiedAtMs: 0, lostBytes: 0 } as const;
 
 export class LostRecords {
@@ -87,17 +86,8 @@ export class LostRecords {
       }
     }
     // Chunks are stored under the name of their file, which is so known even if its record is not.
-    let last: DamagedFile | undefined;
-    for await (const { key, isRetired } of chunks.entries()) {
-      if (signal.aborted) return;
-      if (isRetired || (key.owner.bucket === last?.bucket && key.owner.path === last.path)) continue;
-      last = key.owner;
-      if (replica.repair.isInLostRange(last)) yield* this.#lossOf(last);
-    }
-    for await (const batch of chunks.quarantine.inspect(chunksAtOnce, signal)) {
-      for (const { piece, isLeftover } of batch)
-        if (piece && !isLeftover && replica.repair.isInLostRange(piece.key.owner)) yield* this.#lossOf(piece.key.owner);
-    }
+    for await (const [{ owner }] of chunksByFile(chunks, signal))
+      if (replica.repair.isInLostRange(owner)) yield* this.#lossOf(owner);
   }
 
   /**
@@ -158,7 +148,7 @@ export class LostRecords {
   /** Writes a tombstone, unless the file has been replaced meanwhile. */
   async #giveUp({ bucket: id, path }: DamagedFile, signal: CancelSignal): Promise<void> {
     const { store, coordinator, clock } = this.#options;
-    const bucket: BucketView | undefined = store.view.buckets.get(id);
+    const bucket = store.view.buckets.get(id);
     if (!bucket) return;
     await withRetries(clock, signal, (deadlineMs) => {
       const request = { bucket, path, deadlineMs, orTombstone: true, replacesLost: true };

@@ -3,7 +3,6 @@
  * "Setting aside"). A piece that a version names is adopted, whether or not it belongs on this node: the code that moves
  * copies and shards then takes it to its holder, and drops it only when that has confirmed it.
  */
-import { Buffer } from "node:buffer";
 import { type Clock, isRecovering, type Log, type NodeId, QuorumError } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { lacksPages } from "../../content/files/manifest-pages.js";
@@ -11,13 +10,15 @@ import type { NeededChunks } from "../../content/files/needed-chunks.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
 import { findChunksMax, type PiecePeers, type ReportedPiece } from "../../content/pieces/piece-peers.js";
 import { isReadable, matchesContent } from "../../content/pieces/piece-search.js";
+import { uploadName } from "../../content/pieces/upload-name.js";
 import type { Jobs } from "../../jobs/jobs.js";
-import { type ChunkKey, type FileOwner, ownerKeyBytes } from "../../store/chunks/chunk-key.js";
+import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { InspectedFile } from "../../store/chunks/quarantine/chunk-quarantine.js";
 import type { QuarantinedFile } from "../../store/chunks/quarantine/quarantine-row.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
+import { byFile } from "../reconcile/grouping.js";
 
 /** A few MiB of memory. The pieces of one owner in a batch share a read. */
 const filesPerBatch = 8192;
@@ -98,18 +99,9 @@ export class QuarantineReview {
   }
 
   async #reviewBatch(batch: readonly InspectedFile[]): Promise<void> {
-    const groups = new Map<string, { readonly owner: FileOwner; readonly pieces: Piece[] }>();
-    for (const { piece, ...file } of batch) {
-      if (!piece) {
-        this.#decide(file, "unknown");
-        continue;
-      }
-      const name = ownerKeyBytes(piece.key.owner).toString("latin1");
-      const group = groups.get(name) ?? { owner: piece.key.owner, pieces: [] };
-      groups.set(name, group);
-      group.pieces.push({ ...file, ...piece });
-    }
-    for (const { owner, pieces } of groups.values()) {
+    for (const file of batch) if (!file.piece) this.#decide(file, "unknown");
+    const known = batch.flatMap(({ piece, ...file }) => (piece ? { ...file, ...piece } : []));
+    for (const { owner, items: pieces } of byFile(known, ({ key }) => key.owner)) {
       if (this.#signal.aborted) return;
       try {
         await this.#reviewOwner(owner, pieces);
@@ -132,7 +124,7 @@ export class QuarantineReview {
       if (this.#signal.aborted) return;
       if (await this.#isDuplicate(piece)) this.#decide(piece, "duplicate");
       else if (namedChunks?.has(piece.key.upload, piece.key.index)) wanted.push(piece);
-      else if (openUploads.has(idOf(piece.key.upload))) this.#decide(piece, "needed");
+      else if (openUploads.has(uploadName(piece.key.upload))) this.#decide(piece, "needed");
       else if (!this.#options.chunks.isPinned(owner)) this.#decide(piece, namedChunks ? "unneeded" : "unknown");
     }
     while (wanted.length > 0) {
@@ -158,7 +150,7 @@ export class QuarantineReview {
   async #openUploadsOf(owner: FileOwner): Promise<ReadonlySet<string>> {
     const { pieces } = this.#options;
     const uploads = await Promise.all(this.#liveNodes.map((node) => pieces.openUploads(node, owner)));
-    return new Set(uploads.flat().map(idOf));
+    return new Set(uploads.flat().map(uploadName));
   }
 
   get #liveNodes(): readonly NodeId[] {
@@ -203,8 +195,4 @@ export class QuarantineReview {
     if (isLeftover) return true;
     return verdict === "unknown" ? this.#disposal.includesUnknown : sinceMs <= this.#disposal.arrivedByMs;
   }
-}
-
-function idOf(upload: Uint8Array): string {
-  return Buffer.from(upload).toString("latin1");
 }

@@ -4,10 +4,12 @@ import type { BucketView } from "../../cluster/cluster-view.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { LossReport, type LossReportOptions } from "./loss-report.js";
 import type { LostRecords } from "./lost-records.js";
-import { type ReinstateOptions, reinstateVersions } from "./reinstate.js";
+import { reinstateVersions } from "./reinstate.js";
 
-export type RecoveryRoutesOptions = LossReportOptions &
-  ReinstateOptions & { readonly context: Pick<ReplicaContext, "newerLayout">; readonly lostRecords: LostRecords };
+export interface RecoveryRoutesOptions extends LossReportOptions {
+  readonly context: Pick<ReplicaContext, "newerLayout">;
+  readonly lostRecords: LostRecords;
+}
 
 /** The DataNode's routes of RecoveryService. */
 export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[] {

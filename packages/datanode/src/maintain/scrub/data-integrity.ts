@@ -2,23 +2,11 @@
  * Protects a DataNode's stored data: scrubs it in the background, and notes all damage in the ledger. A damaged chunk
  * becomes a debt of the reconciler. A damaged record is repaired here, and retried until a good copy is available.
  */
-import {
-  type Clock,
-  describePrincipal,
-  type Disk,
-  type Log,
-  noop,
-  QuorumError,
-  type Route,
-  Semaphore,
-  unaryRoute,
-} from "@quorumfs/core";
+import { describePrincipal, noop, QuorumError, type Route, Semaphore, unaryRoute } from "@quorumfs/core";
 import { type DamageCounts, MaintenanceServiceService, ScrubState, type ScrubStatus } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
-import type { EventOutbox } from "../../observe/event-outbox.js";
 import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
@@ -27,24 +15,17 @@ import { recordKey } from "../../store/records/record-key.js";
 import type { RecordRepair } from "../../vote/coordinator/record-repair.js";
 import { isWorthRetrying } from "../reconcile/chunk-upkeep.js";
 import { type DamageEnd, DamageLedger } from "./damage-ledger.js";
-import { Scrub, type ScrubReport } from "./scrub.js";
+import { Scrub, type ScrubOptions, type ScrubReport } from "./scrub.js";
 import { chunkWalk, fileOfKey, promiseWalk, recordWalk } from "./walks.js";
 
-export interface DataIntegrityOptions {
-  readonly disk: Disk;
+export interface DataIntegrityOptions extends Omit<ScrubOptions, "walks" | "periodMs"> {
   readonly chunks: ChunkStore;
-  readonly clock: Clock;
-  readonly log: Log;
   readonly scrubPeriodMs: number;
-  readonly jobs: Jobs;
-  readonly events: EventOutbox;
   readonly recordRepair: Pick<RecordRepair, "repair">;
   /** Reports returning nodes, which may have a good copy, and supplies bucket names. */
   readonly store: Pick<ClusterStore, "onInstalled" | "view">;
   /** Notified of damage and repairs. */
   readonly conditions: Pick<ConditionWatch, "found" | "repaired">;
-  /** Called when a scrub pass completes. */
-  readonly onScrubbed: () => void;
 }
 
 /** A record costs one voting round. */

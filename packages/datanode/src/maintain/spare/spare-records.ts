@@ -255,8 +255,7 @@ export class SpareRecords implements RecordChanges {
       if (!this.#isDamaged) state = this.#openSpare();
     } catch (thrown) {
       const { code } = QuorumError.from(thrown);
-      this.#compareFrom = wholeTable.start;
-      await this.#closeSpare();
+      await this.#onFailure();
       // `permission_denied`: an earlier release has replaced the key, and has not known of the spare.
       if (code !== "corrupt" && code !== "permission_denied") throw thrown;
       this.#isDamaged = true;

@@ -40,9 +40,7 @@ function push(index: number): Promise<void> {
     channel,
     key: { owner: { bucket: bucketId(1), path: "a" }, upload: Buffer.alloc(16), index },
     content: { size: data.length, checksum: 1 },
-    pieces: async function* () {
-      yield { data, checksums: [], offset: 0, release: () => undefined };
-    },
+    bytes: data,
     clock: systemClock(),
     signal: new AbortController().signal,
   });

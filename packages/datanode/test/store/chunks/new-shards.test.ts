@@ -1,5 +1,5 @@
 import { expect, jest, test } from "@jest/globals";
-import { buildPieces } from "../../../src/content/pieces/build-pieces.js";
+import { buildPieces } from "../../../src/content/pieces/chunk-assembler.js";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
 
 const bytes = bytesOf(1, 2000);

@@ -81,7 +81,7 @@ const mutants: readonly SystemMutant[] = [
     rule: "an upload that no version references is collected when its lease expires",
     patches: [
       {
-        file: "datanode/src/maintain/reconcile/owner-checks.ts",
+        file: "datanode/src/maintain/reconcile/file-duties.ts",
         find: "await ownerWalks.lapsed(signal);",
         replace: "",
       },

@@ -166,7 +166,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     rule: "the parts of an open upload stay",
     story: "open upload",
     file: review,
-    find: "openUploads.has(idOf(piece.key.upload))",
+    find: "openUploads.has(uploadName(piece.key.upload))",
     replace: "false",
     failure: /deleted/,
   },
