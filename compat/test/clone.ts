@@ -8,14 +8,6 @@ const clone = join(compatDirectory, "..");
 /** A test's timeout. It is generous, because the machine may be busy and the build alone may take a minute. */
 export const patienceMs = 300_000;
 
-/** Builds what the processes run, unless that is done already. */
-export function buildOnce(): void {
-  // scripts/test.mjs has built it.
-  if (process.env["QUORUMFS_TEST_SUITE"] !== undefined) return;
-  const { status, stderr } = spawnSync(process.execPath, [join(clone, "scripts/setup.mjs")], { encoding: "utf8" });
-  if (status !== 0) throw new Error(`the build failed:\n${stderr}`);
-}
-
 /** The package in which each binary first appeared. */
 const folders = {
   quorumfs: "client",

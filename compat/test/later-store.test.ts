@@ -5,7 +5,8 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { buildOnce, compatDirectory, patienceMs } from "./clone.js";
+import { buildOnce } from "@quorumfs/test-support";
+import { compatDirectory, patienceMs } from "./clone.js";
 import { contentsOf, laterNodes, makeLaterStore, quorumfs, replicate, untilOnlyShards } from "./make-later-store.js";
 import { readExpected, unpackStore } from "./old-store.js";
 import { recording } from "./recorded.js";

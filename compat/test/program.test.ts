@@ -6,7 +6,8 @@ import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { build } from "esbuild";
-import { buildOnce, compatDirectory, patienceMs, runNode } from "./clone.js";
+import { buildOnce } from "@quorumfs/test-support";
+import { compatDirectory, patienceMs, runNode } from "./clone.js";
 import { readRecorded, recorded, recording, writeRecorded } from "./recorded.js";
 
 jest.setTimeout(patienceMs);

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import type { BinaryName } from "./clone.js";
-import { recordedPorts, redirectPorts } from "./redirect-ports.mjs";
+import { type BinaryName, compatDirectory } from "./clone.js";
+import { recordedPorts, redirectPorts } from "./redirect-ports.cjs";
 import { Server } from "./server.js";
 import { until, untilInSync } from "./until.js";
 
@@ -41,7 +41,7 @@ export class SecureCluster {
     this.#endRedirection = redirectPorts(this.#basePort);
     this.environment = {
       COMPAT_BASE_PORT: String(this.#basePort),
-      NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${new URL("redirect-ports.mjs", import.meta.url).href}`,
+      NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --require=${JSON.stringify(join(compatDirectory, "test/redirect-ports.cjs"))}`,
     };
     const loginFile = join(this.#directory, "supernode-1/admin-login.json");
     const isNew = !existsSync(loginFile);

@@ -1,11 +1,12 @@
 import { join } from "node:path";
 import { connect, type QuorumFs } from "@quorumfs/client";
+import { localPorts } from "@quorumfs/test-support";
 import { Server } from "./server.js";
 import { until, untilInSync } from "./until.js";
 
 /**
- * Runs the current binaries on the subdirectories `supernode`, `datanode-1` and so on, whether new or existing. Each
- * start takes any free port, since a DataNode is identified by its store and not by its address.
+ * Runs the current binaries on the subdirectories `supernode`, `datanode-1` and so on, whether new or existing. A
+ * DataNode takes any free port, since its store identifies it. It keeps that for restarts, because a move takes 30 s.
  */
 export class ServerCluster {
   readonly client: QuorumFs;
@@ -46,8 +47,9 @@ export class ServerCluster {
   }
 
   async startNode(id: number, capacity = "1GiB"): Promise<void> {
+    const port = this.#dataNodes.get(id)?.address.split(":")[1] ?? String(await localPorts(1));
     const node = await Server.start("quorumfs-datanode", [
-      ...["--supernode", this.endpoint, "--node-id", String(id), "--port", "0", "--metrics-port", "0"],
+      ...["--supernode", this.endpoint, "--node-id", String(id), "--port", port, "--metrics-port", "0"],
       ...["--zone", `rack-${id}`, "--capacity", capacity, "--data-dir", join(this.#directory, `datanode-${id}`)],
       ...["--log-dir", join(this.#directory, "logs"), "--log-format", "none"],
     ]);

@@ -5,7 +5,8 @@
 import { rmSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { buildOnce, patienceMs } from "./clone.js";
+import { buildOnce } from "@quorumfs/test-support";
+import { patienceMs } from "./clone.js";
 import { readExpected, unpackStore } from "./old-store.js";
 import { ServerCluster } from "./server-cluster.js";
 import { checkStore, checkVersions, hashOfContent } from "./store-checks.js";

@@ -2,6 +2,7 @@ import { createServer, type Server } from "node:http";
 import { connect, type Socket } from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { systemClock } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import type { LiveSample } from "../../src/api/index.js";
 import { Hub } from "../../src/live/hub.js";
@@ -39,10 +40,6 @@ afterEach(async () => {
 
 const real = systemClock();
 
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise<void>((resolve) => void real.after(5, resolve));
-}
-
 /** A tab that connects and never reads. */
 async function stalledTab(): Promise<Socket> {
   const socket = connect(Number(new URL(url).port), "127.0.0.1");
@@ -50,7 +47,7 @@ async function stalledTab(): Promise<Socket> {
   socket.on("error", () => undefined);
   const before = hub.tabs;
   socket.write("GET /api/stream HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  await until(() => hub.tabs > before);
+  await waitUntil("the tab is connected", () => hub.tabs > before);
   return socket;
 }
 
@@ -67,7 +64,7 @@ describe("hub", () => {
       hub.publishDelta("events", { events: [event], more: false }, events);
       sent += fields.text.length;
       const before = reader.told.length;
-      await until(() => reader.told.length > before);
+      await waitUntil("the reader has the event", () => reader.told.length > before);
     }
     expect(hub.tabs).toBe(1);
     expect(sent).toBeGreaterThan(waitingBytesMax);
@@ -93,14 +90,14 @@ describe("hub", () => {
     const first = await EventStream.open(url);
     expect(told).toEqual(["watched"]);
     await first[Symbol.asyncDispose]();
-    await until(() => hub.tabs === 0);
+    await waitUntil("the tab is gone", () => hub.tabs === 0);
     clock.advanceSync(29_000);
     // A page that reloads finds the upstream still running.
     const second = await EventStream.open(url);
     clock.advanceSync(60_000);
     expect(told).toEqual(["watched"]);
     await second[Symbol.asyncDispose]();
-    await until(() => hub.tabs === 0);
+    await waitUntil("the tab is gone", () => hub.tabs === 0);
     clock.advanceSync(31_000);
     expect(told).toEqual(["watched", "unwatched"]);
     await using third = await EventStream.open(url);
@@ -113,7 +110,7 @@ describe("hub", () => {
     await using tab = await EventStream.open(url);
     hub.publish("workload", { current: null, finished: [] });
     hub.sample(sampleAt(1000));
-    await until(() => tab.last("sample") !== undefined);
+    await waitUntil("the tab has a sample", () => tab.last("sample") !== undefined);
     expect(tab.all("workload")).toHaveLength(1);
   });
 
@@ -121,7 +118,7 @@ describe("hub", () => {
     await using tab = await EventStream.open(url);
     hub.sample(sampleAt(1000));
     hub.backfill([sampleAt(500), sampleAt(1000), sampleAt(2000)]);
-    await until(() => tab.last("history")?.samples.length === 2);
+    await waitUntil("the tab has the history", () => tab.last("history")?.samples.length === 2);
     expect(tab.last("history")).toMatchObject({ from: 0, more: false, samples: [{ atMs: 1000 }, { atMs: 2000 }] });
   });
 
@@ -129,7 +126,7 @@ describe("hub", () => {
     await using tab = await EventStream.open(url);
     hub.sample(sampleAt(3_600_000));
     hub.sample(sampleAt(1000));
-    await until(() => tab.last("history")?.samples.length === 1);
+    await waitUntil("the tab has the history", () => tab.last("history")?.samples.length === 1);
     expect(tab.last("history")?.samples).toMatchObject([{ atMs: 1000 }]);
   });
 });

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { binaryScript, freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, clone, isInstalled, waitUpTo } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, clone, fastStart, isInstalled, waitUpTo } from "@quorumfs/test-support";
 import { describeProgram } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(400_000);
@@ -321,7 +321,14 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
         check() { echo "> $*"; "$@" 2> errors || echo "failed: $?"; }
         mc() { echo "> $*"; ${program} --config-dir config "$@" 2> errors || echo "failed: $?"; }`;
       const URL = `http://${host}:${ports[store]}`;
-      const env = { PATH: process.env["PATH"], HOME: cwd, URL, KEY: root.accessKey, SECRET: root.secretKey };
+      const env = {
+        ...fastStart,
+        PATH: process.env["PATH"],
+        HOME: cwd,
+        URL,
+        KEY: root.accessKey,
+        SECRET: root.secretKey,
+      };
       const { stdout } = await promisify(execFile)("bash", ["-c", `${prelude}\n${script}`], { cwd, env });
       const text = stdout
         .replaceAll(cwd, "")

@@ -19,11 +19,11 @@ import {
 } from "@aws-sdk/client-s3";
 import { connect, logIn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
-import { freePorts, waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { freePorts } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { Secret } from "@quorumfs/service/settings";
-import { buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, clone, waitUntil } from "@quorumfs/test-support";
 import { describeProgram } from "@quorumfs/test-support/s3";
 import { systemFiles } from "../../src/minio/adapters/system-files.js";
 import { openIdRolesOf, setOpenIdRoles } from "../../src/minio/openid.js";
@@ -71,7 +71,7 @@ function startContainer(command: readonly string[], variables: Readonly<Record<s
     healthy: async () => {
       const check = `curl -f http://localhost:${port + 181}/minio/health/live`;
       const condition = () => inImage(check).then(Boolean, () => child.exitCode !== null);
-      await waitUntil({ what: "the health check passes", condition, timeoutMs: startMs, clock: systemClock() });
+      await waitUntil("the health check passes", condition, startMs);
       if (child.exitCode !== null) throw new Error(output);
     },
     stop: async () => (child.kill("SIGTERM"), (await ended)[0] as number),
@@ -198,8 +198,7 @@ test(
   async () => {
     const has = (name: string) => async () =>
       (await send(new ListBucketsCommand({}))).Buckets.some(({ Name }) => Name === name);
-    const until = (name: string) =>
-      waitUntil({ what: name, condition: has(name), timeoutMs: startMs, clock: systemClock() });
+    const until = (name: string) => waitUntil(name, has(name), startMs);
     await inImage("mkdir data/late && touch data/late/.gitkeep && mkdir data/plain");
     for (const Bucket of ["late", "plain"]) {
       await until(Bucket);
@@ -213,7 +212,7 @@ test(
     const condition = async () =>
       container.output().includes("data/later are not served") && !existsSync(`${directory}/data/plain`);
     const what = "late files are named, and the deleted bucket's directory is gone";
-    await waitUntil({ what, condition, timeoutMs: startMs, clock: systemClock() });
+    await waitUntil(what, condition, startMs);
     await inImage("test -e data/late/.gitkeep && test -d data/made");
   },
   startMs,
@@ -256,7 +255,7 @@ describeProgram("mc")("the real mc", () => {
     await mc("event", "add", "q/closed", "arn:minio:sqs::PRIMARY:webhook", "--event", "put");
     await mc("cp", `${directory}/password`, "q/closed/b");
     const condition = async () => events.length > 0;
-    await waitUntil({ what: "the event arrives", condition, timeoutMs: 60_000, clock: systemClock() });
+    await waitUntil("the event arrives", condition, 60_000);
     expect(events[0]?.request.headers.authorization).toBe("Bearer token");
     expect(events[0]?.body).toMatchObject({ Key: "closed/b", Records: [{ s3: { object: { key: "b" } } }] });
   }, 120_000);
@@ -318,14 +317,14 @@ test(
     await container.healthy();
     // On a slow machine, the gateway opens with the keys that it knows before the server has changed them.
     const condition = () => send(new ListBucketsCommand({}), changed).then(Boolean, () => false);
-    await waitUntil({ what: "the new password works", condition, timeoutMs: startMs, clock: systemClock() });
+    await waitUntil("the new password works", condition, startMs);
     await expect(send(new ListBucketsCommand({}))).rejects.toHaveProperty("name", "SignatureDoesNotMatch");
     await send(new PutObjectCommand({ Bucket: "site", Key: "a", Body: "y" }), changed);
     await expect(connectAs()).rejects.toMatchObject({ code: "permission_denied" });
     expect(await anonymous("GET", "site/a")).toBe(403);
     await using cluster = await connectAs(changed);
     const isReady = async () => /^ready /m.test(container.output());
-    await waitUntil({ what: "the server is ready", condition: isReady, timeoutMs: startMs, clock: systemClock() });
+    await waitUntil("the server is ready", isReady, startMs);
     expect(await roleIn(cluster)).toMatchObject({ enabled: false, trust: { groupByClaim } });
   },
   2 * startMs,

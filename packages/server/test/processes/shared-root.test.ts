@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
-import { freePorts, waitUntil } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { freePorts } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
 import { Secret } from "@quorumfs/service/settings";
-import { buildOnce, buildTimeoutMs, clone, Program } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, clone, Program, waitUntil } from "@quorumfs/test-support";
 import { SecretExchange } from "../../src/minio/adapters/secret-exchange.js";
 
 jest.setTimeout(400_000);
@@ -97,7 +97,7 @@ test("a new password on one machine splits nothing, and the old one no longer ge
   await start(2, second).said(/^ready /m);
   const read = () => withS3(3, second, async (s3) => (await s3.getObject(object)).Body.transformToString());
   const condition = () => read().then(Boolean, () => false);
-  await waitUntil({ what: "the new password works", condition, timeoutMs: 120_000, clock: systemClock() });
+  await waitUntil("the new password works", condition, 120_000);
   expect(await read()).toBe("Bring milk.");
   expect(await refusalOf(2, first)).toContain("has another MINIO_ROOT");
   // This machine still has the old password in its settings.

@@ -2,14 +2,18 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
+import { binaryScript } from "@quorumfs/local-cluster";
 import { binary } from "../processes/built.js";
 import { Program } from "../processes/program.js";
+import { waitUntil } from "../wait-until.js";
+
+type Member = number | "supernode" | "gateway";
 
 /** A cluster of real processes on its own ports, for tests of TLS and access keys. */
 export class SecureCluster implements AsyncDisposable {
   readonly directory: string;
-  readonly #programs = new Map<number | "supernode", Program>();
-  readonly #ports = new Map<number | "supernode", number>();
+  readonly #programs = new Map<Member, Program>();
+  readonly #ports = new Map<Member, number>();
   readonly #clients: QuorumFs[] = [];
   readonly #nodes: number;
 
@@ -42,11 +46,11 @@ export class SecureCluster implements AsyncDisposable {
     return this.addressOf("supernode");
   }
 
-  addressOf(member: number | "supernode"): string {
+  addressOf(member: Member): string {
     return `127.0.0.1:${this.#ports.get(member) ?? 0}`;
   }
 
-  program(member: number | "supernode"): Program {
+  program(member: Member): Program {
     const program = this.#programs.get(member);
     if (program) return program;
     throw new Error(`${member} was not started`);
@@ -64,52 +68,64 @@ export class SecureCluster implements AsyncDisposable {
   }
 
   async startSuperNode(...args: readonly string[]): Promise<void> {
-    const directory = join(this.directory, "supernode");
-    await this.#start("supernode", ["--console-port", "off", "--data-dir", directory, ...args]);
+    await this.#start("supernode", ["--console-port", "off", ...args]);
   }
 
   async startNode(node: number, ...args: readonly string[]): Promise<void> {
-    const directory = join(this.directory, `node-${node}`);
     const superNode = args.includes("--join") ? [] : ["--supernode", this.endpoint];
-    const own = ["--node-id", String(node), "--metrics-port", "off", "--data-dir", directory];
+    const own = ["--node-id", String(node), "--metrics-port", "off"];
     await this.#start(node, [...superNode, ...own, ...args]);
   }
 
-  async stop(member: number | "supernode", signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
+  async stop(member: Member, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     const program = this.program(member);
     program.signal(signal);
     await program.ended;
   }
 
   /** Connects a client that is closed with the cluster. */
-  async client(login: Login | false): Promise<QuorumFs> {
-    const client = await connect({ endpoints: [this.endpoint], login });
+  async client(login: Login | false, options: { timeoutMs?: number } = {}): Promise<QuorumFs> {
+    const client = await connect({ endpoints: [this.endpoint], login, ...options });
     this.#clients.push(client);
     return client;
   }
 
   async ready(login?: Login | false): Promise<void> {
     const client = await this.client(login ?? (await this.login()));
-    for (;;) {
+    const isReady = async () => {
       const { ready, nodes } = await client.status();
-      if (ready && nodes.filter(({ state }) => state === "up").length === this.#nodes) return;
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
+      return ready && nodes.filter(({ state }) => state === "up").length === this.#nodes;
+    };
+    await waitUntil("the cluster is ready", isReady, 300_000);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#clients.map((client) => client.close()));
-    await Promise.all([...this.#programs.values()].map((program) => program[Symbol.asyncDispose]()));
+    // The SuperNode stops last, since the others say goodbye to it.
+    const others = [...this.#programs].filter(([member]) => member !== "supernode");
+    await Promise.all(others.map(([, program]) => program[Symbol.asyncDispose]()));
+    await this.#programs.get("supernode")?.[Symbol.asyncDispose]();
     await rm(this.directory, { recursive: true, force: true });
   }
 
-  async #start(member: number | "supernode", args: readonly string[]): Promise<void> {
-    const port = this.#ports.get(member) ?? 0;
-    const script = binary(member === "supernode" ? "supernode" : "datanode");
-    const logs = ["--log-dir", join(this.directory, "logs"), "--log-level", "warn"];
-    const program = new Program(script, ["--port", String(port), ...logs, ...args]);
+  /** Starts a member with no flags but its directories and these, and waits until it serves. */
+  async launch(member: Member, args: readonly string[], variables = {}): Promise<Program> {
+    const isNode = typeof member === "number";
+    const script = member === "gateway" ? binaryScript("s3") : binary(isNode ? "datanode" : "supernode");
+    const home = join(this.directory, isNode ? `node-${member}` : member);
+    const program = new Program(
+      script,
+      ["--data-dir", home, "--log-dir", join(this.directory, "logs"), ...args],
+      variables,
+    );
     this.#programs.set(member, program);
     await program.said(/^ready \S+/m);
     this.#ports.set(member, Number(/^ready \S+:(\d+)$/m.exec(program.stdout)?.[1]));
+    return program;
+  }
+
+  /** A member keeps its port across restarts. */
+  async #start(member: Member, args: readonly string[]): Promise<void> {
+    await this.launch(member, ["--port", String(this.#ports.get(member) ?? 0), "--log-level", "warn", ...args]);
   }
 }

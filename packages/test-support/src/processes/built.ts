@@ -13,6 +13,12 @@ export function buildOnce(): void {
   if (status !== 0) throw new Error(`the build failed:\n${stderr}`);
 }
 
+/** For a process that does not inherit the test's environment: lets our commands start from cached bytecode there too. */
+export const fastStart = {
+  NODE_OPTIONS: process.env["NODE_OPTIONS"],
+  NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
+};
+
 export const buildTimeoutMs = 180_000;
 
 export function binary(name: "local" | "workload" | "datanode" | "supernode" | "client"): string {

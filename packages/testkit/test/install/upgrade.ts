@@ -11,9 +11,9 @@ import { connect, parseLogin, type QuorumFs } from "@quorumfs/client";
 import { dayMs } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { installedVersion, systemRandom } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { contentOf, Load, throughGateway } from "../../../../compat/test/load.js";
-import { until } from "../../../../compat/test/until.js";
 import { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { repository } from "./manual/blocks.js";
@@ -29,7 +29,7 @@ const binOf = ({ path }: Folder): string => join(path, "node_modules/.bin");
 const allReady = (jobs: readonly Job[]) => Promise.all(jobs.map((job) => job.said(ready)));
 /** Most conditions start a command, so that asking without a pause would take a whole core. */
 const eventually = (what: string, condition: () => Promise<boolean>) =>
-  until(what, async () => (await condition()) || sleep(1000, false), commandTimeoutMs);
+  waitUntil(what, async () => (await condition()) || sleep(1000, false), commandTimeoutMs);
 
 export function describeUpgrade(installation: Installation): void {
   if (spawnSync("git", ["cat-file", "-e", release], { cwd: repository }).status !== 0) {

@@ -1,12 +1,12 @@
 // A stored cluster remembers the addresses of its SuperNodes, so it is recorded with ports that no server uses (1, 2, 3, ...).
-// This leads connections to those ports to wherever the servers listen now, as NAT would. Processes load it with `--import`.
-import { Socket } from "node:net";
+// This leads connections to those ports to wherever the servers listen now, as NAT would. Processes load it with `--require`.
+const { Socket } = process.getBuiltinModule("node:net");
 
 /** Ports below this one are redirected. */
-export const recordedPorts = 16;
+const recordedPorts = 16;
 
 /** Leads connections to port n to `basePort + n`. @returns undoes it */
-export function redirectPorts(basePort) {
+function redirectPorts(basePort) {
   const { connect } = Socket.prototype;
   Socket.prototype.connect = function (...args) {
     // `net.connect` passes its arguments as one list.
@@ -16,5 +16,7 @@ export function redirectPorts(basePort) {
   };
   return () => void (Socket.prototype.connect = connect);
 }
+
+module.exports = { recordedPorts, redirectPorts };
 
 if (process.env.COMPAT_BASE_PORT) redirectPorts(Number(process.env.COMPAT_BASE_PORT));
