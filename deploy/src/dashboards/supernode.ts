@@ -51,6 +51,8 @@ export const supernode: Dashboard = {
     {
       title: "Layout",
       panels: [
+        gauge("Lag of the second site", "site_lag_seconds", "s", "longest"),
+        gauge("Replicated buckets with a problem", "site_buckets_failing", "short", "buckets"),
         gauge("Partitions", "partitions", "short", "{{state}}"),
         {
           title: "Partitions missing replicas",

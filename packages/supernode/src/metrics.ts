@@ -1,5 +1,13 @@
 /** Declares all metrics of a SuperNode. */
-import { assignmentsOf, type Clock, type Disk, eventKinds, isMoving, type NodeId } from "@quorumfs/core";
+import {
+  assignmentsOf,
+  type Clock,
+  type Disk,
+  eventKinds,
+  isMoving,
+  type NodeId,
+  type SiteBucketStatus,
+} from "@quorumfs/core";
 import {
   type CounterFamily,
   exponentialBounds,
@@ -12,7 +20,6 @@ import { quorumCounter } from "./cluster/quorum-counter.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { roles } from "./cluster/member.js";
 import { remainingIn } from "./layout/next-step.js";
-import type { Sites } from "./sites/sites.js";
 
 /** Metrics that are updated as events happen. */
 export interface SuperNodeInstruments {
@@ -135,7 +142,7 @@ export function declareGroup(metrics: Gauges, superNodes: () => readonly { reado
   });
 }
 
-export function declareSites(metrics: Gauges, sites: Pick<Sites, "status">): void {
+export function declareSites(metrics: Gauges, sites: { readonly status: readonly SiteBucketStatus[] }): void {
   metrics.gauge({
     name: "quorumfs_supernode_site_lag_seconds",
     help: "The longest lag among the buckets that are replicated to or from another site.",

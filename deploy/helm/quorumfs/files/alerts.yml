@@ -82,6 +82,15 @@ groups:
           summary: "{{ $value }} partitions have been missing a replica for 20 minutes"
           description: One of their DataNodes is down or lost, and no other one has taken over.
           runbook_url: docs/ALERTS.md#quorumfsunderreplicated
+      - alert: QuorumFSSiteBehind
+        expr: quorumfs_supernode_site_lag_seconds > 300 or quorumfs_supernode_site_buckets_failing > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The copy at the second site is behind
+          description: A replicated bucket lags by over five minutes, or has a problem.
+          runbook_url: docs/ALERTS.md#quorumfssitebehind
       - alert: QuorumFSShardsLost
         expr: quorumfs_supernode_degraded_chunks{spare="unreadable"} > 0
         for: 1m
