@@ -33,6 +33,7 @@ export const featureLevels = {
   // 0.4.0
   /** Withholds an object that has a data key from callers that would take its ciphertext for content. */
   envelopes: 7,
+  snapshots: 8,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

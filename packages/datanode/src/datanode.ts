@@ -9,6 +9,7 @@ import {
   partitionCountOf,
 } from "@quorumfs/core";
 import { Cluster } from "./cluster/cluster.js";
+import { Epochs } from "./cluster/epochs.js";
 import { openLocalState } from "./cluster/local-state.js";
 import { clockPrecisionMs } from "./cluster/time/clock-round.js";
 import { Timekeeper } from "./cluster/time/timekeeper.js";
@@ -112,6 +113,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     forgive: config.forgiveStore,
     ...ports,
   });
+  const epochs = new Epochs({ store: local.store, clock, log });
   const peers = { find: (id: NodeId) => cluster.peers.find(id) };
   const time = new Timekeeper({ clock, local, peers, events, disk, log });
   const context = replicaContext({ ...local, clock, refresh: () => fetchNewerLayout().catch(noop) });
@@ -140,6 +142,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       ...ports,
     });
   const replica: LocalReplica = new LocalReplica({
+    epochs,
+    undecided: () => vote.undecided,
     conflicts,
     owedFiles,
     changeLog,
@@ -212,7 +216,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const auditHeads =
     audit && new AuditHeads({ audit, node: () => local.self.id, record: cluster.recordAuditHead, ...ports });
   const shared = { ...config, ...ports, jobs, disk, tracer, observe, local, chunks, cluster, audit, fileAudit };
-  const vote = new Voting({ ...shared, context, replica, owed: chunks.owed, hasCaughtUp });
+  const vote: Voting = new Voting({ ...shared, epochs, context, replica, owed: chunks.owed, hasCaughtUp });
   const content = createContent({ ...shared, store: local.store, vote, owedFiles });
   const serve: Serving = new Serving({
     ...shared,

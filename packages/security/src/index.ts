@@ -84,6 +84,12 @@ export {
 } from "./permissions/callers.js";
 export { ContentProof } from "./permissions/content-proof.js";
 export { type FailedCall, Guard, type OnRefused } from "./permissions/guard.js";
-export { attributeFilterFor, requireFileAccess, type TagCheck, tagCheckOfRead } from "./permissions/file-actions.js";
+export {
+  attributeFilterFor,
+  requireFileAccess,
+  type TagCheck,
+  tagCheckOfRead,
+  versionIdAskedBy,
+} from "./permissions/file-actions.js";
 export { openKeyService } from "./adapters/open-key-service.js";
 export { parseLocalKeys } from "./kms/local-keys.js";

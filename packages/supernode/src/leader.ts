@@ -73,6 +73,9 @@ import { Joins } from "./membership/joins.js";
 import type { ReportedClock } from "./membership/reported-clock.js";
 import { declareReadings, type SuperNodeInstruments, declareSites } from "./metrics.js";
 import { Reseeder } from "./reseed/reseeder.js";
+import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
+import { Snapshots } from "./snapshots/snapshots.js";
+import { SnapshotUpkeep } from "./snapshots/upkeep.js";
 import { DataNodes } from "./state/data-nodes.js";
 import { StateQueries } from "./state/state-queries.js";
 import { Watchers } from "./watchers.js";
@@ -263,6 +266,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const settings = { ...upgradeGate, ...quotas, requests, targets, policies, timeoutMs: config.deletionTimeoutMs };
   const sites = new Sites({ ...settings, buckets, run: options.runLink, disk, random });
   declareSites(gauges, sites);
+  const snapshotOptions = { ...upgradeGate, ...quotas, requests, dataNodes };
+  const snapshots = new Snapshots(snapshotOptions);
   const confirmations = new KeyConfirmations({ clock, log });
   const routes = [
     ...clusterRoutes({
@@ -288,6 +293,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       process: () => ({ wallMs: clock.machine.wallMs(), ...(options.processFacts?.() ?? noProcessFacts) }),
     }),
     ...settingsRoutes(settings),
+    ...snapshotRoutes({ ...snapshotOptions, snapshots }),
     ...usage.routes,
     ...replicationRoutes({ state, sites, clock }),
     ...sites.routes,
@@ -343,6 +349,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       void watchQuotas({ ...quotas, dataNodes });
       void usage.record();
       void policies.follow(stopping.signal);
+      void new SnapshotUpkeep({ ...snapshotOptions, snapshots }).run();
       schedule?.start();
       sites.start();
       const { text: condition } = conditionOf(state, initialNodes);

@@ -71,7 +71,10 @@ export function forgottenBuckets<Bucket extends BucketIdentity & { readonly dele
   });
 }
 
-type BucketWithSettings = BucketIdentity & { readonly settingsRevision?: number | undefined };
+type BucketWithSettings = BucketIdentity & {
+  readonly settingsRevision?: number | undefined;
+  readonly snapshots?: { readonly revision: number } | undefined;
+};
 
 /** The lineage cannot show this after a reseed, whose base also lies above the views of DataNodes that were not asked. */
 export function hasOlderSettings(
@@ -81,6 +84,8 @@ export function hasOlderSettings(
   const byId = new Map(view.buckets.map((bucket) => [bucket.id, bucket]));
   return known.buckets.some((bucket) => {
     const same = byId.get(bucket.id);
-    return same && isSameBucket(same, bucket) && (same.settingsRevision ?? 0) < (bucket.settingsRevision ?? 0);
+    if (!same || !isSameBucket(same, bucket)) return false;
+    const hasOlderSnapshots = (same.snapshots?.revision ?? 0) < (bucket.snapshots?.revision ?? 0);
+    return hasOlderSnapshots || (same.settingsRevision ?? 0) < (bucket.settingsRevision ?? 0);
   });
 }

@@ -78,14 +78,16 @@ interface Cursor {
  * @param options.commonPrefixOf what a path rolls up into, if anything
  * @param options.withMarkers also lists, as `live`, the tombstones that carry versioning metadata, such as the delete
  *   markers of a versioned bucket
+ * @param options.shows leaves out the files that it refuses, as if they were deleted
  */
 export function mergeRange(options: {
   readonly pages: ReadonlyMap<NodeId, RangePage>;
   readonly votersOf: (path: string) => Electorate;
   readonly commonPrefixOf?: (path: string) => string | undefined;
   readonly withMarkers?: boolean | undefined;
+  readonly shows?: ((value: Value) => boolean) | undefined;
 }): MergedRange {
-  const { votersOf, commonPrefixOf = () => undefined, withMarkers = false } = options;
+  const { votersOf, commonPrefixOf = () => undefined, withMarkers = false, shows } = options;
   const upTo = commonEndOf(options.pages.values());
   const cursors = new Cursors(options.pages);
   const isDecisive = decisiveAmong(options.pages);
@@ -105,7 +107,7 @@ export function mergeRange(options: {
     const voters = votersOf(path);
     const agreed = agreedEntry(cursors);
     const decided = agreed && isDecisive(voters) ? agreed : decide(path, cursors, voters);
-    const entry = decided?.kind === "record" ? toListedEntry(decided, withMarkers) : decided;
+    const entry = decided?.kind === "record" ? toListedEntry(decided, withMarkers, shows) : decided;
     if (entry) merged.push(entry);
     if (entry?.kind === "live") settledPrefix = commonPrefixOf(path);
     for (const cursor of cursors.current) {
@@ -192,7 +194,12 @@ function decide(path: string, cursors: Cursors, voters: Electorate): RecordEntry
   return newest;
 }
 
-function toListedEntry({ path, value }: RecordEntry, withMarkers: boolean): MergedEntry | undefined {
+function toListedEntry(
+  { path, value }: RecordEntry,
+  withMarkers: boolean,
+  shows?: (value: Value) => boolean,
+): MergedEntry | undefined {
+  if (shows?.(value) === false) return undefined;
   return value.kind === "live" || (withMarkers && hasBlock(value)) ? { kind: "live", path, value } : undefined;
 }
 

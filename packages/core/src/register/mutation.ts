@@ -21,7 +21,7 @@ import { assert } from "../assert.js";
 import type { NodeId } from "../ids.js";
 import type { Electorate, QuorumKind } from "../quorum/electorate.js";
 import { Tally } from "../quorum/tally.js";
-import { hasBlock, revisionOf } from "../versions/block.js";
+import { hasVersions, revisionOf } from "../versions/block.js";
 import { type Ballot, sameBallot, zeroBallot } from "./ballot.js";
 import { type Condition, conditionHolds, sameBytes } from "./condition.js";
 import { isEmptyPromise, mayCreate, mayTryReplace } from "./creation.js";
@@ -460,7 +460,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     const { intent } = this.#request;
     if (intent.kind === "update") return intent.judge(current, erased);
     // This coordinator does not know yet that the bucket is versioned; a plain write would discard the file's history.
-    return hasBlock(current) ? "outdated" : "apply";
+    return hasVersions(current) ? "outdated" : "apply";
   }
 
   #decideIdentity(finding: Finding, orTombstone: boolean): Effects<MutationOutcome> {
@@ -636,7 +636,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
       creates,
     } as const;
     const { intent, nowMs, originMs } = this.#request;
-    const mayBeBackdated = originMs !== undefined || (intent.kind === "put" && intent.keepsModifiedAt);
+    const mayBeBackdated = originMs !== undefined || ("keepsModifiedAt" in intent && intent.keepsModifiedAt);
     return mayBeBackdated ? { ...request, proposedAtMs: Math.trunc(nowMs) } : request;
   }
 

@@ -7,6 +7,8 @@ import type { Value } from "./value.js";
  */
 export interface Update {
   readonly kind: "update";
+  /** The new value has the modification time of the one that it replaces. */
+  readonly keepsModifiedAt?: boolean;
   /**
    * Decides whether the update applies to the file's current value. `refuse` ends the mutation for good, like a failed
    * condition. `outdated` ends only this attempt and records nothing in the file, so the request can be planned again.

@@ -36,6 +36,12 @@ export type PendingChange =
       readonly lock?: VersionLock | undefined;
     };
 
+/** The epochs from `from` up to, but not including, `to`. */
+export interface EpochSpan {
+  readonly from: number;
+  readonly to: number;
+}
+
 export interface VersionBlock {
   /** The counter of the ballot that created the version. 0 in a head that holds no version. */
   readonly id: number;
@@ -63,6 +69,14 @@ export interface VersionBlock {
   readonly chunksRemovedAt?: number | undefined;
   /** Heads only. */
   readonly pending?: PendingChange | undefined;
+  /** Heads only: the file has no versions, and has this block only for its bucket's snapshots. */
+  readonly isPlain?: true | undefined;
+  /** Heads only: the bucket's epoch when this became the current version; 0 if undefined. */
+  readonly epoch?: number | undefined;
+  /** Heads only: the earlier states of the file that are preserved for snapshots. */
+  readonly preserved?: readonly (EpochSpan & { readonly hasChunks?: true | undefined })[] | undefined;
+  /** In the entry of such a state: when it was current, and how users knew it. */
+  readonly original?: (EpochSpan & { readonly version: number; readonly versionId: string }) | undefined;
 }
 
 /** A version id of another store, which has at least 16 characters. */
@@ -78,6 +92,12 @@ const noVersion: VersionBlock = { id: 0, revision: 0 };
 
 export function hasBlock(value: Attributed | undefined): boolean {
   return value?.attributes.has(blockName) ?? false;
+}
+
+/** Whether the value proves that its bucket is versioned. */
+export function hasVersions(value: Attributed | undefined): boolean {
+  const text = value?.attributes.get(blockName);
+  return text !== undefined && !decodeBlock(text).isPlain;
 }
 
 /** A file from before versioning counts as a null version, and a deleted or absent one as an empty history. */

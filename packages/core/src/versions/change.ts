@@ -6,6 +6,7 @@ import { assert, AssertionError } from "../assert.js";
 import { addsWrapping, keepingEnvelope, s3EnvelopeAttribute } from "../content/envelope.js";
 import type { QuorumError } from "../errors.js";
 import type { Ballot } from "../register/ballot.js";
+import { sameBytes } from "../register/condition.js";
 import type { Update } from "../register/update.js";
 import { inlineBytesMax, tombstoneAt, type Value } from "../register/value.js";
 import {
@@ -27,7 +28,7 @@ export type VersionName = number | "null" | "current" | ForeignVersionId;
 type Body = Pick<Value, "size" | "etag" | "content" | "attributes">;
 
 export type VersionChange =
-  | ({ readonly kind: "put"; readonly lock?: VersionLock | undefined } & Body)
+  | ({ readonly kind: "put"; readonly lock?: VersionLock | undefined; readonly keepsModifiedAt?: boolean } & Body)
   | { readonly kind: "delete" }
   /** Makes a new version with the content of an existing one. */
   | { readonly kind: "restore"; readonly version: VersionName; readonly lock?: VersionLock | undefined }
@@ -70,6 +71,8 @@ export interface History {
   readonly isSuspended: boolean;
   /** This cluster's id, if the bucket has had a second site. */
   readonly siteId?: string | undefined;
+  /** The bucket has snapshots, but no versioning. */
+  readonly isPlain?: boolean;
   /** The creation time of a new version, unless it has an origin. */
   readonly nowMs: number;
   /** For a put or a delete. Its vote must use a counter above `reservedIds`. */
@@ -95,6 +98,8 @@ export interface ChangePlan {
   readonly update: Update;
   /** Whether the current version is being replaced. If so, it must be copied to its entry before the update is sent. */
   readonly copiesHead: boolean;
+  /** An entry for the snapshots that show the current version. It too must be written before the update is sent. */
+  readonly preserves?: Value | undefined;
   /**
    * Set if the change is refused. The refusal still goes through a vote, so that every attempt gets the same answer.
    */
@@ -116,7 +121,7 @@ export function versionIdOf(name: VersionName, head: VersionBlock): number | "ol
 
 /** @throws QuorumError `invalid_argument` if the attributes of an amended older version do not fit the head's block */
 export function planChange(change: VersionChange, history: History): ChangePlan {
-  if (change.kind === "put") return newVersion(history, { body: change, lock: change.lock });
+  if (change.kind === "put") return newVersion(history, { ...change, body: change });
   if (change.kind === "delete") return newVersion(history, {});
   if (change.kind === "reinstate") return reinstate(history, change);
   const { target, forbidden } = history;
@@ -133,15 +138,36 @@ export function planChange(change: VersionChange, history: History): ChangePlan 
 export function clearPending(head: Value): Update {
   const block = blockOf(head);
   // Drop the block along with the last version, so that the tombstone can be collected.
-  const attributes = block.id === 0 ? new Map() : withBlock(head.attributes, { ...block, pending: undefined });
+  const isEmpty = block.id === 0 && !block.preserved;
+  const attributes = isEmpty ? new Map() : withBlock(head.attributes, { ...block, pending: undefined });
   return updateOf(head, () => ({ ...versionOf(head), attributes }));
 }
 
-/** @param details.body undefined for a delete marker */
-function newVersion(
-  history: History,
-  details: { readonly body?: Body; readonly lock?: VersionLock | undefined },
-): ChangePlan {
+interface NewVersion {
+  /** Undefined for a delete. */
+  readonly body?: Body;
+  readonly lock?: VersionLock | undefined;
+  readonly keepsModifiedAt?: boolean;
+}
+
+/** An ordinary put or delete, with a block that snapshots can add to. */
+function plainWrite({ head, origin, nowMs }: History, { body, ...details }: NewVersion): ChangePlan {
+  const isSame = body !== undefined && head?.kind === "live" && sameBytes(head.etag, body.etag);
+  const keepsModifiedAt = isSame && details.keepsModifiedAt === true;
+  const modifiedAtMs = keepsModifiedAt ? head.modifiedAtMs : (origin?.modifiedAtMs ?? nowMs);
+  const update = updateOf(head, (version) => {
+    const id = version.counter;
+    const chunksRemovedAt = hasChunks(head) ? id : blockOf(head).chunksRemovedAt;
+    const block = { id: 0, isPlain: true, revision: id, chunksRemovedAt } as const;
+    if (!body) return { ...tombstoneAt(version, modifiedAtMs), attributes: withBlock([], block) };
+    const attributes = withBlock(body.attributes, { ...block, id, isNull: true, nullId: id });
+    return { kind: "live", version, size: body.size, etag: body.etag, content: body.content, modifiedAtMs, attributes };
+  });
+  return { update: { ...update, keepsModifiedAt }, copiesHead: false };
+}
+
+function newVersion(history: History, details: NewVersion): ChangePlan {
+  if (history.isPlain) return plainWrite(history, details);
   const { head, origin } = history;
   const { body, lock } = details;
   const before = blockOf(head);
@@ -239,7 +265,7 @@ function reinstate({ head }: History, { entry, nullId, isHeadCopied }: Reinstate
 
 /** Builds the head that makes an existing version current. The version keeps its id. */
 function promoteToHead(version: Value, ballot: Ballot, changed: Partial<VersionBlock>): Omit<Value, "ring"> {
-  const block = { ...blockOf(version), ...changed };
+  const block = { ...blockOf(version), isPlain: undefined, ...changed };
   const body = block.isMarker ? tombstoneAt(ballot, version.modifiedAtMs) : versionOf(version, ballot);
   return { ...body, attributes: withBlock(version.attributes, block) };
 }
@@ -269,7 +295,7 @@ function amend(history: History, target: Value, change: Amendment): ChangePlan {
   const legalHold = (change.legalHold ?? oldLock.legalHold) || undefined;
   const lock = retention || legalHold ? { retention, legalHold } : undefined;
   const attributes = wanted ?? withoutBlock(target.attributes);
-  const block = blockOf(head);
+  const block = { ...blockOf(head), isPlain: undefined };
   const before: VersionBlock = lock && id === block.nullId ? { ...block, wasNullLocked: true } : block;
   const update = updateOf(head, (ballot) => {
     const revision = ballot.counter;
@@ -309,7 +335,8 @@ function refusalPlan({ head }: History, refusal: ChangeRefusal): ChangePlan {
   return { update, copiesHead: false, refusal };
 }
 
-function updateOf(head: Value | undefined, make: Update["make"]): Update {
+/** An update that applies only while the head has its present revision. */
+export function updateOf(head: Value | undefined, make: Update["make"]): Update {
   return { kind: "update", judge: (current) => (isSameRevision(current, head) ? "apply" : "outdated"), make };
 }
 
@@ -321,7 +348,7 @@ function isSameRevision(current: Value | undefined, head: Value | undefined): bo
  * Copies a value without its ring and attributes, optionally under a new version. Not a spread: the fields of a stored
  * value may be getters.
  */
-function versionOf(value: Value, version: Ballot = value.version): Omit<Value, "ring" | "attributes"> {
+export function versionOf(value: Value, version: Ballot = value.version): Omit<Value, "ring" | "attributes"> {
   const { kind, size, etag, modifiedAtMs, content } = value;
   return { kind, version, size, etag, modifiedAtMs, content };
 }

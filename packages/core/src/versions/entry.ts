@@ -71,8 +71,9 @@ export function entryWrite(
   source: Value,
   { revision, unchangedSince }: { readonly revision: number; readonly unchangedSince: number },
 ): Update {
-  const { id, isNull, alias, aliasesBelow, isMarker, lock } = blockOf(source);
-  const attributes = withBlock(source.attributes, { id, isNull, alias, aliasesBelow, isMarker, lock, revision });
+  const { id, isNull, alias, aliasesBelow, isMarker, lock, original } = blockOf(source);
+  const block = { id, isNull, alias, aliasesBelow, isMarker, lock, revision, original };
+  const attributes = withBlock(source.attributes, block);
   const { size, etag, content, modifiedAtMs } = source;
   // A delete marker is a tombstone only as a head. As an entry it must be live, or it would be collected.
   const body = isMarker

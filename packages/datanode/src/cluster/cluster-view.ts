@@ -11,6 +11,7 @@ import {
   firstQuorumsOf,
   hasFeature,
   hasTombstone,
+  hasTwin,
   type Layout,
   type NodeId,
   nodeId,
@@ -29,6 +30,7 @@ import {
 import {
   AuditMode,
   type Bucket,
+  type BucketSnapshots,
   type Cluster,
   Durability,
   type Layout as LayoutMessage,
@@ -67,6 +69,8 @@ export interface BucketView {
   /** Undefined if the bucket has never been versioned. */
   readonly versioning?: BucketVersioning | undefined;
   readonly objectLock?: ObjectLockSettings | undefined;
+  /** Undefined if the bucket has never had a snapshot. */
+  readonly snapshots?: BucketSnapshots | undefined;
   /** Its erasure coding settings; undefined if its chunks have only ever been N copies. */
   readonly store?: BucketStore | undefined;
   /** The revision of its policy; undefined if it has none that DataNodes enforce. */
@@ -182,7 +186,7 @@ export class ClusterView {
     this.#formerNodeIds = new Set(cluster.formerNodes);
     this.#tombstones = cluster.tombstones;
     const namedBuckets = cluster.buckets.map((bucket) => bucketView(bucket, cluster.replicas, cluster.clusterId));
-    const twins = namedBuckets.filter(({ versioning }) => versioning).map(twinOf);
+    const twins = namedBuckets.filter(hasTwin).map(twinOf);
     this.buckets = new Map([...namedBuckets, ...twins].map((bucket) => [bucket.id, bucket]));
     this.#bucketsByName = new Map(namedBuckets.map((bucket) => [bucket.name, bucket]));
     this.#bucketMessages = new Map(cluster.buckets.map((bucket) => [bucket.name, bucket]));
@@ -293,7 +297,7 @@ export class ClusterView {
 
   /** Whether it may have lost any version of this file. The entries of older ones can be in any partition. */
   isAnyVersionAtRisk(bucket: BucketView, path: string): boolean {
-    return bucket.versioning ? this.#riskyPartitionsOf(bucket).size > 0 : this.isAtRisk(bucket, path);
+    return hasTwin(bucket) ? this.#riskyPartitionsOf(bucket).size > 0 : this.isAtRisk(bucket, path);
   }
 
   #riskyPartitionsOf(bucket: BucketView): ReadonlySet<number> {
@@ -368,6 +372,7 @@ export function bucketView(bucket: Bucket, replicas: number, clusterId?: string)
     siteId: bucket.site && clusterId,
     encryption: bucket.encryption,
     store: bucket.store,
+    snapshots: bucket.snapshots,
     policyRevision: bucket.policy?.revision,
     audit: auditOf(bucket.audit),
     ...versioningFromWire(bucket),

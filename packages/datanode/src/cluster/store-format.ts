@@ -1,6 +1,7 @@
 /**
  * The format number of a DataNode's store. A store has none until it learns of a versioned bucket or a change of N, and
- * then has format 2. It has format 3 once a bucket may have shards, and 4 once objects may have keys of their own.
+ * then has format 2. It has format 3 once a bucket may have shards, 4 once objects may have keys of their own,
+ * and 5 once a bucket has had a snapshot.
  *
  * Earlier releases must not open such a store: they would mistake versioned records for damage, miscount votes, or
  * serve ciphertext as content. The first ones do not check a format number. They do refuse to start on a row of unknown
@@ -13,6 +14,7 @@ import { SealedTable } from "@quorumfs/storage";
 const versionsFormat = 2;
 const shardsFormat = 3;
 const envelopesFormat = 4;
+const snapshotsFormat = 5;
 const formatKey = Buffer.from("format");
 
 export function isFormatKey(key: Uint8Array): boolean {
@@ -31,6 +33,7 @@ export function formatWrite(disk: Pick<Disk, "table">, cluster: Cluster): TableW
 }
 
 function formatFor({ buckets, layout, hasEnvelopes }: Cluster): number {
+  if (buckets.some(({ snapshots }) => snapshots)) return snapshotsFormat;
   if (hasEnvelopes) return envelopesFormat;
   const hasVersions = buckets.some(({ versioning }) => versioning) || layout?.resizedAt !== undefined;
   return buckets.some(({ store }) => store) ? shardsFormat : hasVersions ? versionsFormat : 0;
@@ -39,8 +42,8 @@ function formatFor({ buckets, layout, hasEnvelopes }: Cluster): number {
 /** @throws QuorumError `precondition_failed` if a later release has written the store */
 export function checkStoreFormat(disk: Disk): void {
   const format = formatOf(disk);
-  if (format <= envelopesFormat) return;
-  const message = `this DataNode's store has format ${format}, and this release knows only ${envelopesFormat}; start a newer release`;
+  if (format <= snapshotsFormat) return;
+  const message = `this DataNode's store has format ${format}, and this release knows only ${snapshotsFormat}; start a newer release`;
   throw new QuorumError({ code: "precondition_failed", message });
 }
 

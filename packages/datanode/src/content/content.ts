@@ -40,7 +40,7 @@ export type Content = Readonly<ReturnType<typeof createContent>>;
 export function createContent(options: ContentOptions) {
   const { chunks, owedFiles, store, clock, random, log } = options;
   const { peers, refresh, follow } = options.cluster;
-  const { context, replica, coordinator, isLocal } = options.vote;
+  const { context, replica, coordinator, epochs, isLocal } = options.vote;
 
   const places = new ChunkPlaces({ store, isLocal });
   const pieces = new PiecePeers({ peers, chunks, owedFiles, store, isLocal, clock });
@@ -54,7 +54,7 @@ export function createContent(options: ContentOptions) {
   const history = new VersionHistory({ coordinator, lister });
   // A disk failure stops this node anyway.
   const onChunksRemoved = (owner: FileOwner) => void owedFiles.owe([owner], "removed").catch(noop);
-  const versions = new VersionedChanges({ coordinator, history, onChunksRemoved, clock, random, log });
+  const versions = new VersionedChanges({ coordinator, epochs, history, onChunksRemoved, clock, random, log });
   const neededChunks = new NeededChunks({ coordinator, history, current, clock });
   const notices = new KeepNotices({ pieces, store, clock, log });
   const ownerWalks = new OwnerWalks({ ...options, neededChunks, notices, refresh });

@@ -27,6 +27,7 @@ import { RecordCatchUp } from "./resync/record-catch-up.js";
 import { RecordSource } from "./resync/record-source.js";
 import { resyncRoutes, syncStatusOf } from "./resync/resync.js";
 import { DataIntegrity } from "./scrub/data-integrity.js";
+import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
 import type { SpareRecords } from "./spare/spare-records.js";
 
 export interface MaintenanceOptions extends Content {
@@ -115,6 +116,7 @@ export class Maintenance {
       ...resyncRoutes({ ...shared, records: new RecordSource({ ...shared, recent: digests.recent }) }),
       ...chunkUpkeep.routes,
       ...recoveryRoutes({ ...shared, quarantine, lostRecords }),
+      ...snapshotRoutes({ ...shared, epochs: options.vote.epochs, undecided: options.vote.undecided }),
       pullChunksRoute(shared),
       quarantine.route,
     ];

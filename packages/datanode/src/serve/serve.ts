@@ -20,6 +20,7 @@ import { conflictRoutes } from "./files/conflict-routes.js";
 import { FileChanges } from "./files/file-changes.js";
 import { FileDispatcher, hasOtherWriter } from "./files/file-dispatcher.js";
 import { type FileRoutes, fileRoutes } from "./files/file-routes.js";
+import { SnapshotReads } from "./files/snapshot-reads.js";
 import { TaggedReads } from "./files/tagged-reads.js";
 import { VersionCalls } from "./files/version-calls.js";
 import { DurabilityCheck } from "./large-files/durability-check.js";
@@ -67,7 +68,7 @@ export class Serving {
     const { self, store, localPartitions } = local;
     const { chunks, pieces, pages, current, lister, history, versions, notices } = options;
     const { peers, buckets, follow } = options.cluster;
-    const { context, replica, links, coordinator, isLocal } = vote;
+    const { context, replica, links, coordinator, epochs, isLocal } = vote;
     const { operations, lanes, meter, hotFiles, chunkTraffic: traffic } = observe;
 
     const admission = new Admission(limits, clock);
@@ -81,15 +82,19 @@ export class Serving {
     const receipts = new ReceiptCheck({ pieces, store, clock, validityMs: chunks.receiptValidityMs });
     const durability = new DurabilityCheck({ pieces, receipts, store, clock });
     const check = new UploadCheck({ durability, pages, current, history });
-    const mutate: Coordinator["mutate"] = (request, done) =>
-      request.bucket.versioning ? versions.mutate(request, done) : coordinator.mutate(request, done);
+    const mutate: Coordinator["mutate"] = (request, done) => {
+      const { versioning, snapshots } = epochs.current(request.bucket);
+      const keepsPast = versioning !== undefined || (snapshots !== undefined && snapshots.list.length > 0);
+      return keepsPast ? versions.mutate(request, done) : coordinator.mutate(request, done);
+    };
+    const snapshots = new SnapshotReads({ epochs, history, lister, refresh: follow });
     const largePuts = new LargePuts({ coordinator, mutate, check, clock });
     const changes = new FileChanges({ mutate, largePuts, history, notices, replica, chunks });
     const dispatcher = new FileDispatcher({
       store,
       coordinator,
       changes,
-      versions: new VersionCalls({ history, changes: versions, files: changes, clock, random }),
+      versions: new VersionCalls({ history, snapshots, changes: versions, files: changes, clock, random }),
       lister,
       buckets,
       time: options.time,

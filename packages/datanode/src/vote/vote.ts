@@ -1,5 +1,6 @@
 import type { Clock, Log, NodeId, Random, Route, Tracer } from "@quorumfs/core";
 import type { Cluster } from "../cluster/cluster.js";
+import type { Epochs } from "../cluster/epochs.js";
 import type { LocalState } from "../cluster/local-state.js";
 import type { LaneMeter } from "../observe/lane-meter.js";
 import type { OperationLog } from "../observe/tracing/operation-log.js";
@@ -13,12 +14,14 @@ import type { VoteSources } from "./metrics.js";
 import type { LocalReplica } from "./replica/local-replica.js";
 import type { ReplicaContext } from "./replica/replica-context.js";
 import { type ReplicaRoutes, type ReplicaRoutesOptions, replicaRoutes } from "./replica/routes.js";
+import { UndecidedVotes } from "./undecided-votes.js";
 
 export interface VotingOptions extends Pick<ReplicaRoutesOptions, "owed"> {
   readonly local: Pick<LocalState, "self" | "store">;
   readonly cluster: Pick<Cluster, "peers" | "follow">;
   readonly context: ReplicaContext;
   readonly replica: LocalReplica;
+  readonly epochs: Epochs;
   readonly observe: { readonly lanes: LaneMeter; readonly operations: OperationLog };
   readonly hasCaughtUp: () => boolean;
   readonly voteTimeoutMs: number;
@@ -35,6 +38,8 @@ export class Voting {
   readonly replica: LocalReplica;
   readonly links: VoteLinks;
   readonly coordinator: Coordinator;
+  readonly epochs: Epochs;
+  readonly undecided: UndecidedVotes;
   readonly #service: ReplicaRoutes;
 
   constructor(options: VotingOptions) {
@@ -43,6 +48,7 @@ export class Voting {
     const { peers, follow } = cluster;
     this.context = context;
     this.replica = replica;
+    this.epochs = options.epochs;
     this.#service = replicaRoutes({ ...observe, owed: options.owed, replica, context, tracer, clock, log });
     const pauses = new Pauses(random);
     const hedges = new Hedges(clock);
@@ -51,6 +57,7 @@ export class Voting {
     this.coordinator = new Coordinator({
       self,
       store,
+      epochs: this.epochs,
       replica,
       links,
       pauses,
@@ -60,6 +67,7 @@ export class Voting {
       refresh: follow,
       hasCaughtUp: options.hasCaughtUp,
     });
+    this.undecided = new UndecidedVotes({ self, store, replica, links, coordinator: this.coordinator, clock });
     this.metrics = { votes, replica };
   }
 
@@ -79,6 +87,7 @@ export class Voting {
   /** Ends all running operations with what is known so far. Idempotent. */
   stop(): void {
     this.coordinator.close();
+    this.epochs.close();
   }
 
   /** Waits until the replica's votes are durable. Idempotent. */

@@ -123,7 +123,8 @@ function actionsOf({ $case, value }: FileOperation): readonly ActionRequest[] {
     case "list":
       return listActions(value);
     case "readVersion": {
-      const { bucket, path, versionId = "" } = value;
+      const { bucket, path } = value;
+      const versionId = versionIdAskedBy(value);
       return [{ action: actionOnVersion("s3:GetObject", versionId), bucket, path, facts: { versionId } }];
     }
     case "listVersions":
@@ -138,6 +139,14 @@ function actionsOf({ $case, value }: FileOperation): readonly ActionRequest[] {
     case "cancel":
       return [];
   }
+}
+
+/** A file in a snapshot counts as an older version, even while it is also the current one. */
+export function versionIdAskedBy({
+  versionId = "",
+  snapshot,
+}: Pick<ChangeVersionRequest, "versionId" | "snapshot">): string {
+  return snapshot === undefined ? versionId : "snapshot";
 }
 
 export function listActions({ bucket, prefix, delimiter, limit }: Omit<ListRequest, "after">): ActionRequest[] {
@@ -168,13 +177,9 @@ function originActions(mutation: Mutation | undefined): ActionRequest[] {
   return mutation?.origin || mutation?.siteTurn !== undefined ? [{ action: "quorumfs:Operate" }] : [];
 }
 
-function changeActions({
-  bucket,
-  path,
-  versionId = "",
-  change,
-  bypassGovernance,
-}: ChangeVersionRequest): ActionRequest[] {
+function changeActions(request: ChangeVersionRequest): ActionRequest[] {
+  const { bucket, path, change, bypassGovernance } = request;
+  const versionId = versionIdAskedBy(request);
   const amendment = change?.$case === "amend" ? change.value : {};
   const facts = { ...factsOf(amendment.attributes?.attributes, amendment), versionId };
   const onFile = (action: Action): ActionRequest => ({ action, bucket, path, facts });

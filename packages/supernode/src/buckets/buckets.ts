@@ -18,6 +18,7 @@ import {
   isInternalBucket,
   type Log,
   noop,
+  parseSnapshotBucket,
   type Principal,
   QuorumError,
   type QuorumSettings,
@@ -198,6 +199,11 @@ export class Buckets {
     if (!legacyNamePattern.test(name)) requireDottedNameSupport(state, name);
     if (state.bucket(name)) {
       throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} already exists` });
+    }
+    const shown = parseSnapshotBucket(name);
+    if (shown && state.bucket(shown.bucket)?.snapshots?.list.some((one) => one.name === shown.snapshot)) {
+      const message = `bucket ${name} already exists, as a snapshot of ${shown.bucket}`;
+      throw new QuorumError({ code: "precondition_failed", message });
     }
     requireRoomForBucket(state, name, principal);
     const storePlan = request.store && planStore(state, layout, { name, change: request.store });

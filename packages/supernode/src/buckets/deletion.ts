@@ -93,6 +93,10 @@ export class Deletion {
       if (this.#inProgress.has(name)) {
         throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is already being deleted` });
       }
+      if (bucket.snapshots?.list.length) {
+        const message = `bucket ${name} is not empty: it has snapshots; see them with: quorumfs snapshot list ${name}`;
+        throw new QuorumError({ code: "precondition_failed", message });
+      }
       const membersNotUp = this.#membersNotLost().filter(({ id }) => state.healthOf(id) !== "up");
       if (membersNotUp.length > 0) {
         const nodes = membersNotUp.map(({ id }) => ({ node: id, reason: state.healthOf(id) }));

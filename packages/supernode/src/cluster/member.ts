@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Feature, featureLevels, hasFeature, hostOf, type NodeId, nodeId } from "@quorumfs/core";
 import { type JoinRequest, NodeRole } from "@quorumfs/proto";
-import { envelopesFormat, policiesFormat, settingsFormat, shardsFormat } from "./identity.js";
+import { envelopesFormat, policiesFormat, settingsFormat, shardsFormat, snapshotsFormat } from "./identity.js";
 import { hex, StoredRow } from "./stored-row.js";
 
 /**
@@ -15,6 +15,7 @@ export type Role = (typeof roles)[number];
 
 /** The minimum `JoinRequest.file_rules` that a DataNode needs in a cluster whose store has this format. */
 export function fileRulesFor(format: number): number {
+  if (format >= snapshotsFormat) return featureLevels.snapshots;
   if (format >= envelopesFormat) return featureLevels.envelopes;
   if (format >= policiesFormat) return featureLevels.policies;
   if (format >= shardsFormat) return featureLevels.shards;

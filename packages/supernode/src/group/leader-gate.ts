@@ -8,6 +8,7 @@ import {
   IdentityServiceService,
   MaintenanceServiceService,
   RecoveryServiceService,
+  SnapshotServiceService,
   SuperNodeServiceService,
   TrustServiceService,
   SiteServiceService,
@@ -36,6 +37,10 @@ const leaderMethods: readonly Method<unknown, unknown>[] = [
   RecoveryServiceService.planRecovery,
   RecoveryServiceService.startRecovery,
   RecoveryServiceService.finishRecovery,
+  SnapshotServiceService.createSnapshot,
+  SnapshotServiceService.listSnapshots,
+  SnapshotServiceService.lockSnapshot,
+  SnapshotServiceService.deleteSnapshot,
 ];
 
 /**

@@ -23,6 +23,7 @@ import { unconfirmedMessage } from "../cluster/confirmation.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
 import { shortened } from "../cluster/lineage.js";
 import type { Notice } from "../events/event-log.js";
+import { isTakingSnapshot } from "../snapshots/snapshot-list.js";
 import { Absences } from "./absences.js";
 import { type Change, isUnderWay } from "./change.js";
 import { departures, type Departures } from "./departures.js";
@@ -128,7 +129,7 @@ export class LayoutDriver {
       await this.#endExcuses();
       await this.#replaceDeadNodes();
       await this.#repairTables();
-      await this.#step();
+      if (!state.buckets.some(isTakingSnapshot)) await this.#step();
     });
   }
 

@@ -11,7 +11,13 @@ import {
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
-import { envelopesFormat, outdatedMessage, policiesFormat, shardsFormat } from "../cluster/identity.js";
+import {
+  envelopesFormat,
+  outdatedMessage,
+  policiesFormat,
+  shardsFormat,
+  snapshotsFormat,
+} from "../cluster/identity.js";
 import { admit, senderOf } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
 import { fileRulesFor, isUnchanged, type Member } from "../cluster/member.js";
@@ -77,11 +83,13 @@ export class Joins {
       }
       // `fileRules` is the feature level of the DataNode's release.
       if (member.fileRules < fileRulesFor(state.storeFormat)) {
-        const features: Record<number, string> = { [policiesFormat]: "policies", [shardsFormat]: "erasure coding" };
-        const feature =
-          state.storeFormat >= envelopesFormat
-            ? "encrypted objects"
-            : (features[Math.min(state.storeFormat, policiesFormat)] ?? "bucket settings");
+        const features = [
+          [snapshotsFormat, "snapshots"],
+          [envelopesFormat, "encrypted objects"],
+          [policiesFormat, "policies"],
+          [shardsFormat, "erasure coding"],
+        ] as const;
+        const feature = features.find(([format]) => state.storeFormat >= format)?.[1] ?? "bucket settings";
         const message = `this DataNode runs an earlier release, which does not know ${feature}; upgrade it`;
         throw new QuorumError({ code: "permission_denied", message });
       }

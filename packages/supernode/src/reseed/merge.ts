@@ -116,6 +116,9 @@ function withSettingsOf(view: Cluster, bucket: Bucket): Bucket {
     versioning: objectLock ? Versioning.VERSIONING_ENABLED : (later.versioning ?? earlier.versioning),
     store: bucket.store ?? other.store,
     site: (other.site?.turn ?? 0) > (bucket.site?.turn ?? 0) ? other.site : bucket.site,
+    // Only a confirmed leader changes snapshots, so one list continues the other.
+    snapshots:
+      (other.snapshots?.revision ?? 0) > (bucket.snapshots?.revision ?? 0) ? other.snapshots : bucket.snapshots,
   };
 }
 

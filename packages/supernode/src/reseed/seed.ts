@@ -18,6 +18,7 @@ import {
   identityFormat,
   revisionsPerChange,
   settingsFormat,
+  snapshotsFormat,
 } from "../cluster/identity.js";
 import { type FormerNode, type Member, roleFromWire } from "../cluster/member.js";
 import type { NodeMemory } from "./memory.js";
@@ -76,6 +77,7 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
         identity?.format ?? 0,
         hasSettings ? settingsFormat : identityFormat,
         newest.hasEnvelopes ? envelopesFormat : 0,
+        newest.buckets.some(({ snapshots }) => snapshots) ? snapshotsFormat : 0,
       ),
       clusterId: newest.clusterId,
       replicas: newest.replicas,

@@ -3,7 +3,7 @@
  * Instead of a digest for each partition, a node sends one balance for each bucket, weighted so that the balances of
  * all nodes cancel out if the replicas are equal. Only then are the counts used.
  */
-import { assignmentsOf, type CancelSignal, type Layout, type NodeId, twinBucketId } from "@quorumfs/core";
+import { assignmentsOf, type CancelSignal, type Layout, type NodeId, hasTwin, twinBucketId } from "@quorumfs/core";
 import { type Bucket, type BucketCount, ReplicaServiceService, type StateSummary } from "@quorumfs/proto";
 import type { DataNodes } from "./data-nodes.js";
 
@@ -23,7 +23,7 @@ export async function countBuckets(
   const sizes = new Map<number, BucketSize>();
   const plan = buckets.length > 0 && weightsOf(layout, dataNodes.voters);
   if (!plan) return sizes;
-  const ids = buckets.flatMap(({ id, versioning }) => (versioning ? [id, twinBucketId(id)] : [id]));
+  const ids = buckets.flatMap((bucket) => (hasTwin(bucket) ? [bucket.id, twinBucketId(bucket.id)] : [bucket.id]));
   const sums = new Map<number, Omit<BucketCount, "bucket">>();
   const answered = await Promise.all(
     [...plan].map(async ([node, weights]) => {

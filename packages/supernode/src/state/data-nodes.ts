@@ -84,6 +84,16 @@ export class DataNodes {
     });
   }
 
+  call<Request, Response>(
+    node: NodeId,
+    method: Method<Request, Response>,
+    request: Request,
+    options: CallOptions,
+  ): Promise<Response> {
+    if (options.signal?.aborted) return Promise.reject(new QuorumError({ code: "cancelled", message: "cancelled" }));
+    return this.#channelTo(node).unary(method, request, options);
+  }
+
   /** The nodes that vote on files, and are neither down nor lost. */
   get voters(): readonly NodeId[] {
     const state = this.#state;

@@ -17,6 +17,7 @@ import {
   type NodeId,
   QuorumError,
   type Sharer,
+  hasTwin,
   twinBucketId,
 } from "@quorumfs/core";
 import type { Bucket, FilePage, FileState, GetFileSystemStateResponse, StateSummary } from "@quorumfs/proto";
@@ -195,7 +196,7 @@ export class StateQueries {
   async *#scan(run: QueryRun, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
     const { query } = run;
     yield* query.totalsOnly ? this.#count(run, bucket) : this.#list(run, bucket);
-    if (!bucket.versioning || query.limit !== Infinity || query.after) return;
+    if (!hasTwin(bucket) || query.limit !== Infinity || query.after) return;
     const totals = (run.olderTotals ??= new Totals());
     const countQuery = { ...query, totalsOnly: true };
     const twinRun = { ...run, query: countQuery, totals, size: new WindowSize(countQuery) };

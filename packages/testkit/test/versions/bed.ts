@@ -117,7 +117,10 @@ export class Node {
     const lister = { list: this.#fakeRound("list", (request) => registers.list(request)) };
     const history = (this.#history = new VersionHistory({ coordinator, lister }));
     const sharedDeps = { coordinator, history, clock, log: silentLog, onChunksRemoved: () => undefined };
-    this.#changes = new VersionedChanges(sharedDeps);
+    this.#changes = new VersionedChanges({
+      ...sharedDeps,
+      epochs: { current: (bucket) => bucket, pauseOf: () => undefined },
+    });
     const open = async (_file, { size, etag }) => ({
       ranges: size === largeBytes ? [{ upload: etag, first: 0, count: 1 }] : [],
     });

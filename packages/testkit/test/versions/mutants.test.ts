@@ -110,13 +110,17 @@ const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatc
     rule: "4: a plain put or delete never replaces a value with a block",
     race: "a plain put does not cut a file off from its versions",
     patches: [
-      { file: "core/src/register/mutation.ts", find: 'hasBlock(current) ? "outdated" : "apply"', replace: '"apply"' },
+      {
+        file: "core/src/register/mutation.ts",
+        find: 'hasVersions(current) ? "outdated" : "apply"',
+        replace: '"apply"',
+      },
     ],
   },
   {
     rule: "4: a node that finds a block before it learns of versioning refuses to list versions",
     race: "a node that has not learned of versioning does not list a partial history",
-    patches: [{ file: history, find: "if (bucket.versioning || !hasBlock(head)) return;", replace: "return;" }],
+    patches: [{ file: history, find: "if (bucket.versioning || !hasVersions(head)) return;", replace: "return;" }],
   },
   {
     rule: "7: a sweep is given up if a version with chunks was removed meanwhile",

@@ -12,9 +12,12 @@ import {
   entryPath,
   entryPrefix,
   hasBlock,
+  hasVersions,
+  inlineBytesMax,
   type ListedFile,
   type ListQuery,
   mergeVersions,
+  preservedId,
   QuorumError,
   type Value,
   type VersionBlock,
@@ -154,7 +157,7 @@ export class VersionHistory {
     head: VersionBlock,
     { deadlineMs, signal }: { readonly deadlineMs: () => number; readonly signal: CancelSignal },
   ): AsyncGenerator<Value> {
-    if (head.id === 0) return;
+    if (head.id === 0 || head.isPlain) return;
     // Start with a small page, since callers often need only the first version.
     let query = { prefix: entryPrefix(path), delimiter: "", after: entryPath(path, head.id), limit: 8 };
     while (query.after !== "") {
@@ -164,6 +167,26 @@ export class VersionHistory {
         if (version) yield version;
       }
       query = { ...query, after: page.nextAfter, limit: entriesPerPage };
+    }
+  }
+
+  /** All else that has chunks of the file, with its manifest: older versions, and what is preserved for snapshots. */
+  async *largeEntries(
+    file: Omit<FileRequest, "deadlineMs">,
+    head: Value | undefined,
+    options: { readonly deadlineMs: () => number; readonly signal: CancelSignal },
+  ): AsyncGenerator<Value> {
+    if (!hasBlock(head)) return;
+    const { deadlineMs, signal } = options;
+    const block = blockOf(head);
+    const read = (id: number) => this.entry({ ...file, deadlineMs: deadlineMs() }, id, { withContent: true, signal });
+    for (const span of block.preserved ?? []) {
+      const entry = span.hasChunks && (await read(preservedId(span)));
+      if (entry) yield entry.value;
+    }
+    for await (const version of this.allOlder(file, block, options)) {
+      const entry = version.size > inlineBytesMax && (await read(blockOf(version).id));
+      if (entry) yield visibleEntry(block, entry.value) ?? entry.value;
     }
   }
 
@@ -179,9 +202,12 @@ export class VersionHistory {
   ): Promise<VersionPage & { readonly unfinished: readonly string[] }> {
     const { after: path, afterVersion, limit } = query;
     const isWithinFile = afterVersion !== undefined && path.startsWith(query.prefix) && !commonPrefixOf(path, query);
+    // The tombstone that leads to a preserved file must not list its folder.
+    const shows =
+      bucket.snapshots && ((value: Value) => blockOf(value).id !== 0 || blockOf(value).pending !== undefined);
     const [resumedFile, laterFiles] = await Promise.all([
       isWithinFile ? this.read({ bucket, path, deadlineMs }, { withContent: false, signal }) : undefined,
-      this.#page({ bucket, query, deadlineMs, withMarkers: true, skipsLost }, signal),
+      this.#page({ bucket, query, deadlineMs, withMarkers: true, skipsLost, shows }, signal),
     ]);
     const head = resumedFile?.value;
     const resumedHeads: ListedFile[] = head ? [{ path, value: head }] : [];
@@ -217,8 +243,8 @@ export class VersionHistory {
  * @throws QuorumError `unavailable` if this node does not know yet that the bucket is versioned, and would report no
  * older versions
  */
-function checkVersioningIsKnown(bucket: BucketView, path: string, head: Value | undefined): void {
-  if (bucket.versioning || !hasBlock(head)) return;
+export function checkVersioningIsKnown(bucket: BucketView, path: string, head: Value | undefined): void {
+  if (bucket.versioning || !hasVersions(head)) return;
   throw errorOfOutcome({ kind: "outdated", counter: 0, mayHaveRun: false }, `${bucket.name}/${path}`);
 }
 

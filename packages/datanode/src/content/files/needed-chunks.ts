@@ -1,11 +1,10 @@
-/** Finds the chunks that a file needs: those of its chosen version or, if it is versioned, of all its versions. */
+/** Finds the chunks that a file needs: those of its chosen version, its older versions and its snapshots. */
 import {
   blockOf,
   type CancelSignal,
   type ChunkRange,
   type Clock,
   hasBlock,
-  inlineBytesMax,
   QuorumError,
   type Value,
 } from "@quorumfs/core";
@@ -84,11 +83,8 @@ export class NeededChunks {
     const withNewDeadline = (): FileRequest => ({ ...file, deadlineMs: deadlineMs() });
     // Versions that were made by appending or restoring share most of their ranges.
     const ranges = new Map(newestVersion.ranges.map((range) => [keyOf(range), range]));
-    for await (const listedVersion of history.allOlder(file, block, { deadlineMs, signal })) {
-      if (listedVersion.size <= inlineBytesMax) continue;
-      const entry = await history.entry(withNewDeadline(), blockOf(listedVersion).id, { withContent: true, signal });
-      const olderVersion = entry && (await current.open(file, entry.value, signal));
-      for (const range of olderVersion?.ranges ?? []) ranges.set(keyOf(range), range);
+    for await (const entry of history.largeEntries(file, head, { deadlineMs, signal })) {
+      for (const range of (await current.open(file, entry, signal)).ranges) ranges.set(keyOf(range), range);
     }
     // Read the head again: if a version was restored and then purged during the scan, the scan may have missed its
     // chunks.

@@ -6,7 +6,7 @@
  *   owner, and keeps or retires the local chunks accordingly.
  * - `owners` checks the given files, usually all that have chunks on this node.
  */
-import { type ChunkRange, type Clock, type Log, QuorumError, zeroBallot } from "@quorumfs/core";
+import { type ChunkRange, type CancelSignal, type Clock, type Log, QuorumError, zeroBallot } from "@quorumfs/core";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { KeepOptions } from "../../store/chunks/chunk.js";
@@ -124,7 +124,7 @@ export class OwnerWalks {
    */
   async announce(
     owner: FileOwner,
-    { isRemoval, signal }: { readonly isRemoval: boolean; readonly signal: AbortSignal },
+    { isRemoval, signal }: { readonly isRemoval: boolean; readonly signal: CancelSignal },
   ): Promise<void> {
     const { neededChunks, notices } = this.#options;
     const file = await this.#fileOf(owner);

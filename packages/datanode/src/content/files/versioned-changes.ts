@@ -1,5 +1,6 @@
 /**
- * Runs the changes to versioned files (PROTOCOL.md, "Versions"). Core plans each change, and this file runs its rounds:
+ * Runs the changes to files that keep their past, as versions or in snapshots (PROTOCOL.md, "Versions" and
+ * "Snapshots"). Core plans each change, and this file runs its rounds:
  *
  *   read the head ─▶ complete its pending change ─▶ plan ─▶ copy the current version ─▶ vote on the head ─▶ complete
  *        ▲                                                              │                      │
@@ -20,6 +21,7 @@ import {
   entryRemoval,
   entryWrite,
   expiryTimeMs,
+  hasBlock,
   isTwinBucketId,
   KeyedQueue,
   type Log,
@@ -28,14 +30,19 @@ import {
   planChange,
   QuorumError,
   type Random,
+  releaseOf,
+  shownBy,
   type Update,
   type Value,
   type VersionChange,
   type VersionLock,
   visibleEntry,
+  withPreservation,
 } from "@quorumfs/core";
+import type { Snapshot } from "@quorumfs/proto";
 import type { TagCheck } from "@quorumfs/security";
 import type { BucketView } from "../../cluster/cluster-view.js";
+import { type Epochs, missingSnapshotError } from "../../cluster/epochs.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import { nameOf } from "../../store/records/file-name.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -52,10 +59,11 @@ import {
 } from "../../vote/coordinator/operations.js";
 import { conditionError, errorOfOutcome, deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
 import { asPromise } from "./current-file.js";
-import { entryOf, type VersionHistory } from "./history.js";
+import { checkVersioningIsKnown, entryOf, type VersionHistory } from "./history.js";
 
 export interface VersionedChangesOptions {
   readonly coordinator: Pick<Coordinator, "update" | "settle" | "guess" | "noRoomErrorFor">;
+  readonly epochs: Pick<Epochs, "current" | "pauseOf">;
   readonly history: VersionHistory;
   /** Called when a version that may have had chunks has been removed. */
   readonly onChunksRemoved: (owner: FileOwner) => void;
@@ -66,6 +74,8 @@ export interface VersionedChangesOptions {
 
 export type ChangeRequest = Omit<MutateRequest, "intent" | "lock"> & {
   readonly change: VersionChange;
+  /** A restore takes the file from here, and not from a version. */
+  readonly snapshot?: Snapshot | undefined;
   readonly checkTarget?: TagCheck | undefined;
 };
 
@@ -80,6 +90,8 @@ export interface VersionChangeResult extends MutateResult {
 /** One change, across its attempts. */
 interface RunningChange extends ChangeRequest {
   readonly signal: CancelSignal;
+  /** With the snapshots that the attempt is planned for. */
+  bucket: BucketView;
   /** Also set once a vote of this change has ended with an unknown outcome. */
   mayHaveRun: boolean;
   /** Set once the head has turned out to be lost. */
@@ -171,12 +183,52 @@ export class VersionedChanges {
     );
   }
 
+  /**
+   * Drops from a file's head what only deleted snapshots showed.
+   *
+   * @returns the head afterwards
+   * @throws QuorumError as a put
+   */
+  releasePreserved(request: FileRequest, signal: CancelSignal): Promise<Value | undefined> {
+    const { coordinator, epochs } = this.#options;
+    return this.#queues.run(nameOf(request.bucket.id, request.path), async () => {
+      // A read could miss an undecided head that lists the entry.
+      const { value: head } = await asPromise<SettleResult>((done) => coordinator.settle(request, done), signal);
+      const file = { ...request, bucket: epochs.current(request.bucket) };
+      const release = head && file.bucket.snapshots && releaseOf(head, file.bucket.snapshots);
+      if (!release) return head;
+      const outcome =
+        (await this.#completePending(file, head, signal)) && (await this.#update(file, release, { signal }));
+      if (outcome && outcome.kind === "applied") return outcome.value;
+      throw errorOfOutcome({ kind: "contended" }, displayName(file));
+    });
+  }
+
+  /** Removes an entry that `head` has released, and lets the tombstone of a file without a past be collected. */
+  async removePreserved(
+    request: FileRequest,
+    { head, entry }: { readonly head: Value | undefined; readonly entry: Value },
+    signal: CancelSignal,
+  ): Promise<void> {
+    const { epochs, clock } = this.#options;
+    const file = { ...request, bucket: epochs.current(request.bucket) };
+    const { id, preserved, pending } = blockOf(head);
+    if (head && hasBlock(head) && id === 0 && !preserved && !pending) {
+      const { kind } = await this.#update(file, clearPending(head), { signal });
+      if (kind !== "applied") throw errorOfOutcome({ kind: "contended" }, displayName(file));
+    }
+    const { id: entryId, revision: seenVersion } = blockOf(entry);
+    await this.#update(entryOf(file, entryId), entryRemoval(Math.trunc(clock.wallMs())), { seenVersion, signal });
+  }
+
   async #change(run: RunningChange): Promise<VersionChangeResult> {
-    const { coordinator, clock, random } = this.#options;
+    const { coordinator, epochs, clock, random } = this.#options;
     const { signal } = run;
     if (clock.nowMs() >= run.deadlineMs) throw unavailable("timed out behind earlier changes to the file; try again");
     let head = (coordinator.guess(run) ?? (await this.#readHead(run)))?.value;
     for (let attempt = 1; ; attempt += 1) {
+      await epochs.pauseOf(run.bucket.id);
+      run.bucket = epochs.current(run.bucket);
       const changed = await this.#attempt(run, head);
       if (changed) return changed;
       if (attempt === attemptsMax) throw errorOfOutcome({ kind: "contended" }, displayName(run));
@@ -210,7 +262,11 @@ export class VersionedChanges {
     // A reinstatement goes on even if the pending change cannot be completed: a recovery has rolled the head back, so
     // the entry may have a later amendment than the head knows.
     if (head && !(await this.#completePending(run, head, signal)) && run.change.kind !== "reinstate") return undefined;
+    checkVersioningIsKnown(bucket, path, head);
     const { plan, target } = await this.#plan(run, head);
+    const source = conditionHolds(condition, head) ? plan.preserves : undefined;
+    if (source && !(await this.#writeEntry(run, { source, revision: blockOf(head).revision }, signal)))
+      return undefined;
     // Skip the copy if the condition fails at this revision; the vote will report the failure.
     const needsCopy = head && plan.copiesHead && conditionHolds(condition, head);
     if (needsCopy && !(await this.#writeEntry(run, { source: head, revision: blockOf(head).revision }, signal))) {
@@ -242,10 +298,12 @@ export class VersionedChanges {
     const isCurrent = id !== 0 && id === block.id;
     const isRestore = change.kind === "restore";
     const readOptions = { withContent: isRestore, signal };
-    const target = isCurrent ? head : (await history.older(run, { head: block, id }, readOptions))?.value;
+    const version = isCurrent ? head : (await history.older(run, { head: block, id }, readOptions))?.value;
+    const target = run.snapshot ? await this.#shownBy(run.snapshot, run, head) : version;
     const successor = isCurrent && change.kind === "purge" ? await this.#newestOlder(run, head) : undefined;
     const nowMs = Math.trunc(run.modifiedAtMs ?? clock.wallMs());
     const isSuspended = bucket.versioning === "suspended";
+    const isPlain = !bucket.versioning;
     const forbidden = run.checkTarget?.(target);
     const planAt = (certainMs: number) =>
       planChange(change, {
@@ -255,6 +313,7 @@ export class VersionedChanges {
         forbidden,
         successor,
         isSuspended,
+        isPlain,
         nowMs,
         origin,
         certainMs,
@@ -263,7 +322,18 @@ export class VersionedChanges {
     if (plan.refusal?.kind === "locked" && clock.isInDoubt === true && !planAt(nowMs).refusal) {
       throw unavailable("no retention ends while the cluster is not sure of the time; run `quorumfs doctor`");
     }
-    return { plan, target };
+    return { plan: bucket.snapshots ? withPreservation(plan, head, bucket.snapshots) : plan, target };
+  }
+
+  async #shownBy({ epoch, name }: Snapshot, run: RunningChange, head: Value | undefined): Promise<Value | undefined> {
+    const { bucket, signal } = run;
+    if (!bucket.snapshots?.list.some((kept) => kept.epoch === epoch)) {
+      const error = missingSnapshotError(bucket, name);
+      throw run.mayHaveRun ? errorOfOutcome({ kind: "unknown", reason: error.message }, displayName(run)) : error;
+    }
+    const shown = shownBy(epoch, head);
+    if (typeof shown !== "number") return shown && head;
+    return (await this.#options.history.entry(run, shown, { withContent: true, signal }))?.value;
   }
 
   async #newestOlder(run: RunningChange, head: Value | undefined): Promise<Value | undefined> {

@@ -16,6 +16,7 @@ import {
   comparePaths,
   hasBlock,
   mergeRange,
+  type Value,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
@@ -37,6 +38,10 @@ export interface ListRequest {
   readonly query: ListQuery;
   /** Also lists tombstones with a version block, such as delete markers. */
   readonly withMarkers?: boolean;
+  /** Leaves out the files that it refuses. */
+  readonly shows?: ((value: Value) => boolean) | undefined;
+  /** Afterwards, this node knows an epoch at least as late as that of any value on the page. */
+  readonly checksEpoch?: boolean;
   /** Leaves out the files whose only records are lost, instead of failing with `corrupt`. */
   readonly skipsLost?: boolean;
   /** The listing ends with this path. */
@@ -156,7 +161,7 @@ export class Lister {
     { request, signal }: PageDraft,
     range: Pick<RangeQuery, "after" | "delimiter" | "keys">,
   ): Promise<MergedRange & Pick<RangeYield, "keysRead">> {
-    const { bucket, query, deadlineMs, withMarkers = false, skipsLost } = request;
+    const { bucket, query, deadlineMs, withMarkers = false, skipsLost, shows, checksEpoch } = request;
     const { store, ranges, clock } = this.#options;
     for (let pauseMs: number = layoutPauseMs.first; ; pauseMs = Math.min(2 * pauseMs, layoutPauseMs.longest)) {
       const { view } = store;
@@ -171,6 +176,7 @@ export class Lister {
           prefix,
           withMarkers,
           skipsLost,
+          epoch: checksEpoch ? view.buckets.get(bucket.id)?.snapshots?.epoch : undefined,
           deadlineMs,
           signal,
         });
@@ -179,6 +185,7 @@ export class Lister {
           votersOf: (path) => votersOf(view, bucket, path),
           commonPrefixOf: (path) => commonPrefixOf(path, query),
           withMarkers,
+          shows,
         });
         return { entries, upTo, keysRead };
       } catch (thrown) {
@@ -215,13 +222,14 @@ export class Lister {
 
   #read(
     path: string,
-    { bucket, deadlineMs, withMarkers = false, skipsLost }: ListRequest,
+    { bucket, deadlineMs, withMarkers = false, skipsLost, shows }: ListRequest,
   ): Promise<ListedFile | undefined> {
     return new Promise((resolve, reject) => {
       const request = { bucket, path, deadlineMs, withContent: false, consistency: "linearizable" } as const;
       this.#options.coordinator.read({ ...request, withTombstone: withMarkers }, (error, result) => {
         const value = result?.value;
-        if (value) resolve(value.kind === "live" || hasBlock(value) ? { path, value } : undefined);
+        if (value && shows?.(value) === false) resolve(undefined);
+        else if (value) resolve(value.kind === "live" || hasBlock(value) ? { path, value } : undefined);
         else if (error?.code === "not_found" || (skipsLost && error?.code === "corrupt")) resolve(undefined);
         else reject(QuorumError.from(error));
       });

@@ -42,6 +42,8 @@ export interface RangeQuery {
   /** See `RangeRequest.withMarkers`. */
   readonly withMarkers: boolean;
   readonly skipsLost?: boolean | undefined;
+  /** See `RangeReadRequest.epoch`. */
+  readonly epoch?: number | undefined;
   /** How many stored paths the range should span. Each node is asked for its share of them. */
   readonly keys: number;
   /** The deadline, on the monotonic clock. */
@@ -219,7 +221,7 @@ class RangeRound {
     if (!peer) throw new QuorumError({ code: "unavailable", message: "its address is unknown" });
     const sinceMs = clock.nowMs();
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - sinceMs));
-    const request = { ...range, layout: view.layoutNumber, takesSharedVotes };
+    const request = { ...range, layout: view.layoutNumber, epoch: this.#query.epoch, takesSharedVotes };
     const response = await this.#call(peer, request, timeoutMs);
     latency.measured(clock.nowMs() - sinceMs, clock.nowMs());
     if (!takesSharedVotes) return rangePageFromWire(response);

@@ -66,7 +66,7 @@ export class FileTakeover {
     { bucket, path, layout }: Pick<FileToTake, "bucket" | "path" | "layout">,
     nodes: readonly NodeId[],
   ): Promise<ReadonlyMap<NodeId, HeldState>> {
-    const target = { bucket: bucket.id, path, layout };
+    const target = { bucket: bucket.id, path, layout, epoch: bucket.snapshots?.epoch };
     const answers = new Map<NodeId, HeldState>();
     await Promise.all(
       nodes.map(async (node) => {
@@ -95,7 +95,7 @@ export class FileTakeover {
     const value = await this.#fetch(file, takeover);
     if (!value) return this.#transfer(file);
     // The local replica accepts the value as if it had taken part in the original vote. It makes no promise.
-    const target = { bucket: bucket.id, path, layout, isMove: !isInOldGroup };
+    const target = { bucket: bucket.id, path, layout, epoch: bucket.snapshots?.epoch, isMove: !isInOldGroup };
     const request = { kind: "accept", ballot: takeover.ballot, value } as const;
     const reply = await new Promise<ReplicaReply>((resolve) => this.#options.replica.handle(target, request, resolve));
     if (reply.kind === "ok") return bytesOf(value);
@@ -108,7 +108,7 @@ export class FileTakeover {
     { bucket, path, layout }: FileToTake,
     { ballot, holders }: Extract<Takeover, { kind: "chosen" }>,
   ): Promise<Value | undefined> {
-    const target = { bucket: bucket.id, path, layout };
+    const target = { bucket: bucket.id, path, layout, epoch: bucket.snapshots?.epoch };
     for (const node of holders) {
       if (this.#options.links.isLocal(node)) continue;
       const reply = await this.#read(node, target, { withContent: true });

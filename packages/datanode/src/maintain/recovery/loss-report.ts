@@ -12,6 +12,7 @@ import {
   chunksOf,
   type Extent,
   extentsBytes,
+  hasTwin,
   inlineBytesMax,
   type ListedVersion,
   QuorumError,
@@ -99,7 +100,7 @@ export class LossReport {
   ): Promise<FileLoss | undefined> {
     const { neededChunks, clock } = this.#options;
     const { path } = keys[0].owner;
-    if (!bucket.versioning) return undefined;
+    if (!hasTwin(bucket)) return undefined;
     const needed = await withRetries(clock, signal, (deadlineMs) =>
       neededChunks.read({ bucket, path, deadlineMs }, signal).catch((thrown: unknown) => {
         // `checkFiles` lists such a file as unreadable.

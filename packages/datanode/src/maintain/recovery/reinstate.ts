@@ -77,6 +77,7 @@ async function* entriesOf(
       ),
     );
     for (const listedEntry of page.files) {
+      if (blockOf(listedEntry.value).original) continue;
       const { path } = parseEntryPath(listedEntry.path);
       if (entries?.path === path) {
         entries.blocks.push(blockOf(listedEntry.value));

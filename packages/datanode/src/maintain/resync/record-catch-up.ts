@@ -136,7 +136,7 @@ export class RecordCatchUp {
 
   /** @returns undefined if an identity round is needed. @throws QuorumError if the record cannot be copied right now */
   async #copy(source: NodeId, { bucket, path, layout }: MissingRecord): Promise<FetchOutcome | undefined> {
-    const target = { bucket, path, layout };
+    const target = { bucket, path, layout, epoch: this.#options.store.view.buckets.get(bucket)?.snapshots?.epoch };
     const sourceReply = await this.#read(source, target);
     // For example, the source has found damage and is repairing it. Other replicas have the record too.
     if (sourceReply.kind !== "state") throw refusalError(sourceReply);

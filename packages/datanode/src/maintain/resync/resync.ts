@@ -1,6 +1,7 @@
 import { type Route, serverStreamRoute, unaryRoute } from "@quorumfs/core";
 import { SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto";
 import { votingCaller } from "../../vote/replica/caller.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import type { PartitionCleanup } from "../rebalance/leaving.js";
 import type { Takeover } from "../rebalance/takeover.js";
@@ -12,6 +13,7 @@ import type { RecordSource } from "./record-source.js";
 
 interface ResyncRoutesOptions {
   readonly context: ReplicaContext;
+  readonly replica: Pick<LocalReplica, "settled">;
   readonly gate: PartitionGate;
   readonly digests: ComparisonSource;
   readonly records: RecordSource;
@@ -51,11 +53,14 @@ export function syncStatusOf(parts: {
 }
 
 /** SyncService: CompareDigests, PullRecords. `votingCaller` throws unless the caller is a DataNode of this cluster. */
-export function resyncRoutes({ context, gate, digests, records }: ResyncRoutesOptions): readonly Route[] {
+export function resyncRoutes({ context, replica, gate, digests, records }: ResyncRoutesOptions): readonly Route[] {
   return [
-    unaryRoute(SyncServiceService.compareDigests, (request, call) => {
+    unaryRoute(SyncServiceService.compareDigests, async (request, call) => {
       votingCaller(call, context);
-      return answerComparison(request, { digests, gate });
+      const answer = await answerComparison(request, { digests, gate });
+      // A snapshot takes equal digests for votes, so a crash must not undo them.
+      await replica.settled();
+      return answer;
     }),
     serverStreamRoute(SyncServiceService.pullRecords, (request, call) => {
       votingCaller(call, context);

@@ -4,6 +4,7 @@ import {
   type Clock,
   duplexRoute,
   holds,
+  hasTwin,
   invalidArgument,
   type Log,
   may,
@@ -189,7 +190,7 @@ class ChunkService {
   #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
     const { chunks, context } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
-    const mustCompare = bucket?.store && bucket.versioning && !isNodeCall(call);
+    const mustCompare = bucket?.store && hasTwin(bucket) && !isNodeCall(call);
     if (!mustCompare) return chunks.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
     return key.shard ? this.#beginIfNew(key, content, call) : this.#beginUnlessCoded(key, content, call);
   }

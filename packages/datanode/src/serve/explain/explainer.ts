@@ -138,7 +138,7 @@ export class Explainer {
     const { value } = finding;
     if (verdict === "no_quorum" || value?.kind !== "live" || value.size <= inlineBytesMax) return noChunks;
     try {
-      const target = { bucket: bucket.id, path, layout: place.layout };
+      const target = { bucket: bucket.id, path, layout: place.layout, epoch: bucket.snapshots?.epoch };
       const bytes = await this.#manifestOf(value, holders, target);
       const unreachableNodes = new Map(
         [...inspected].flatMap(([node, { copy, failure }]) => (copy ? [] : [[node, failure] as const])),

@@ -3,6 +3,7 @@ import {
   type ChunkRange,
   chunkRangesOf,
   hasBlock,
+  hasVersions,
   inlineBytesMax,
   invalidArgument,
   isSlashDropped,
@@ -63,7 +64,7 @@ export class FileChanges {
     const oldManifest = needsOld ? replica.manifestOf(bucket.id, path) : undefined;
     const finish: Done<ChangeResult> = (error, result) => {
       if (result) this.#sendKeepNotices(request, result, oldManifest);
-      if (!result || !(bucket.versioning || hasBlock(result.value))) return done(error, result);
+      if (!result || !(bucket.versioning || hasVersions(result.value))) return done(error, result);
       history.idOfCreated(request, result, new CancelSource()).then(
         (versionId) => done(undefined, { ...result, versionId }),
         (thrown: unknown) => done(QuorumError.from(thrown), undefined),
@@ -88,7 +89,7 @@ export class FileChanges {
     const { bucket, path, manifest, mayHaveRun } = request;
     const owner = { bucket: bucket.id, path };
     if (bucket.versioning || hasBlock(value)) {
-      // The file is versioned: its bucket is, or its value carries version metadata (a "block"). With `adds`, the
+      // The file may have older versions, or be preserved for a snapshot. With `adds`, the
       // notice protects the new version's chunks and retires none. The chunks of an older version are retired only by
       // the sweep that follows its removal.
       const createdVersion = { ...value.version, counter: version };

@@ -1,6 +1,6 @@
 import {
   blockOf,
-  hasBlock,
+  hasVersions,
   keyNeededError,
   type NodeId,
   QuorumError,
@@ -37,7 +37,7 @@ export function fileInfo(path: string, value: Value, bucket?: BucketView): FileI
     modifiedAtMs: value.modifiedAtMs,
     attributes: mutableCopy(withoutBlock(attributes)),
   };
-  if (!bucket?.versioning && !hasBlock({ attributes })) return file;
+  if (!bucket?.versioning && !hasVersions({ attributes })) return file;
   // The version block is a hidden attribute with the version's id and lock. Id 0 means that there is no version.
   const block = blockOf(value);
   return block.id === 0

@@ -3,10 +3,9 @@
  * file, so it is done only for callers whose right depends on tags.
  */
 import {
-  blockOf,
   type CallContext,
   type Clock,
-  inlineBytesMax,
+  hasTwin,
   may,
   QuorumError,
   s3TagsAttribute,
@@ -87,17 +86,14 @@ export class TaggedReads {
           (range) => sameBytes(range.upload, upload) && index >= range.first && index < range.first + range.count,
         );
       const readsVersions =
-        file.bucket.versioning !== undefined &&
-        may(principal, { action: "s3:GetObjectVersion", bucket, path, existing: "later" });
+        hasTwin(file.bucket) && may(principal, { action: "s3:GetObjectVersion", bucket, path, existing: "later" });
       const readsHead = allows("s3:GetObject", head) || (readsVersions && allows("s3:GetObjectVersion", head));
       if (readsHead && (await hasChunk(head))) return true;
       const older = readsVersions
-        ? history.allOlder(file, blockOf(head), { deadlineMs: () => file.deadlineMs, signal })
+        ? history.largeEntries(file, head, { deadlineMs: () => file.deadlineMs, signal })
         : [];
       for await (const version of older) {
-        if (version.size <= inlineBytesMax || !allows("s3:GetObjectVersion", version)) continue;
-        const entry = await history.entry(file, blockOf(version).id, { withContent: true, signal });
-        if (entry && (await hasChunk(entry.value))) return true;
+        if (allows("s3:GetObjectVersion", version) && (await hasChunk(version))) return true;
       }
       if (!readsHead) return false;
       throw new QuorumError({ code: "not_found", message: "no version that the caller may read has the chunk" });

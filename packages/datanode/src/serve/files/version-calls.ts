@@ -10,6 +10,7 @@ import {
   parseVersionId,
   QuorumError,
   type Random,
+  snapshotBucketName,
   type Value,
   type VersionChange,
   versionIdText,
@@ -30,13 +31,20 @@ import {
 import { retentionFromWire } from "@quorumfs/rpc";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkQuota } from "../../cluster/quota.js";
-import type { CancelOperation, Done, FileRequest, MutateResult } from "../../vote/coordinator/operations.js";
+import type {
+  CancelOperation,
+  Done,
+  FileRequest,
+  MutateResult,
+  ReadResult,
+} from "../../vote/coordinator/operations.js";
 import { deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
 import type { OperationSubject } from "./admitted-calls.js";
 import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault } from "./call.js";
 import type { FileChanges } from "./file-changes.js";
 import { checkFile, listQuery, type MutationParams, parseMutation } from "./requests.js";
 import { ciphertextRefusal, fileInfo, voteOf, withRequestId } from "./responses.js";
+import { snapshotFileInfo, type SnapshotReads } from "./snapshot-reads.js";
 import { asPromise } from "../../content/files/current-file.js";
 import type { VersionHistory } from "../../content/files/history.js";
 import {
@@ -47,6 +55,7 @@ import {
 
 export interface VersionCallsOptions {
   readonly history: VersionHistory;
+  readonly snapshots: SnapshotReads;
   readonly changes: VersionedChanges;
   readonly files: Pick<FileChanges, "change">;
   readonly clock: Clock;
@@ -89,28 +98,30 @@ export class VersionCalls {
       case "changeVersion":
         return { $case, value: await this.#change(value, scope) };
       case "listVersions":
+        if (value.snapshot !== undefined)
+          return { $case, value: await this.#listSnapshot(value, value.snapshot, scope) };
         return { $case, value: await this.#list(value, scope) };
     }
   }
 
   async #read(request: ReadVersionRequest, scope: CallScope): Promise<ReadVersionResponse> {
-    const { path, versionId, withContent } = request;
+    const { history, snapshots } = this.#options;
+    const { path, versionId, snapshot, withContent } = request;
     const { bucket, signal } = scope;
-    const displayName = `${bucket.name}/${path}`;
-    const found = await this.#options.history.version(fileOf(path, scope), parseVersionId(versionId), {
-      withContent,
-      signal,
-    });
+    const displayName = `${snapshot === undefined ? bucket.name : snapshotBucketName({ bucket: bucket.name, snapshot })}/${path}`;
+    const found: (ReadResult & { readonly isEntry?: boolean }) | undefined = await (snapshot === undefined
+      ? history.version(fileOf(path, scope), parseVersionId(versionId), { withContent, signal })
+      : snapshots.read(fileOf(path, scope), snapshot, { withContent, signal }));
     const forbidden = scope.call.checkTags?.(found && !blockOf(found.value).isMarker ? found.value : undefined);
     if (forbidden) throw forbidden;
-    if (!found) throw versionNotFound(displayName, versionId);
-    const { value, holders, place } = found;
+    if (!found) throw versionNotFound(displayName, versionId || undefined);
+    const { value, holders, place, isEntry = false } = found;
     if (blockOf(value).isMarker) throw deleteMarkerError(displayName, blockOf(value));
     const refusal = withContent && ciphertextRefusal(request, value);
     if (refusal) throw refusal;
     const { content } = value;
     return {
-      file: versionInfo(path, value, { isEntry: found.isEntry }),
+      file: snapshot === undefined ? versionInfo(path, value, { isEntry }) : snapshotFileInfo(path, value),
       content: content.kind === "inline" ? content.bytes : noBytes,
       manifest: content.kind === "manifest" ? content.bytes : noBytes,
       vote: voteOf(bucket, place, holders),
@@ -119,7 +130,7 @@ export class VersionCalls {
 
   async #change(request: ChangeVersionRequest, scope: CallScope): Promise<ChangeVersionResponse> {
     const { bucket, call, signal } = scope;
-    const { changes, history, random } = this.#options;
+    const { changes, history, snapshots, random } = this.#options;
     const params = parseMutation(request.mutation, random);
     if (params.origin) throw invalidArgument("only a put or a delete can have an origin");
     call.requestId = params.requestId;
@@ -127,9 +138,11 @@ export class VersionCalls {
     if (change.kind === "restore") checkQuota(bucket);
     const file = { ...fileOf(request.path, scope), ...params };
     try {
-      const changed = bucket.versioning
-        ? await changes.change({ ...file, change, checkTarget: call.checkTags }, signal)
-        : await this.#changeUnversioned(file, change, signal);
+      const snapshot = request.snapshot === undefined ? undefined : await snapshots.toRestore(file, request.snapshot);
+      const changed =
+        bucket.versioning || snapshot
+          ? await changes.change({ ...file, change, snapshot, checkTarget: call.checkTags }, signal)
+          : await this.#changeUnversioned(file, change, signal);
       const vote = voteOf(bucket, changed.place, changed.acknowledged);
       const deleteMarker = blockOf(changed.target).isMarker ?? false;
       const info = changedInfo(request, change, changed);
@@ -157,6 +170,20 @@ export class VersionCalls {
     const request = { ...file, condition, intent: { kind: "delete" } } as const;
     const deleted = await asPromise<MutateResult>((done) => this.#options.files.change(request, done), signal);
     return { ...deleted, target: deleted.replaced };
+  }
+
+  async #listSnapshot(
+    request: ListVersionsRequest,
+    name: string,
+    { bucket, call, signal }: CallScope,
+  ): Promise<ListVersionsResponse> {
+    const listing = { bucket, query: listQuery(request), deadlineMs: call.deadlineMs };
+    const { files, commonPrefixes, nextAfter } = await this.#options.snapshots.list(listing, name, signal);
+    const versions = files.map(({ path, value }) => {
+      const file = snapshotFileInfo(path, value);
+      return { file, latest: true, deleteMarker: false, sequence: file.version };
+    });
+    return { versions, commonPrefixes: [...commonPrefixes], nextAfter, nextAfterVersionId: "" };
   }
 
   async #list(request: ListVersionsRequest, { bucket, call, signal }: CallScope): Promise<ListVersionsResponse> {
@@ -200,6 +227,12 @@ export function subjectOf({ $case, value }: VersionOperation): OperationSubject 
     return { kind: "list", bucket };
   }
   checkFile(value);
+  if (value.snapshot !== undefined) {
+    if (value.versionId !== "")
+      throw invalidArgument("a snapshot has one version of each file; leave out the version id");
+    if ($case === "changeVersion" && value.change?.$case !== "restore")
+      throw invalidArgument("a snapshot cannot be changed");
+  }
   if ($case === "readVersion") return { kind: value.withContent ? "get" : "stat", bucket, path: value.path };
   const kind = value.change?.$case === "purge" ? "delete" : "put";
   return { kind, bucket, path: value.path, mayHaveRun: value.mutation?.mayHaveRun, siteTurn: value.mutation?.siteTurn };

@@ -1,7 +1,7 @@
 /** Removes from an operation's result what the caller may not see. */
 import { may, type Principal } from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/proto";
-import { attributeFilterFor } from "@quorumfs/security";
+import { attributeFilterFor, versionIdAskedBy } from "@quorumfs/security";
 import type { FileOperationMessage, FileResult } from "./call.js";
 
 type FileFilter = (file: FileInfo, versionId?: string) => FileInfo;
@@ -18,7 +18,7 @@ export function resultFilterFor(
   if (!filter) return undefined;
   // Packed files could not be filtered.
   if (operation.$case === "list") operation.value.takesPackedFiles = false;
-  const versionId = "versionId" in operation.value ? operation.value.versionId : undefined;
+  const versionId = "versionId" in operation.value ? versionIdAskedBy(operation.value) : undefined;
   return (result) => filtered(result, filter, versionId);
 }
 

@@ -7,13 +7,11 @@
  * which the vote's condition guarantees.
  */
 import {
-  blockOf,
   type CancelSignal,
   type ChunkRange,
   chunkRangesOf,
   type Condition,
   type Extent,
-  inlineBytesMax,
   invalidArgument,
   type Manifest,
   sameBytes,
@@ -114,14 +112,8 @@ export class UploadCheck {
     };
     const head = (await history.read(request, { withContent: true, signal }))?.value;
     await check(head);
-    if (!request.bucket.versioning) return;
-    for await (const older of history.allOlder(request, blockOf(head), {
-      deadlineMs: () => request.deadlineMs,
-      signal,
-    })) {
-      if (older.size > inlineBytesMax && checkTags(older))
-        await check((await history.entry(request, blockOf(older).id, { withContent: true, signal }))?.value);
-    }
+    const deadlineMs = () => request.deadlineMs;
+    for await (const entry of history.largeEntries(request, head, { deadlineMs, signal })) await check(entry);
   }
 
   /** @returns a verdict if the rest of the check can be skipped */

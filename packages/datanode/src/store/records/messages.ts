@@ -7,6 +7,10 @@ export interface ReplicaTarget {
   readonly path: string;
   /** The sender's layout number for the file's partition: the `layout` of its PartitionAssignment. */
   readonly layout: number;
+  /** The bucket's epoch as the sender knows it; undefined if it has never had a snapshot. */
+  readonly epoch?: number | undefined;
+  /** This node's vote is in doubt, but has been found fit to be shown. Never sent to a peer. */
+  readonly isChecked?: boolean;
   /** The vote only moves a chosen value to a new replica, so it stays out of the change log. Never sent to a peer. */
   readonly isMove?: boolean;
 }
@@ -42,6 +46,8 @@ export interface ScannedEntry {
 
 /** Selects the records of a survey: a scan that yields a summary of each. */
 export interface SurveyRequest {
+  /** Default: all. */
+  readonly bucket?: BucketId;
   /** Resumes after this bucket and path. */
   readonly after?: { readonly bucket: BucketId; readonly path: string };
   /** Whether to include a row. Its `key` is the bucket and path as encoded in the record table. */

@@ -128,8 +128,9 @@ export class RangeReader {
   }
 
   /** Yields one batch per step; a batch is empty if the filter rejected all of its records. */
-  survey({ after, filter }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
-    const range = after ? rangeAfterPath(wholeRange, after.bucket, after.path) : wholeRange;
+  survey({ bucket, after, filter }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
+    const scope = bucket === undefined ? wholeRange : prefixRange(bucket, "");
+    const range = after ? rangeAfterPath(scope, after.bucket, after.path) : scope;
     return this.#walk(range, (row) => (filter(row) ? this.#toSummary(row) : undefined));
   }
 

@@ -140,6 +140,7 @@ export class Coordinator {
       tracer,
       mayHaveRun,
       mayReplaceLost: mayReplaceLost(request.intent.kind, request.condition),
+      ifEpochEnded: request.intent.kind === "identity" ? undefined : outdated,
       machineFor: (place, mayHaveRunNow, isLost) =>
         this.#createMutation(request, place, { file, mayHaveRun: mayHaveRunNow, isLost }),
       onEnd: (end) => {
@@ -324,6 +325,10 @@ export class Coordinator {
     if (end.layoutNumber !== layoutNumber) return;
     this.#keptPromises.put(file, { chosen: end.outcome.ballot, next: end.outcome.kept.next });
   }
+}
+
+function outdated(mayHaveRun: boolean): MutationOutcome {
+  return { kind: "outdated", counter: 0, mayHaveRun };
 }
 
 function queueFullError(bucket: BucketView, path: string): QuorumError {

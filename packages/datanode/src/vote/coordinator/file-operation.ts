@@ -8,6 +8,7 @@ import {
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
+import type { Epochs } from "../../cluster/epochs.js";
 import type { Expiring } from "./deadlines.js";
 import type { OperationTracer } from "../../observe/tracing/operation-tracer.js";
 import { OperationRun } from "./operation-run.js";
@@ -21,6 +22,7 @@ import type { VotedOperation, VoteMeter } from "./vote-meter.js";
 export interface OperationContext {
   /** Holds this node's view of the cluster, not its files. */
   readonly store: ClusterStore;
+  readonly epochs: Pick<Epochs, "of" | "pauseOf">;
   readonly links: VoteLinks;
   readonly pauses: Pauses;
   readonly hedges: Hedges;
@@ -47,6 +49,8 @@ export interface FileOperationOptions<Outcome> {
   readonly mayHaveRun: boolean;
   /** Whether it is tried again if the file's only replica has lost it. Otherwise it then fails with `corrupt`. */
   readonly mayReplaceLost?: boolean;
+  /** For a change, which is valid only in the epoch of `bucket`: its outcome once that has ended. */
+  readonly ifEpochEnded?: ((mayHaveRun: boolean) => Outcome) | undefined;
   /** Creates the core state machine for one attempt. */
   readonly machineFor: (place: FilePlace, mayHaveRun: boolean, isLost: boolean) => RegisterOperation<Outcome>;
   /** Called once. */
@@ -66,6 +70,7 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
   /** Whether any attempt may have taken effect, including one under an older layout. */
   #mayHaveRun: boolean;
   #isLost = false;
+  #epoch: number | undefined;
 
   constructor(context: OperationContext, options: FileOperationOptions<Outcome>) {
     this.#context = context;
@@ -82,19 +87,22 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
   }
 
   start(): void {
-    const { store, links, clock, pauses, hedges, votes } = this.#context;
-    const { operation, bucket, path, requestId, tracer, machineFor } = this.#options;
+    const { store, epochs, links, clock, pauses, hedges, votes } = this.#context;
+    const { operation, bucket, path, requestId, tracer, machineFor, ifEpochEnded } = this.#options;
     const place = store.view.place(bucket, path);
     const { layoutNumber } = store.view;
     if (!place) {
       this.#fail("unavailable", store.view.forming ?? "this DataNode has no layout yet");
       return;
     }
+    const epoch = (this.#epoch = epochs.of(bucket.id));
+    if (ifEpochEnded && epoch !== undefined && epoch !== bucket.snapshots?.epoch)
+      return this.#onDone(ifEpochEnded(this.#mayHaveRun), place, layoutNumber);
     this.#state = "running";
     this.#attempts += 1;
     this.#run = new OperationRun<Outcome>({
       machine: machineFor(place, this.#mayHaveRun, this.#isLost),
-      target: { bucket: bucket.id, path, layout: place.layout },
+      target: { bucket: bucket.id, path, layout: place.layout, epoch },
       requestId,
       links,
       clock,
@@ -137,7 +145,7 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
       this.#mayHaveRun = outcome.mayHaveRun;
       this.#state = "refreshing";
       this.#context.votes.of(this.#options.operation).restarted += 1;
-      void this.#followLayout(outcome.layout);
+      void this.#followLayout(outcome.layout, place);
       return;
     }
     const hadNoEffect = outcome.kind === "contended" || outcome.kind === "quorum_unavailable";
@@ -163,12 +171,16 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
     this.#options.onEnd({ error: lostFileError(`${bucket.name}/${path}`) });
   }
 
-  async #followLayout(layout: number): Promise<void> {
-    const { store, refresh, clock } = this.#context;
-    const { tracer } = this.#options;
+  async #followLayout(layout: number, place: FilePlace): Promise<void> {
+    const { store, epochs, refresh, clock } = this.#context;
+    const { bucket, tracer } = this.#options;
     const sinceMs = clock.nowMs();
     try {
-      if (store.view.layoutNumber < layout) await refresh();
+      // A replica that refuses a vote of its own layout has closed or left the vote's epoch.
+      const lacksEpoch = layout === place.layout && epochs.of(bucket.id) === this.#epoch && !epochs.pauseOf(bucket.id);
+      if (store.view.layoutNumber < layout || lacksEpoch) await refresh();
+      const pause = epochs.pauseOf(bucket.id);
+      if (pause) await pause;
       tracer?.restarted(clock.nowMs() - sinceMs, layout);
     } catch (thrown) {
       if (!this.ended) this.#fail(...this.#staleError, thrown);

@@ -45,7 +45,7 @@ export function errorOfOutcome(outcome: FailedOutcome, file: string): QuorumErro
     case "outdated":
       return failure(
         outcome.mayHaveRun ? "unknown_outcome" : "unavailable",
-        `${file} has versions, and this DataNode has not heard yet that its bucket is versioned; try again`,
+        `this DataNode had not heard yet that the bucket of ${file} is versioned, or has a new snapshot; try again`,
       );
     case "unproven":
       return failure(

@@ -27,10 +27,11 @@ export class EarlyVotes {
     return this.#waiting;
   }
 
-  /** Calls `decide` once the partition's layout is at least this one, or else `refuse`. */
+  /** Calls `decide` once the partition's layout is at least this one and the epoch has come, or else `refuse`. */
   hold(vote: {
     readonly partition: number;
     readonly layout: number;
+    readonly hasEpoch?: () => boolean;
     readonly request: ReplicaRequest;
     readonly decide: () => void;
     readonly refuse: (error: QuorumError) => void;
@@ -43,12 +44,12 @@ export class EarlyVotes {
     }
     this.#waiting += 1;
     this.#bytes += bytes;
-    const hasLayout = () => layoutNumberAt(this.#context.layout(), partition) >= layout;
+    const hasLayout = () => layoutNumberAt(this.#context.layout(), partition) >= layout && vote.hasEpoch?.() !== false;
     void this.#context.newerLayout(hasLayout).then((hasArrived) => {
       this.#waiting -= 1;
       this.#bytes -= bytes;
       if (hasArrived) decide();
-      else refuse(unknownLayoutError(layout));
+      else refuse(unknownError(vote.hasEpoch?.() === false ? "the bucket's snapshots" : `layout ${layout}`));
     });
   }
 }
@@ -62,6 +63,6 @@ function overloaded(layout: number): QuorumError {
   return new QuorumError({ code: "unavailable", message });
 }
 
-function unknownLayoutError(layout: number): QuorumError {
-  return new QuorumError({ code: "unavailable", message: `this node does not know layout ${layout} yet` });
+function unknownError(what: string): QuorumError {
+  return new QuorumError({ code: "unavailable", message: `this node does not know ${what} yet` });
 }

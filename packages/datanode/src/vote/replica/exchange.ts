@@ -45,8 +45,9 @@ export function dispatchVote(options: {
     if (answer.kind === "refused") {
       const { code, reason } = answer;
       log.debug("vote.refused", { from, vote: request.kind, code, reason, requestId: new Hex(requestId) });
-      if (request.kind === "accept") options.onMissed();
     }
+    const isOfEndedEpoch = answer.kind === "stale_layout" && answer.layout === target.layout;
+    if (request.kind === "accept" && (answer.kind === "refused" || isOfEndedEpoch)) options.onMissed();
     const tookMs = sinceMs === undefined ? 0 : clock.nowMs() - sinceMs;
     if (tookMs > slowVoteMs) operations.slowVote({ vote: request.kind, from, path: target.path, requestId }, tookMs);
     if (span) endVote(span, answer);

@@ -31,6 +31,7 @@ import {
   withContent,
   zeroBallot,
 } from "@quorumfs/core";
+import type { Epochs } from "../../cluster/epochs.js";
 import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import type { ChangeLog } from "../../store/feed/change-log.js";
 import { type Conflicts, overrules } from "../../store/records/conflicts.js";
@@ -50,6 +51,12 @@ import { unavailable, VoteAdmission, type VoteAdmissionOptions } from "./vote-ad
 export interface LocalReplicaOptions
   extends ReplicaStateOptions, ReplicaScansOptions, Omit<VoteAdmissionOptions, "batches"> {
   readonly conflicts?: Pick<Conflicts, "isKeeping" | "keep">;
+  readonly epochs?: Pick<Epochs, "of" | "pauseOf">;
+  /** See `UndecidedVotes`. */
+  readonly undecided?: () => {
+    isInDoubt(target: ReplicaTarget): boolean;
+    mayShow(target: ReplicaTarget): Promise<boolean>;
+  };
   /** Logs votes for the change feed. */
   readonly changeLog?: Pick<ChangeLog, "append">;
   /** Records the votes that have to be followed by a KEEP. */
@@ -128,6 +135,8 @@ export class LocalReplica {
     const refusal = this.#refusalOf(target, partition, request);
     if (refusal) return reply(refusal);
     if (request.kind === "commit") return reply(this.#applyCommitHint(name, request));
+    if (this.#isFenced(target, request)) return reply({ kind: "stale_layout", layout: target.layout });
+    if (target.epoch !== undefined && this.#holdsBack(target, request, reply)) return;
 
     const file = this.#fileFor(request, cachedFile ?? this.#state.files.load({ name, bucket, path, partition }));
     const step = this.#decide(file, request);
@@ -259,10 +268,36 @@ export class LocalReplica {
     return this.#closing;
   }
 
-  /** Whether the sender has a newer layout of the partition. Hints are valid under any layout. */
-  #isEarly({ layout }: ReplicaTarget, partition: number, { kind }: ReplicaRequest): boolean {
+  /** Whether the sender has a newer layout of the partition, or a later epoch. Hints are valid under any. */
+  #isEarly(target: ReplicaTarget, partition: number, { kind }: ReplicaRequest): boolean {
+    const { layout } = target;
+    if (kind !== "commit" && !this.#hasEpoch(target)) return true;
     const localLayout = assignmentAt(this.#options.context.layout(), partition)?.layout;
     return localLayout !== undefined && layout > localLayout && kind !== "commit";
+  }
+
+  #hasEpoch({ bucket, epoch }: ReplicaTarget): boolean {
+    return epoch === undefined || epoch <= (this.#options.epochs?.of(bucket) ?? 0);
+  }
+
+  /** Whether the vote's epoch has ended, or is closed. Its coordinator then starts again, as under an old layout. */
+  #isFenced({ bucket, epoch = 0 }: ReplicaTarget, { kind }: ReplicaRequest): boolean {
+    const { epochs } = this.#options;
+    const localEpoch = epochs?.of(bucket);
+    if (localEpoch === undefined) return false;
+    return epoch < localEpoch || (kind === "accept" && epochs?.pauseOf(bucket) !== undefined);
+  }
+
+  /** @returns whether the answer would show a vote that is in doubt, and so follows later */
+  #holdsBack(target: ReplicaTarget, request: ReplicaRequest, reply: (reply: ReplicaReply) => void): boolean {
+    const undecided = this.#options.undecided?.();
+    const showsVote = request.kind === "read" || request.kind === "prepare";
+    if (!showsVote || target.isChecked || !undecided?.isInDoubt(target)) return false;
+    void undecided.mayShow(target).then((mayShow) => {
+      if (mayShow) this.handle({ ...target, isChecked: true }, request, reply);
+      else reply(unavailable("it has missed a snapshot, and needs the other replicas to settle this file"));
+    });
+    return true;
   }
 
   #holdEarlyVote(vote: {
@@ -277,6 +312,7 @@ export class LocalReplica {
     this.#earlyVotes.hold({
       partition,
       layout: target.layout,
+      hasEpoch: () => this.#hasEpoch(target),
       request,
       decide: () => this.handle(target, request, reply, span),
       refuse: ({ message }) => reply(unavailable(message)),

@@ -1,7 +1,21 @@
-import { QuorumError } from "@quorumfs/core";
+import { bucketId, QuorumError } from "@quorumfs/core";
 import type { ReplicaContext } from "./replica-context.js";
 
 export type RangeContext = Pick<ReplicaContext, "layout" | "newerLayout" | "holdsAll">;
+
+/**
+ * Call it after reading a page of a snapshot. In a later epoch, the snapshot may be deleted, and gone from the heads.
+ *
+ * @throws QuorumError `precondition_failed`
+ */
+export function checkRangeEpoch(
+  context: Pick<ReplicaContext, "bucket">,
+  range: { bucket: number; epoch?: number | undefined },
+): void {
+  const { bucket, epoch } = range;
+  if (epoch === undefined || epoch >= (context.bucket(bucketId(bucket))?.snapshots?.epoch ?? 0)) return;
+  throw new QuorumError({ code: "precondition_failed", message: "the bucket's snapshots have changed; ask again" });
+}
 
 /**
  * The layout check for a range read, which returns one page of a listing. Resolves when this node has the caller's

@@ -8,6 +8,7 @@ export interface ReplicaBucket {
   /** The bucket has reached its quota. */
   readonly full?: boolean | undefined;
   readonly versioning?: BucketVersioning | undefined;
+  readonly snapshots?: { readonly epoch: number } | undefined;
   /** Undefined if its chunks have only ever been N copies. */
   readonly store?: BucketStore | undefined;
   /** With `memory`, votes count before they are on disk. */

@@ -32,7 +32,7 @@ import type { OwedChunks } from "../../store/chunks/debts/owed-chunks.js";
 import { callerOf, votingCaller } from "./caller.js";
 import { dispatchVote, refuseVote } from "./exchange.js";
 import type { LocalReplica } from "./local-replica.js";
-import { checkRangeLayout } from "./range-layout.js";
+import { checkRangeEpoch, checkRangeLayout } from "./range-layout.js";
 import type { ReplicaContext } from "./replica-context.js";
 import { laneRangeLimitMax, rangePageToWire, rangeRequestFromWire, sharedPageToWire } from "./range-wire.js";
 import { countedBucketsFromWire, windowRequestFromWire, windowToWire } from "./window-wire.js";
@@ -152,6 +152,7 @@ class ReplicaService {
     const page = await replica.scans.rangeRead(request);
     // Check again, because partitions may have been dropped while the page was read.
     await checkRangeLayout(context, message.layout);
+    checkRangeEpoch(context, message);
     if (!message.takesSharedVotes) return rangePageToWire(page);
     const assignments = assignmentsOf(context.layout());
     const holds = (partition: number): boolean => assignments[partition]?.nodes.some((node) => node === from) ?? false;

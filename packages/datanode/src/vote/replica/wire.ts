@@ -56,14 +56,15 @@ const corruptReply: ReplicaReply = Object.freeze({ kind: "corrupt" });
 export function requestToWire(envelope: VoteEnvelope, callerBallot?: Ballot): RequestMessage {
   const { id, target, request, requestId, traceparent = "" } = envelope;
   const vote = voteToWire(request, callerBallot, envelope.asRecord ? recordToWire(request) : undefined);
-  return { id, bucket: target.bucket, path: target.path, layout: target.layout, vote, requestId, traceparent };
+  const { bucket, path, layout, epoch } = target;
+  return { id, bucket, path, layout, epoch, vote, requestId, traceparent };
 }
 
 /** @throws QuorumError `invalid_argument`, if the message breaks any limit */
 export function requestFromWire(message: RequestMessage): VoteEnvelope {
-  const { id, layout } = message;
+  const { id, layout, epoch } = message;
   const { bucket, path } = checkTarget(message.bucket, message.path);
-  const target = { bucket, path, layout };
+  const target = { bucket, path, layout, epoch };
   return { id, target, request: voteFromWire(target, message.vote), requestId: checkRequestId(message.requestId) };
 }
 

@@ -308,8 +308,8 @@ export interface BucketSnapshots {
   closed: boolean;
   /** Oldest first. */
   list: Snapshot[];
-  /** Files of deleted snapshots may still take space. */
-  releasing: boolean;
+  /** The epoch that began with the latest deletion of a snapshot; 0 once its space has been freed. */
+  releasingSince: number;
 }
 
 export interface Snapshot {
@@ -1403,7 +1403,7 @@ export const Bucket: MessageFns<Bucket> = {
 };
 
 function createBaseBucketSnapshots(): BucketSnapshots {
-  return { revision: 0, epoch: 0, closed: false, list: [], releasing: false };
+  return { revision: 0, epoch: 0, closed: false, list: [], releasingSince: 0 };
 }
 
 export const BucketSnapshots: MessageFns<BucketSnapshots> = {
@@ -1420,8 +1420,8 @@ export const BucketSnapshots: MessageFns<BucketSnapshots> = {
     for (const v of message.list) {
       Snapshot.encode(v!, writer.uint32(34).fork()).join();
     }
-    if (message.releasing !== false) {
-      writer.uint32(40).bool(message.releasing);
+    if (message.releasingSince !== 0) {
+      writer.uint32(40).uint64(message.releasingSince);
     }
     return writer;
   },
@@ -1476,7 +1476,7 @@ export const BucketSnapshots: MessageFns<BucketSnapshots> = {
               break;
             }
 
-            message.releasing = reader.bool();
+            message.releasingSince = reader.safeUint64();
             continue;
           }
         }
@@ -1500,7 +1500,7 @@ export const BucketSnapshots: MessageFns<BucketSnapshots> = {
     message.epoch = object.epoch ?? 0;
     message.closed = object.closed ?? false;
     message.list = object.list?.map((e) => Snapshot.fromPartial(e)) || [];
-    message.releasing = object.releasing ?? false;
+    message.releasingSince = object.releasingSince ?? 0;
     return message;
   },
 };

@@ -1,0 +1,104 @@
+/**
+ * Copy-on-write for snapshots (PROTOCOL.md, "Snapshots"). Each head carries the epoch in which it became current, and a
+ * snapshot shows it if that is not later than the snapshot's. The change that replaces such a head first *preserves* it
+ * in an entry, and lists that entry in the new head.
+ *
+ * Preserved files are no versions. Pinning versions instead would make purges fail, let tags change in a snapshot, and
+ * give every bucket a history.
+ */
+import type { Update } from "../register/update.js";
+import { inlineBytesMax, type Value } from "../register/value.js";
+import { blockOf, type EpochSpan, hasVersions, versionIdText, withBlock, withoutBlock } from "../versions/block.js";
+import { type ChangePlan, updateOf, versionOf } from "../versions/change.js";
+
+/** A bucket's present epoch, and all its snapshots, also one that is being taken. */
+export interface SnapshotEpochs {
+  readonly epoch: number;
+  readonly list: readonly { readonly epoch: number }[];
+}
+
+/** Above every version's id, so that the rules for versions hide these entries. */
+const firstPreservedId = 2 ** 52;
+
+/** A file is preserved at most once in an epoch. */
+export function preservedId({ to }: EpochSpan): number {
+  return firstPreservedId + to;
+}
+
+export function isWithin(epoch: number, { from, to }: EpochSpan): boolean {
+  return from <= epoch && epoch < to;
+}
+
+/** Whether it is proved that no snapshot needs a span. A view from before its end cannot know. */
+export function isReleased(span: EpochSpan, { epoch, list }: SnapshotEpochs): boolean {
+  return epoch >= span.to && !list.some((snapshot) => isWithin(snapshot.epoch, span));
+}
+
+/** What the snapshot of an epoch shows of a file: its head, the entry with this id, or nothing. */
+export function shownBy(epoch: number, head: Value | undefined): "head" | number | undefined {
+  const { epoch: since = 0, preserved = [] } = blockOf(head);
+  if (since <= epoch) return head?.kind === "live" ? "head" : undefined;
+  const span = preserved.find((candidate) => isWithin(epoch, candidate));
+  return span && preservedId(span);
+}
+
+/** Makes a change keep what the snapshots show. */
+export function withPreservation(plan: ChangePlan, head: Value | undefined, snapshots: SnapshotEpochs): ChangePlan {
+  if (plan.refusal) return plan;
+  const before = blockOf(head);
+  // A change to an older version, or to a lock, leaves the version of the head as it is.
+  const trial = plan.update.make({ counter: Number.MAX_SAFE_INTEGER, node: 0, incarnation: 0 });
+  const replacesHead = trial.version.counter !== head?.version.counter;
+  const span = { from: before.epoch ?? 0, to: snapshots.epoch };
+  const shownHead = replacesHead && head?.kind === "live" && !isReleased(span, snapshots) ? head : undefined;
+  const { kept, releasesChunks } = spansOf(head, snapshots);
+  const preserved = shownHead ? [...kept, { ...span, hasChunks: shownHead.size > inlineBytesMax || undefined }] : kept;
+  const make: Update["make"] = (ballot) => {
+    const value = plan.update.make(ballot);
+    const block = blockOf(value);
+    const needsBlock = preserved.length > 0 || (value.kind === "live" && snapshots.list.length > 0);
+    if (!needsBlock && !hasVersions(value)) return { ...value, attributes: withoutBlock(value.attributes) };
+    const attributes = withBlock(value.attributes, {
+      ...block,
+      epoch: replacesHead ? snapshots.epoch : before.epoch,
+      preserved: preserved.length > 0 ? preserved : undefined,
+      chunksRemovedAt: releasesChunks ? block.revision : block.chunksRemovedAt,
+    });
+    return { ...value, attributes };
+  };
+  // `make` must not throw during the vote, so see now whether the block fits.
+  make({ ...trial.version, counter: Number.MAX_SAFE_INTEGER });
+  return { ...plan, update: { ...plan.update, make }, preserves: shownHead && preservedEntry(shownHead, span) };
+}
+
+/** Drops from a head what only deleted snapshots showed. @returns undefined if there is nothing to drop */
+export function releaseOf(head: Value, snapshots: SnapshotEpochs): Update | undefined {
+  const block = blockOf(head);
+  const { kept, releasesChunks } = spansOf(head, snapshots);
+  if (kept.length === (block.preserved?.length ?? 0)) return undefined;
+  return updateOf(head, ({ counter: revision }) => ({
+    ...versionOf(head),
+    attributes: withBlock(head.attributes, {
+      ...block,
+      revision,
+      pending: undefined,
+      preserved: kept.length > 0 ? kept : undefined,
+      chunksRemovedAt: releasesChunks ? revision : block.chunksRemovedAt,
+    }),
+  }));
+}
+
+function spansOf(head: Value | undefined, snapshots: SnapshotEpochs) {
+  const { preserved = [] } = blockOf(head);
+  return {
+    kept: preserved.filter((span) => !isReleased(span, snapshots)),
+    releasesChunks: preserved.some((span) => span.hasChunks && isReleased(span, snapshots)),
+  };
+}
+
+function preservedEntry(head: Value, span: EpochSpan): Value {
+  const block = blockOf(head);
+  const original = { ...span, version: head.version.counter, versionId: versionIdText(block) };
+  const attributes = withBlock(head.attributes, { id: preservedId(span), revision: block.revision, original });
+  return { ...versionOf(head), attributes, ring: [] };
+}

@@ -1,0 +1,263 @@
+/**
+ * Takes, locks and deletes snapshots (PROTOCOL.md, "Snapshots"). Taking one is three changes of the bucket:
+ *
+ *   close the epoch ─a quorum has paused─▶ open the next ─those nodes have settled their votes─▶ ready
+ *
+ * On any doubt the snapshot is dropped, and taken anew.
+ */
+import {
+  checkRetentionEnd,
+  checkSnapshotName,
+  expiryTimeMs,
+  invalidArgument,
+  isInternalBucket,
+  KeyedQueue,
+  type Log,
+  type NodeId,
+  pause,
+  QuorumError,
+  snapshotBucketName,
+} from "@quorumfs/core";
+import {
+  type Bucket,
+  type CreateSnapshotRequest,
+  type DeleteSnapshotRequest,
+  Durability,
+  type LockSnapshotRequest,
+  type Snapshot,
+} from "@quorumfs/proto";
+import { prepareUpgradeCheck, type UpgradeGateOptions } from "../buckets/upgrade-gate.js";
+import { snapshotsFormat } from "../cluster/identity.js";
+import type { Notice } from "../events/event-log.js";
+import { SnapshotList, type SnapshotListOptions, withChanged, without } from "./snapshot-list.js";
+
+export interface SnapshotsOptions extends SnapshotListOptions, UpgradeGateOptions {
+  readonly notice: Notice;
+  readonly log: Log;
+}
+
+type CreateRequest = CreateSnapshotRequest & { readonly scheduled?: boolean };
+
+/** A file that changes all the time lists one preserved state for each in its head. */
+export const snapshotsPerBucketMax = 256;
+/** Every process gets them all with each view: about 400 KB. */
+const snapshotsMax = 10_000;
+const waitingPerBucketMax = 64;
+/** The pause before each attempt. A node that was absent has usually settled its votes by the last one. */
+const attemptPausesMs = [0, 200, 1000];
+const readmissionMs = 200;
+const settleTimeoutMs = 50_000;
+
+export class Snapshots {
+  readonly #options: SnapshotsOptions;
+  readonly #queues = new KeyedQueue(waitingPerBucketMax);
+
+  constructor(options: SnapshotsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * @param by the caller, for the event
+   * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`; `unavailable` without enough DataNodes
+   */
+  async create(request: CreateRequest, by: string): Promise<Snapshot> {
+    const { requests, notice, clock, stopping } = this.#options;
+    const { bucket, requestId } = request;
+    const requireUpgraded = await prepareUpgradeCheck(this.#options, "buckets cannot have snapshots", snapshotsFormat);
+    return this.#inTurn(bucket, async (list) => {
+      // Without a name, a later snapshot may stand in for that of the earlier attempt. It keeps the same promises.
+      if (requests.isDone(requestId))
+        return this.#publish(
+          list,
+          find(list, { bucket, name: request.name || (list.current.list.at(-1)?.name ?? "") }),
+        );
+      let failure: QuorumError | undefined;
+      for (const pauseMs of attemptPausesMs) {
+        if (pauseMs > 0) await pause(clock, pauseMs, stopping);
+        try {
+          const snapshot = await this.#take(list, request, requireUpgraded);
+          this.#record("created", { bucket, snapshot: snapshot.name, by });
+          return await this.#publish(list, snapshot);
+        } catch (thrown) {
+          failure = QuorumError.from(thrown);
+          if (!stopping.aborted) await dropUnfinished(list);
+          if (failure.code !== "unavailable" || stopping.aborted) throw failure;
+        }
+      }
+      const message = `no snapshot of bucket ${bucket} could be taken: ${failure?.message}`;
+      notice("snapshot.failed", message, { fields: { bucket, by } });
+      throw new QuorumError({ code: "unavailable", message, cause: failure });
+    });
+  }
+
+  /** @throws QuorumError `invalid_argument`, `not_found`; `permission_denied` if that would shorten its lock */
+  lock(request: LockSnapshotRequest, by: string): Promise<Snapshot> {
+    const { bucket, name, lockedUntilMs } = request;
+    return this.#inTurn(bucket, async (list) => {
+      const snapshot = find(list, request);
+      this.#checkLockEnd(lockedUntilMs);
+      if (lockedUntilMs < snapshot.lockedUntilMs) throw lockedError(bucket, snapshot);
+      await list.change((before) => withChanged(before, snapshot.epoch, { lockedUntilMs }));
+      this.#record("locked", { bucket, snapshot: name, by });
+      return this.#publish(list, { ...snapshot, lockedUntilMs });
+    });
+  }
+
+  /** @throws QuorumError `not_found`; `permission_denied` if it is locked */
+  delete(request: DeleteSnapshotRequest, by: string): Promise<void> {
+    const { requests, clock } = this.#options;
+    const { bucket, name, requestId } = request;
+    return this.#inTurn(bucket, async (list) => {
+      if (requests.isDone(requestId)) return;
+      const snapshot = find(list, request);
+      if (snapshot.lockedUntilMs > Math.max(0, expiryTimeMs(clock))) {
+        if (snapshot.lockedUntilMs > clock.wallMs()) throw lockedError(bucket, snapshot);
+        throw unavailable("no lock ends while the cluster is not sure of the time; run `quorumfs doctor`");
+      }
+      await list.change((before) => without(before, ({ epoch }) => epoch === snapshot.epoch), requestId);
+      this.#record("deleted", { bucket, snapshot: name, by });
+      await list.followedBy(this.#running(list.voters), { isEnough: list.quorumTest() });
+    });
+  }
+
+  /** Drops a snapshot that an earlier leader has begun. */
+  async tidy(bucket: string): Promise<void> {
+    await this.#inTurn(bucket, async () => undefined);
+  }
+
+  #inTurn<Result>(bucket: string, work: (list: SnapshotList) => Promise<Result>): Promise<Result> {
+    return this.#queues.run(bucket, async () => {
+      const list = new SnapshotList(this.#options, this.#options.state.requireBucket(bucket));
+      await dropUnfinished(list);
+      return work(list);
+    });
+  }
+
+  async #take(list: SnapshotList, request: CreateRequest, requireUpgraded: () => void): Promise<Snapshot> {
+    const { state, clock, stopping } = this.#options;
+    const wasAbsent = (node: NodeId) => list.current.list.some(({ absent }) => absent.includes(node));
+    // Snapshots that follow each other at once would otherwise keep a node absent for ever.
+    if (this.#running(list.voters).some(wasAbsent)) await pause(clock, readmissionMs, stopping);
+    const layout = state.layout?.number ?? 0;
+    const { voters } = list;
+    const isEnough = list.quorumTest();
+    const requireQuorum = (nodes: readonly NodeId[]): void => {
+      if (state.layout?.number !== layout) throw unavailable("files moved between DataNodes meanwhile");
+      if (isEnough(nodes)) return;
+      const missing = voters.filter((node) => !nodes.includes(node));
+      throw unavailable(`DataNodes ${missing.join(", ")} are down, slow, or have not caught up with the last one`);
+    };
+    const candidates = this.#running(voters).filter((node) => !wasAbsent(node));
+
+    const { epoch: pausedEpoch } = await list.change((before) => {
+      requireUpgraded();
+      const snapshot = this.#newSnapshot(request, state.requireBucket(request.bucket));
+      requireQuorum(candidates);
+      return { ...before, epoch: before.epoch + 1, closed: true, list: [...before.list, snapshot] };
+    });
+    const epoch = pausedEpoch - 1;
+    const present = await list.followedBy(candidates, { pausedEpoch, isEnough });
+    requireQuorum(present);
+
+    const absent = voters.filter((node) => !present.includes(node));
+    await list.change((before) => ({
+      ...withChanged(before, epoch, { absent }),
+      epoch: pausedEpoch + 1,
+      closed: false,
+    }));
+    const patient = await list.followedBy(present, { pausedEpoch });
+    if (patient.length < present.length) throw unavailable("a DataNode has ended its pause too early");
+    await Promise.all(present.map((node) => list.settleVotesOf(node, { layout, timeoutMs: settleTimeoutMs })));
+
+    const after = await list.change((before) => {
+      requireQuorum(present);
+      return withChanged(before, epoch, { ready: true });
+    }, request.requestId);
+    return find(list, { bucket: request.bucket, name: after.list.at(-1)?.name ?? "" });
+  }
+
+  /** A reseed takes snapshots and their locks from the DataNodes, so they count only once a quorum has stored them. */
+  async #publish(list: SnapshotList, snapshot: Snapshot): Promise<Snapshot> {
+    const isEnough = list.quorumTest();
+    if (isEnough(await list.followedBy(this.#running(list.voters), { isEnough }))) return snapshot;
+    const message = `snapshot ${snapshot.name} is stored, but too few DataNodes have confirmed that`;
+    throw new QuorumError({ code: "unknown_outcome", message });
+  }
+
+  #running(nodes: readonly NodeId[]): readonly NodeId[] {
+    const { state } = this.#options;
+    return nodes.filter((node) => state.healthOf(node) !== "down" && state.member(node)?.role !== "lost");
+  }
+
+  #newSnapshot({ lockedUntilMs, scheduled = false, ...request }: CreateRequest, bucket: Bucket): Snapshot {
+    const { state, clock } = this.#options;
+    const { epoch = 0, list = [] } = bucket.snapshots ?? {};
+    if (isInternalBucket(bucket.name)) throw invalidArgument(`bucket ${bucket.name} is internal, and has no snapshots`);
+    if (bucket.durability === Durability.DURABILITY_MEMORY)
+      throw invalidArgument(
+        `bucket ${bucket.name} cannot have snapshots: with durability memory, a crash can change them`,
+      );
+    if (lockedUntilMs !== 0) this.#checkLockEnd(lockedUntilMs);
+
+    const createdAtMs = Math.trunc(clock.wallMs());
+    const isTaken = (name: string) => list.some((other) => other.name === name);
+    const stem = utcText(createdAtMs).replaceAll(/[-:]/g, "").replace(" ", "-");
+    let name = request.name || stem;
+    for (let count = 2; request.name === "" && isTaken(name); count += 1) name = `${stem}-${count}`;
+    checkSnapshotName({ bucket: bucket.name, snapshot: name });
+    if (isTaken(name)) throw refused(`bucket ${bucket.name} already has a snapshot ${name}`);
+    const readAs = snapshotBucketName({ bucket: bucket.name, snapshot: name });
+    if (state.bucket(readAs)) throw refused(`the snapshot would be read as bucket ${readAs}, which exists`);
+
+    if (list.length >= snapshotsPerBucketMax)
+      throw refused(`a bucket can have ${snapshotsPerBucketMax} snapshots; delete one of ${bucket.name} first`);
+    if (state.buckets.reduce((sum, { snapshots }) => sum + (snapshots?.list.length ?? 0), 0) >= snapshotsMax)
+      throw refused(`a cluster can have ${snapshotsMax} snapshots; delete one first`);
+    return { name, epoch, createdAtMs, lockedUntilMs, ready: false, absent: [], scheduled };
+  }
+
+  #checkLockEnd(untilMs: number): void {
+    const wallMs = this.#options.clock.wallMs();
+    if (untilMs <= wallMs) throw invalidArgument("a lock must end in the future");
+    checkRetentionEnd(untilMs, wallMs);
+  }
+
+  #record(what: "created" | "locked" | "deleted", fields: Record<"bucket" | "snapshot" | "by", string>): void {
+    const { notice, log } = this.#options;
+    const { bucket, snapshot, by } = fields;
+    log.info(`snapshot.${what}`, fields);
+    notice(`snapshot.${what}`, `snapshot ${snapshot} of bucket ${bucket} was ${what} by ${by}`, { fields });
+  }
+}
+
+async function dropUnfinished(list: SnapshotList): Promise<void> {
+  const isUnfinished = ({ ready }: Snapshot) => !ready;
+  if (list.current.list.some(isUnfinished)) await list.change((before) => without(before, isUnfinished));
+}
+
+function find(list: SnapshotList, { bucket, name }: { readonly bucket: string; readonly name: string }): Snapshot {
+  const snapshot = list.current.list.find((candidate) => candidate.name === name);
+  if (snapshot) return snapshot;
+  throw new QuorumError({
+    code: "not_found",
+    message: `bucket ${bucket} has no snapshot ${JSON.stringify(name.slice(0, 63))}`,
+  });
+}
+
+/** `2027-01-31 23:59:59`. The Swedish locale formats dates as ISO 8601 does. */
+function utcText(wallMs: number): string {
+  return new Intl.DateTimeFormat("sv", { timeZone: "UTC", dateStyle: "short", timeStyle: "medium" }).format(wallMs);
+}
+
+function lockedError(bucket: string, { name, lockedUntilMs }: Snapshot): QuorumError {
+  const message = `snapshot ${name} of bucket ${bucket} is locked until ${utcText(lockedUntilMs)} UTC; a lock can only be extended`;
+  return new QuorumError({ code: "permission_denied", message, details: { locked: true } });
+}
+
+function refused(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}
+
+function unavailable(message: string): QuorumError {
+  return new QuorumError({ code: "unavailable", message });
+}

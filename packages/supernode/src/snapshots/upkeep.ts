@@ -1,0 +1,124 @@
+/**
+ * Does what snapshots leave to do: it has absent DataNodes settle their votes, and frees the space of deleted
+ * snapshots. Both are noted in the bucket until they are done, so the next leader goes on with them.
+ */
+import { type CancelSignal, nodeId, pause, QuorumError, Semaphore } from "@quorumfs/core";
+import { type Bucket, type ReviewPreservedResponse, SnapshotServiceService } from "@quorumfs/proto";
+import { isTakingSnapshot, SnapshotList, type SnapshotListOptions } from "./snapshot-list.js";
+import type { Snapshots, SnapshotsOptions } from "./snapshots.js";
+
+/** Enough for a node to scan 100 million records. */
+const settleTimeoutMs = 3_600_000;
+const pageTimeoutMs = 120_000;
+const retryAfterMs = 2000;
+/** Lets the writes of the last epoch end, and joins deletions that follow each other into one pass. */
+const releaseAfterMs = 1000;
+
+export class SnapshotUpkeep {
+  readonly #options: SnapshotsOptions & { readonly snapshots: Snapshots };
+  readonly #running = new Set<string>();
+  readonly #settles = new Semaphore({ unitsMax: 8 });
+  readonly #releases = new Semaphore({ unitsMax: 2 });
+
+  constructor(options: SnapshotsOptions & { readonly snapshots: Snapshots }) {
+    this.#options = options;
+  }
+
+  /** Runs until the leader stops. */
+  async run(): Promise<void> {
+    const { state, stopping } = this.#options;
+    while (!stopping.aborted) {
+      if (state.isConfirmed) for (const bucket of state.buckets) this.#startDue(bucket);
+      await (state.isConfirmed ? state.changed : state.heartbeatReceived).next(stopping);
+    }
+  }
+
+  #startDue(bucket: Bucket | undefined): void {
+    const { state, snapshots, stopping } = this.#options;
+    if (!bucket?.snapshots || bucket.deleting || stopping.aborted) return;
+    const list = new SnapshotList(this.#options, bucket);
+    if (isTakingSnapshot(bucket)) this.#start(bucket, "tidy", () => snapshots.tidy(bucket.name));
+    if (bucket.snapshots.releasingSince > 0) this.#start(bucket, "release", () => this.#release(list));
+    for (const node of new Set(bucket.snapshots.list.flatMap(({ ready, absent }) => (ready ? absent : [])))) {
+      const member = state.member(nodeId(node));
+      if (!member || (member.role !== "lost" && state.healthOf(member.id) === "up"))
+        this.#start(bucket, `settle ${node}`, () => this.#settles.run(() => this.#readmit(list, node)));
+    }
+  }
+
+  #start({ id, name }: Bucket, task: string, work: () => Promise<void>): void {
+    const { state, clock, stopping, log } = this.#options;
+    const key = `${id} ${task}`;
+    if (this.#running.has(key)) return;
+    this.#running.add(key);
+    void work()
+      .catch((thrown: unknown) => {
+        log.debug("snapshot.upkeep-failed", { bucket: name, task, reason: QuorumError.from(thrown).message });
+        return pause(clock, retryAfterMs, stopping);
+      })
+      .then(() => {
+        this.#running.delete(key);
+        this.#startDue(state.bucket(name));
+      });
+  }
+
+  /** What the node proves holds only for the snapshots that were ready when it began. */
+  async #readmit(list: SnapshotList, node: number): Promise<void> {
+    const { state } = this.#options;
+    const settled = new Set(list.current.list.flatMap(({ ready, epoch }) => (ready ? epoch : [])));
+    const member = state.member(nodeId(node));
+    if (member) await list.settleVotesOf(member.id, { layout: state.layout?.number ?? 0, timeoutMs: settleTimeoutMs });
+    await list.change((before) => ({
+      ...before,
+      list: before.list.map((one) =>
+        settled.has(one.epoch) ? { ...one, absent: one.absent.filter((other) => other !== node) } : one,
+      ),
+    }));
+  }
+
+  async #release(list: SnapshotList): Promise<void> {
+    const { clock, stopping: signal } = this.#options;
+    await pause(clock, releaseAfterMs, signal);
+    await this.#releases.run(async () => {
+      const { releasingSince } = list.current;
+      await reviewPreserved(this.#options, list, { releases: true, signal });
+      await list.change((before) =>
+        before.releasingSince === releasingSince ? { ...before, releasingSince: 0 } : before,
+      );
+    });
+  }
+}
+
+/** Has the DataNodes go through all that is preserved in a bucket. @returns the space that each snapshot holds */
+export async function reviewPreserved(
+  { state, dataNodes }: SnapshotListOptions,
+  list: SnapshotList,
+  { releases, signal }: { readonly releases: boolean; readonly signal: CancelSignal },
+): Promise<ReviewPreservedResponse["space"]> {
+  const space = new Map(list.current.list.map(({ name }) => [name, { heldBytes: 0, exclusiveBytes: 0 }]));
+  const pageAfter = async (after: string): Promise<ReviewPreservedResponse> => {
+    const request = { ...list.position, after, releases };
+    let failure: unknown = new QuorumError({ code: "unavailable", message: "no DataNode is up" });
+    for (const node of list.voters.filter((voter) => state.healthOf(voter) === "up")) {
+      try {
+        return await dataNodes.call(node, SnapshotServiceService.reviewPreserved, request, {
+          timeoutMs: pageTimeoutMs,
+          signal,
+        });
+      } catch (thrown) {
+        failure = thrown;
+      }
+    }
+    throw failure;
+  };
+  let after = "";
+  do {
+    const page = await pageAfter(after);
+    for (const [name, sum] of space) {
+      sum.heldBytes += page.space.get(name)?.heldBytes ?? 0;
+      sum.exclusiveBytes += page.space.get(name)?.exclusiveBytes ?? 0;
+    }
+    after = page.nextAfter;
+  } while (after !== "");
+  return space;
+}
