@@ -3,7 +3,7 @@ import { type Batch, runInProcesses } from "./adapters/seed-processes.js";
 import { Coverage } from "./simulation/coverage.js";
 import { drawAccidentPlan } from "./system/accidents/accident-plan.js";
 import { runAccidents } from "./system/accidents/run-accidents.js";
-import { drawCodedPlan, drawSystemPlan, type SystemPlan } from "./system/plan/system-plan.js";
+import { drawCodedPlan, drawSystemPlan, type SystemPlan, withSnapshots } from "./system/plan/system-plan.js";
 import { type RunOptions, runSystem } from "./system/run-system.js";
 import { shrinkSystemPlan } from "./system/shrink-system-plan.js";
 
@@ -86,9 +86,10 @@ function hasAccidents(seed: number): boolean {
   return seed % 8 === 3;
 }
 
-/** Every seventh of the other seeds has erasure-coded buckets. */
+/** Every seventh of the other seeds has erasure-coded buckets, and two of three have snapshots. */
 function planOf(seed: number): SystemPlan {
-  return seed % 7 === 5 ? drawCodedPlan(seed) : drawSystemPlan(seed);
+  const plan = seed % 7 === 5 ? drawCodedPlan(seed) : drawSystemPlan(seed);
+  return seed % 3 === 0 ? plan : withSnapshots(plan);
 }
 
 function runOf(seed: number) {

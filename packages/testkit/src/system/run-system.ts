@@ -10,6 +10,7 @@ import { RedundancyWatch } from "./check/redundancy-watch.js";
 import { SimulatedCluster } from "./cluster/simulated-cluster.js";
 import { FaultRunner } from "./faults/fault-runner.js";
 import type { SystemPlan } from "./plan/system-plan.js";
+import { SnapshotLoad } from "./snapshots/snapshot-load.js";
 import { Contents } from "./workload/contents.js";
 import { History } from "./workload/history.js";
 import { type Caller, SimulatedUser } from "./workload/simulated-user.js";
@@ -99,6 +100,7 @@ class SystemRun {
   readonly #cluster: SimulatedCluster;
   readonly #history: History;
   readonly #versioned: VersionedBucket | undefined;
+  readonly #snapshots: SnapshotLoad | undefined;
   readonly #contents = new Contents();
   readonly #ballots = new BallotWatch();
   readonly #layouts = new LayoutWatch();
@@ -123,6 +125,7 @@ class SystemRun {
       superNode: { replicas, partitions, initialNodes: nodes, deadAfterMs },
       dataNode: timeSettings,
     });
+    this.#snapshots = plan.snapshots ? new SnapshotLoad(this, plan) : undefined;
     const redundancy = plan.largeBytes === undefined ? undefined : new RedundancyWatch(this, plan, this.#layouts);
     this.#cluster.network.observe = (path, message) => {
       redundancy?.observe(path, message);
@@ -148,6 +151,10 @@ class SystemRun {
     if (this.#versioned) {
       await this.#versioned.create(client);
       this.#track(this.#versioned.switchAsPlanned(client));
+    }
+    if (this.#snapshots) {
+      await this.#snapshots.create(client);
+      this.#track(this.#snapshots.work(client));
     }
 
     const runner = new FaultRunner({
@@ -186,6 +193,9 @@ class SystemRun {
     while (this.#pendingWork.size > 0) await Promise.all(this.#pendingWork);
     await untilInSync({ world: this.#world, admin, withinMs: healTimeoutMs, idsInUse });
     await Promise.all(names.map((name) => user.readWithRetries(name, healTimeoutMs)));
+    // Long enough for tombstones and retired chunks to be collected.
+    const idleMs = this.#plan.hasShortLeases ? collectionPassMs : 0;
+    if (this.#snapshots) await this.#snapshots.audit(admin, { idleMs, withinMs: healTimeoutMs });
     const inventory = await this.#versioned?.audit(auditor, healTimeoutMs);
     await untilOnlyReferencedChunks({
       cluster: this.#cluster,
@@ -200,8 +210,7 @@ class SystemRun {
       withinMs: healTimeoutMs + (this.#plan.hasShortLeases ? 0 : unreferencedChunkLifetimeMs),
     });
     if (!this.#versioned) return;
-    // Wait until tombstones and retired chunks have had time to be collected.
-    await this.#world.sleep(this.#plan.hasShortLeases ? collectionPassMs : 0);
+    await this.#world.sleep(idleMs);
     await this.#versioned.audit(auditor, healTimeoutMs);
   }
 
@@ -216,7 +225,7 @@ class SystemRun {
     this.coverage.count("operations", this.#history.operations.length);
     this.coverage.count("votes seen", this.#ballots.votes);
     this.coverage.count("layouts published", this.#layouts.published);
-    if (verdict.ok) return this.#versioned?.check(this.coverage);
+    if (verdict.ok) return this.#versioned?.check(this.coverage) ?? this.#snapshots?.check();
     return `${verdict.file} is not linearizable:\n${formatTimeline(verdict.minimal)}`;
   }
 

@@ -42,6 +42,8 @@ export interface SystemPlan {
   readonly hasShortLeases: boolean;
   readonly faults: readonly Fault[];
   readonly versions?: PlannedVersions;
+  /** How many snapshots are attempted during the faults. */
+  readonly snapshots?: number;
 }
 
 /** Every seed that is a multiple of this has a versioned bucket. */
@@ -124,5 +126,18 @@ export function drawCodedPlan(seed: number): SystemPlan {
     // With the second size, shards end at block boundaries under some schemes but not under others.
     largeBytes: random.pick([256, 382]) * 1024,
     faults: random.chance(0.3) ? withResizes(random, { ...plan, faults }) : faults,
+  };
+}
+
+/** Adds snapshots to a plan, in place of half of its other operations. */
+export function withSnapshots(plan: SystemPlan): SystemPlan {
+  const { seed, operations, thinkMs, partitions } = plan;
+  const snapshots = 2 + new Prng(seed).below(5);
+  return {
+    ...plan,
+    snapshots,
+    operations: operations >> 1,
+    thinkMs: 2 * thinkMs,
+    partitions: Math.min(partitions, 64),
   };
 }

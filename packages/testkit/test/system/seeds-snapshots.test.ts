@@ -1,0 +1,7 @@
+import { describe } from "@jest/globals";
+import { drawSystemPlan, withSnapshots } from "../../src/system/plan/system-plan.js";
+import { playSeeds } from "./play-seeds.js";
+
+describe("amid faults, each snapshot is one moment, never changes, and leaves nothing behind", () => {
+  playSeeds({ from: 5001, count: 200 }, (seed) => withSnapshots(drawSystemPlan(seed)));
+});
