@@ -324,6 +324,10 @@ declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "The change feed of a bucket was turned on or off, or got another retention.";
   };
+  readonly "site.changed": {
+    readonly severity: "info";
+    readonly meaning: "Another site was added or removed, or a bucket's role changed.";
+  };
   readonly "bucket.settings-changed": {
     readonly severity: "info";
     readonly meaning: "Settings of a bucket, such as its policy, versioning or quota, were changed.";
@@ -331,6 +335,22 @@ declare const eventKinds: {
   readonly "bucket.store-changed": {
     readonly severity: "info";
     readonly meaning: "A bucket got another scheme for its large files, such as 4+2; the DataNodes convert them.";
+  };
+  readonly "snapshot.created": {
+    readonly severity: "info";
+    readonly meaning: "A snapshot of a bucket was taken.";
+  };
+  readonly "snapshot.failed": {
+    readonly severity: "warning";
+    readonly meaning: "A snapshot could not be taken.";
+  };
+  readonly "snapshot.locked": {
+    readonly severity: "info";
+    readonly meaning: "A snapshot was locked, or its lock was extended.";
+  };
+  readonly "snapshot.deleted": {
+    readonly severity: "info";
+    readonly meaning: "A snapshot was deleted.";
   };
   readonly "bucket.full": {
     readonly severity: "warning";
@@ -1299,6 +1319,45 @@ type AdminObstacle = (typeof adminObstacles)[number];
  * - `leapt`: the cluster has one machine, and its clock has leapt.
  */
 type TimeState = "agreed" | "starting" | "disputed" | "leapt";
+/** A bucket's part in the replication between two sites. */
+interface BucketSite {
+  /** A `copy` and a `demoted` bucket are read-only. `off`: it is no longer replicated. */
+  readonly role: "source" | "copy" | "demoted" | "off";
+  /** The other site: its name here, and its cluster's id. */
+  readonly peer: string;
+  readonly peerCluster: string;
+  /** Random. A bucket shares it with its copies, and with no other bucket of its name. */
+  readonly family: string;
+  /** Rises with each promotion. */
+  readonly generation: number;
+  /** Rises with each change of these fields. Writes to a copy must name it. */
+  readonly turn: number;
+  /** The turn at which the bucket became a source or a copy. */
+  readonly since: number;
+  /** A source: it was promoted without a handover. */
+  readonly isForced: boolean;
+  /** A demoted bucket: every DataNode refuses writes. */
+  readonly isFenced: boolean;
+  readonly withSettings: boolean;
+  readonly withUsers: boolean;
+  /** The id of the rule in S3's replication configuration. */
+  readonly ruleId: string;
+}
+/** How far the copy of a bucket is, whichever site has it. */
+interface SiteBucketStatus {
+  readonly name: string;
+  readonly site: BucketSite;
+  /** With `isComplete`, the copy has every change that is older than this. Otherwise, the time since it was set up. */
+  readonly lagMs: number;
+  readonly isComplete: boolean;
+  /** Files that are known to need work, and those among them whose last attempt failed. */
+  readonly pending: number;
+  readonly failing: number;
+  /** Files that differ for no known reason, and were left alone; counted up to 1,000. */
+  readonly diverged: number;
+  /** What holds the replication up; empty if nothing does. */
+  readonly problem: string;
+}
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
   /** Returns the idle writer, or a new one. `finish` makes it available again. */
@@ -1736,6 +1795,8 @@ interface ConditionOptions {
   readonly ifMatch?: string;
 }
 interface MutationOptions extends OperationOptions, TraceOptions, ConditionOptions {
+  /** For the servers' own replicator, which alone may write the copy at a second site. */
+  readonly siteTurn?: number | undefined;
   /**
    * 32 hexadecimal digits that make this mutation safe to send again, also from another process: one id takes effect
    * once. Default: a fresh random one. Use it for one mutation only.
@@ -2084,6 +2145,8 @@ interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   readonly since?: string | undefined;
   /** If false, the loop ends once it has caught up. By default it waits for further changes. */
   readonly follow?: boolean | undefined;
+  /** Also reports a file, as it is now, if only a lock or an older version has changed. Reports may then repeat. */
+  readonly withHistory?: boolean | undefined;
   /** Called with each failure after which the watch tries again. */
   readonly onRetry?: ((error: QuorumError) => void) | undefined;
 }
@@ -2290,9 +2353,15 @@ interface AccessKeys {
   export(options?: OperationOptions): Promise<readonly ExportedAccessKey[]>;
   /**
    * Creates a key as {@link export} returned it, without the pairs that have expired since.
+   * @param options.replaces a key with this name and the same time of creation is replaced
    * @throws QuorumError the same errors as {@link create}
    */
-  import(key: ExportedAccessKey, options?: OperationOptions): Promise<void>;
+  import(
+    key: ExportedAccessKey,
+    options?: OperationOptions & {
+      readonly replaces?: boolean;
+    },
+  ): Promise<void>;
   /**
    * Yields all keys with their secrets, immediately and after each change, for services that check signatures. Survives
    * SuperNode restarts, waiting up to `timeoutMs` for it to return. Never ends by itself.
@@ -3448,6 +3517,8 @@ interface BucketInfo {
   readonly store?: BucketStoreInfo;
   /** Oldest first. Absent if it has never had one. */
   readonly snapshots?: readonly SnapshotInfo[];
+  /** Absent if it has never had a second site. */
+  readonly site?: BucketSite | undefined;
 }
 /** A bucket's size at one time. Each file counts once, however many replicas it has. */
 interface BucketUsage {
@@ -3472,6 +3543,8 @@ interface ReplicationReport {
 }
 interface ReplicationInfo extends ReplicationReport {
   readonly reportedAt: WallDate;
+  /** For a second site: what holds it up. */
+  readonly problem?: string | undefined;
 }
 interface BucketSettingsInfo {
   /** The bucket's id. */
@@ -3937,6 +4010,72 @@ type VersionEntry =
         kind: "prefix";
       }
     >;
+/** Another cluster, as this one knows it. */
+interface SiteInfo {
+  /** 1 to 32 letters, digits, `-` and `_`. */
+  readonly name: string;
+  readonly clusterId: string;
+  /** Its SuperNodes. */
+  readonly endpoints: readonly string[];
+  /** Whether its users and policies may be copied to this cluster. */
+  readonly sharesUsers?: boolean;
+}
+interface SitesStatus {
+  /** This cluster's. */
+  readonly clusterId: string;
+  readonly sites: readonly SiteInfo[];
+  readonly buckets: readonly SiteBucketStatus[];
+}
+/** What is omitted stays as it is. */
+interface ReplicateOptions extends OperationOptions {
+  /** The other site. Default: the bucket's present one, or else the only one. */
+  readonly peer?: string | undefined;
+  /** Also copy the bucket's settings, except for its quota and notifications. */
+  readonly withSettings?: boolean | undefined;
+  /** Also copy the cluster's users, groups and policies. Needs the `operate` right. */
+  readonly withUsers?: boolean | undefined;
+  readonly ruleId?: string | undefined;
+  /** For gateways: the caller's name in the event. */
+  readonly actsFor?: string | undefined;
+}
+/**
+ * Replication to a second site, by the servers. `status` needs the right `observe`, `replicate` and `stop` need `admin`
+ * on the bucket, and the others `operate`. All calls are safe to repeat.
+ *
+ * @throws QuorumError `precondition_failed` if the bucket's role does not allow the change; `invalid_argument` for an
+ *   unknown site
+ */
+interface Sites {
+  /**
+   * Registers another cluster, or replaces the one of this name. Each of the two must register the other.
+   *
+   * @param site.login if it has TLS: may read, list and observe there, and with `sharesUsers` operate
+   */
+  add(
+    site: SiteInfo & {
+      readonly login?: Login | undefined;
+    },
+    options?: OperationOptions,
+  ): Promise<void>;
+  /** Refused while a bucket is replicated to or from it. */
+  remove(name: string, options?: OperationOptions): Promise<void>;
+  status(options?: OperationOptions): Promise<SitesStatus>;
+  /** The other site then creates a read-only bucket of the same name, and keeps it up to date. */
+  replicate(bucket: string, options?: ReplicateOptions): Promise<void>;
+  /** No change that begins after this call reaches the copy. */
+  stop(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "actsFor">): Promise<void>;
+  /** Makes a source read-only, so that its copy can be promoted without loss. */
+  demote(bucket: string, options?: OperationOptions): Promise<void>;
+  /** Makes the bucket the source. Without `force`, waits until everything has arrived from a demoted one. */
+  promote(
+    bucket: string,
+    options?: OperationOptions & {
+      readonly force?: boolean;
+    },
+  ): Promise<void>;
+  /** Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`. */
+  follow(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "peer">): Promise<void>;
+}
 /**
  * A connection to a cluster. Share one per process: it is made for many operations at once, which it batches.
  *
@@ -3958,6 +4097,7 @@ interface QuorumFs extends AsyncDisposable {
   readonly snapshots: Snapshots;
   readonly lifecycle: Lifecycle;
   readonly notificationTargets: NotificationTargets;
+  readonly sites: Sites;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
   readonly access: Access;
@@ -4653,6 +4793,7 @@ export {
   type BucketSettings,
   type BucketSettingsChange,
   type BucketSettingsInfo,
+  type BucketSite,
   type BucketStoreChange,
   type BucketStoreInfo,
   type BucketUsage,
@@ -4805,6 +4946,7 @@ export {
   RenewedLogin,
   type ReplicaCopy,
   type ReplicaVote,
+  type ReplicateOptions,
   type ReplicationInfo,
   type ReplicationReport,
   type RestoreOptions,
@@ -4826,6 +4968,10 @@ export {
   type SignOn,
   type SignOnOptions,
   type SigningKey,
+  type SiteBucketStatus,
+  type SiteInfo,
+  type Sites,
+  type SitesStatus,
   type SnapshotDifference,
   type SnapshotInfo,
   type SnapshotRestore,
