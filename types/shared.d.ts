@@ -3400,7 +3400,7 @@ interface Snapshots {
   /**
    * The files whose content or attributes have changed since the snapshot, by path. It lists both sides in full.
    *
-   * @param where `bucket` or `bucket/prefix`
+   * @param where `bucket`, `bucket/directory` or `bucket/file`
    * @throws QuorumError from the loop: `not_found` (no such bucket or snapshot), and the errors of `list`
    */
   diff(where: string, name: string, options?: DiffSnapshotOptions): AsyncIterable<SnapshotDifference>;
@@ -3409,7 +3409,7 @@ interface Snapshots {
    * nothing differs, it first takes a snapshot, whose restore undoes this one. Writes after that moment are kept. If
    * it fails halfway, call it again. `timeoutMs` is per request.
    *
-   * @param where `bucket` or `bucket/prefix`
+   * @param where `bucket`, `bucket/directory` or `bucket/file`
    * @throws QuorumError the errors of {@link create}, {@link diff} and `put`
    */
   restore(where: string, name: string, options?: RestoreSnapshotOptions): Promise<SnapshotRestore>;

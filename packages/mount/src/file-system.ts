@@ -90,7 +90,7 @@ export class FileSystem {
     this.files = new OpenFiles(this.#context, this.inodes, options);
     this.renames = new Renames(this.#context, this.inodes, this.files);
     // A view of the past never changes, so it can be cached without the feed.
-    if (asOf) this.inodes.setWatched(true);
+    if (asOf || options.isSnapshot) this.inodes.setWatched(true);
     else this.#watching = watchChanges(options, this.inodes, this.#closed.signal);
   }
 

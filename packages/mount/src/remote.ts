@@ -21,6 +21,8 @@ export interface RemoteOptions {
   readonly prefix: string;
   /** Shows the versions that were current at this time. */
   readonly asOf?: FileInfo["modifiedAt"] | undefined;
+  /** The bucket is a snapshot, so it never changes. */
+  readonly isSnapshot?: boolean;
   /** The timeout of one attempt. */
   readonly timeoutMs: number;
   readonly clock: Clock;

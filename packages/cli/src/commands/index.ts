@@ -44,6 +44,7 @@ import { scrub } from "./scrub.js";
 import { cert, secret, token } from "./security.js";
 import { session, whoami } from "./session.js";
 import { share } from "./share.js";
+import { snapshot } from "./snapshot.js";
 import { stat } from "./stat.js";
 import { state } from "./state.js";
 import { sync } from "./sync.js";
@@ -70,6 +71,7 @@ export const commands: readonly Command[] = [
   replicate,
   site,
   importCommand,
+  snapshot,
   backup,
   diff,
   ls,

@@ -1,8 +1,8 @@
 import type { FileInfo } from "@quorumfs/client";
-import { type Clock, invalidArgument, parseDuration } from "@quorumfs/core";
-import { dateAt, parseTimeMs } from "../adapters/parse-time.js";
+import { invalidArgument } from "@quorumfs/core";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
+import { parseEnd } from "../options/moment.js";
 import { literalOption } from "../options/shared-options.js";
 import { bypassOption, versionIdOption } from "../options/version-options.js";
 import { lockText, printable } from "../output/wording.js";
@@ -50,7 +50,7 @@ export const lock = command({
   async run({ operands: [remote = ""], values }, context) {
     const { until, mode, hold } = values;
     if (until === undefined && hold === undefined) throw invalidArgument("give --until or --hold");
-    const retainUntil = until === undefined || until === "none" ? undefined : parseEnd(until, context.clock);
+    const retainUntil = until === undefined || until === "none" ? undefined : parseEnd("until", until, context.clock);
     if (mode && !retainUntil) throw invalidArgument("--mode needs a time in --until");
     const cluster = await context.cluster();
     const selection = await selectRemote(context, remote, values);
@@ -79,10 +79,3 @@ export const lock = command({
     }
   },
 });
-
-function parseEnd(text: string, clock: Clock): FileInfo["modifiedAt"] {
-  // Dates contain dashes; durations do not.
-  const atMs = text.includes("-") ? parseTimeMs(text) : clock.wallMs() + parseDuration(text);
-  if (atMs > clock.wallMs()) return dateAt(atMs);
-  throw invalidArgument(`--until ${JSON.stringify(text)} is not a future time like 2030-01-01 or a duration like 90d`);
-}

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { invalidArgument, type Log, noop, parseBytes } from "@quorumfs/core";
+import { invalidArgument, type Log, noop, parseBytes, parseSnapshotBucket } from "@quorumfs/core";
 import {
   announceReady,
   attachByParent,
@@ -65,11 +65,13 @@ export const mount = command({
     const stateDirectory = resolve(values["state-dir"] ?? defaultStateDirectory(context.environment));
     if (values["dry-run"]) return;
 
+    const isSnapshot = await namesSnapshot(context, bucket);
+    if (isSnapshot && asOfMs !== undefined) throw invalidArgument("a snapshot shows one moment; leave out --as-of");
     const { MountPoint, startMount } = await import("@quorumfs/mount");
     const inherited = inheritedMountPoint();
     const ownDirectories = [stateDirectory, cacheDirectory ?? []].flat();
     const point = inherited ? new MountPoint(inherited) : await MountPoint.prepare(directory, ownDirectories);
-    const readOnly = values["read-only"] || asOfMs !== undefined;
+    const readOnly = values["read-only"] || isSnapshot || asOfMs !== undefined;
     const attach = () => point.attach({ source, readOnly, allowOther: values["allow-other"], noExec: values.noexec });
     // The parent ends here once the daemon has mounted. The daemon runs the same command, and continues below.
     if (values.daemon && !inherited) return startDaemon({ point, attach, stateDirectory, terminal });
@@ -85,6 +87,7 @@ export const mount = command({
       point,
       attach: inherited ? attachByParent : attach,
       asOfMs,
+      isSnapshot,
       stateDirectory,
       scratchBytesMax,
       localLocks: values["local-locks"],
@@ -101,6 +104,12 @@ export const mount = command({
     log.info("mount.ended", { directory });
   },
 });
+
+async function namesSnapshot(context: Context, bucket: string): Promise<boolean> {
+  if (!parseSnapshotBucket(bucket)) return false;
+  await using cluster = await context.connect(context.config);
+  return cluster.buckets.known().some(({ snapshots }) => snapshots?.some(({ readAs }) => readAs === bucket));
+}
 
 /** Warnings and errors are printed even with `--quiet`, since one of them says where unsaved changes are. */
 function mountLog({ terminal, config, clock }: Context): Log {

@@ -29,6 +29,16 @@ export function parseExpiry(text: string, clock: Clock): ReturnType<typeof dateA
   );
 }
 
+/** Parses the end of a lock. @throws QuorumError `invalid_argument` unless it is in the future */
+export function parseEnd(flag: string, text: string, clock: Clock): ReturnType<typeof dateAt> {
+  // Dates contain dashes; durations do not.
+  const atMs = text.includes("-") ? parseTimeMs(text) : clock.wallMs() + parseDuration(text);
+  if (atMs > clock.wallMs()) return dateAt(atMs);
+  throw invalidArgument(
+    `--${flag} ${JSON.stringify(text)} is not a future time like 2030-01-01 or a duration like 90d`,
+  );
+}
+
 const intervalMsMin = 100;
 
 /** The time between repetitions, in ms. @throws QuorumError `invalid_argument` */

@@ -4,7 +4,7 @@ import type { DiffSnapshotOptions, SnapshotDifference } from "../model/snapshot.
 import type { ListOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
 
-/** The files of a snapshot in `where`, which is `bucket` or `bucket/prefix`. */
+/** The files of a snapshot in `where`, which is `bucket`, `bucket/directory` or `bucket/file`. */
 export interface SnapshotPart {
   readonly where: string;
   readonly name: string;
@@ -40,7 +40,11 @@ export async function* diffSnapshot(
 }
 
 async function* filesOf(fs: QuorumFs, bucket: string, options: ListOptions): AsyncGenerator<FileInfo, undefined> {
-  for await (const entry of fs.list(bucket, options)) if (entry.kind === "file") yield entry;
+  const { prefix = "" } = options;
+  // A restore of `site` must not touch `site2`.
+  const directory = prefix.replace(/[^/]$/, "$&/");
+  for await (const entry of fs.list(bucket, options))
+    if (entry.kind === "file" && (entry.path === prefix || entry.path.startsWith(directory))) yield entry;
 }
 
 /** A rewrapped data key is no difference: a restore would make the file depend on the retired key again. */

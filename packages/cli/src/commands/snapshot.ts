@@ -1,0 +1,177 @@
+import type { SnapshotDifference, SnapshotInfo } from "@quorumfs/client";
+import { countText, formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
+import { command, group } from "../command.js";
+import { confirm } from "../confirm.js";
+import { type Context, operationOptions } from "../context.js";
+import { parseEnd } from "../options/moment.js";
+import { tableText } from "../output/table.js";
+import { printable, shellQuote, timeText } from "../output/wording.js";
+import { mayLackPath } from "../transfer/remote-files.js";
+
+const lockOption = {
+  type: "string",
+  describe: "Nobody can delete it until this time (2030-01-01), or for this long (90d)",
+  requiresArg: true,
+} as const;
+
+const create = command({
+  names: ["create"],
+  operands: "<bucket> [name]",
+  shape: "BUCKET [NAME]",
+  completes: ["bucket", "text"],
+  describe: "Keep a bucket as it is at this moment",
+  details: "It copies nothing. Read it as the bucket BUCKET--NAME. The default name is the time in UTC.",
+  options: { "lock-until": lockOption },
+  canBeSilent: true,
+  examples: [
+    ["$0 snapshot create photos monday", "Then read it as photos--monday"],
+    ["$0 snapshot create backups --lock-until 30d", "A stolen key cannot destroy this one"],
+  ],
+  async run({ operands: [bucket = "", name], values: { "lock-until": until } }, context) {
+    const lockedUntil = until === undefined ? undefined : parseEnd("lock-until", until, context.clock);
+    const { snapshots } = await context.cluster();
+    const snapshot = await snapshots.create(bucket, { ...operationOptions(context), name, lockedUntil });
+    const lock = lockedUntil ? `, locked until ${lockEndText(snapshot)}` : "";
+    await context.printer.one(snapshot, `snapshot ${snapshot.name} created${lock}; read it as ${snapshot.readAs}`);
+  },
+});
+
+const list = command({
+  names: ["list", "ls"],
+  operands: "<bucket>",
+  shape: "BUCKET",
+  completes: ["bucket"],
+  describe: "List a bucket's snapshots, oldest first, with the space that each holds",
+  details: "HOLDS counts its files that were changed or deleted since. ALONE is the part that no other snapshot has.",
+  options: { space: { type: "boolean", default: true, describe: "Count the space; --no-space is faster" } },
+  examples: [["$0 snapshot list photos", "All its snapshots"]],
+  async run({ operands: [bucket = ""], values }, context) {
+    const { snapshots } = await context.cluster();
+    const listed = await snapshots.list(bucket, { ...operationOptions(context), withSpace: values.space });
+    const rows = listed.map((one) => [
+      one.name,
+      timeText(one.createdAt),
+      ...[one.heldBytes, one.exclusiveBytes].map((bytes) => (bytes === undefined ? "-" : formatBytes(bytes))),
+      lockEndText(one),
+      one.readAs,
+    ]);
+    const header = ["NAME", "CREATED", "HOLDS", "ALONE", "LOCKED UNTIL", "READ AS"];
+    await context.printer.list(listed, () => tableText(header, rows));
+  },
+});
+
+function lockEndText({ lockedUntil }: SnapshotInfo): string {
+  return lockedUntil ? timeText(lockedUntil) : "-";
+}
+
+const diff = command({
+  names: ["diff"],
+  operands: "<remote> <name> [later]",
+  shape: "BUCKET[/PREFIX] NAME [LATER]",
+  describe: "List the files that have changed since a snapshot, or between two",
+  details: "PREFIX is a directory or a file.",
+  options: {},
+  stopsWhenOutputCloses: true,
+  examples: [
+    ["$0 snapshot diff photos monday", "What a restore would take back"],
+    ["$0 snapshot diff photos/2026 monday tuesday", "One day's changes in a directory"],
+  ],
+  async run({ operands: [where = "", name = "", to] }, context) {
+    const { snapshots } = await context.cluster();
+    const rows = context.printer.rows<SnapshotDifference>({
+      line: ({ kind, path }) => `${kind.padEnd(7)}  ${printable(path)}`,
+    });
+    for await (const one of snapshots.diff(where, name, { ...operationOptions(context), to })) await rows.add(one);
+    await rows.end();
+  },
+});
+
+const restore = command({
+  names: ["restore"],
+  operands: "<remote> <name>",
+  shape: "BUCKET[/PREFIX] NAME",
+  describe: "Make a bucket, a directory or a file equal to a snapshot",
+  details:
+    "It deletes the files that were added since, and copies no content. First it takes a snapshot, whose restore\n" +
+    "undoes this one. If it is interrupted, run it again.",
+  options: { yes: { type: "boolean", default: false, describe: "Do not ask for confirmation" } },
+  canBeSilent: true,
+  examples: [["$0 snapshot restore photos/2026 monday", "Asks before it changes anything"]],
+  async run({ operands: [where = "", name = ""], values }, context) {
+    const { printer } = context;
+    if (mayLackPath(where)) throw invalidArgument(`to restore the whole bucket, leave out the slash of ${where}`);
+    const { snapshots } = await context.cluster();
+    const counts = { restored: 0, deleted: 0, skipped: 0 };
+    const countsText = () => `${countText(counts.restored, "file")} restored, ${counts.deleted} deleted`;
+    if (!values.yes && !(await confirmChanges(context, { where, name })))
+      return printer.one({ earlierUndos: [], ...counts }, countsText());
+    const endProgress = printer.progress(countsText);
+    const result = await snapshots
+      .restore(where, name, {
+        ...operationOptions(context),
+        onUndo(undo, earlier) {
+          printer.note(`to undo this: quorumfs snapshot restore ${shellQuote(where)} ${undo.name}`);
+          if (earlier.length > 0) printer.note(`before earlier attempts: ${earlier.map((one) => one.name).join(", ")}`);
+        },
+        onFile(path, outcome) {
+          counts[outcome] += 1;
+          if (outcome === "skipped") printer.note(`quorumfs: ${path} has just been changed, and stays as it is`);
+        },
+      })
+      .finally(endProgress);
+    await printer.one(result, countsText());
+    if (result.skipped === 0) return;
+    const message = `others changed ${countText(result.skipped, "file")} meanwhile; stop the writers and restore again`;
+    throw new QuorumError({ code: "precondition_failed", message });
+  },
+});
+
+/** @returns false if nothing differs @throws QuorumError unless the user agrees */
+async function confirmChanges(context: Context, { where, name }: Record<"where" | "name", string>): Promise<boolean> {
+  const { snapshots } = await context.cluster();
+  const counts = { added: 0, changed: 0, deleted: 0 };
+  for await (const { kind } of snapshots.diff(where, name, operationOptions(context))) counts[kind] += 1;
+  const { added, changed, deleted } = counts;
+  if (added + changed + deleted === 0) return false;
+  const effect = `replaces ${countText(changed, "file")}, brings back ${deleted} and deletes ${added}`;
+  await confirm(context, `This ${effect}. Continue?`, { effect });
+  return true;
+}
+
+const lock = command({
+  names: ["lock"],
+  operands: "<bucket> <name>",
+  shape: "BUCKET NAME --until TIME",
+  completes: ["bucket", "text"],
+  describe: "Keep everybody from deleting a snapshot, and its bucket",
+  details: "A lock can be extended. Nobody can shorten it, not even an operator.",
+  options: { until: { ...lockOption, demandOption: true } },
+  canBeSilent: true,
+  examples: [["$0 snapshot lock photos monday --until 90d", "It stays for at least 90 days"]],
+  async run({ operands: [bucket = "", name = ""], values }, context) {
+    const until = parseEnd("until", values.until, context.clock);
+    const snapshot = await (await context.cluster()).snapshots.lock(bucket, name, until, operationOptions(context));
+    await context.printer.one(snapshot, `snapshot ${name} is locked until ${lockEndText(snapshot)}`);
+  },
+});
+
+const remove = command({
+  names: ["delete"],
+  operands: "<bucket> <name>",
+  shape: "BUCKET NAME",
+  completes: ["bucket", "text"],
+  describe: "Delete a snapshot",
+  options: {},
+  canBeSilent: true,
+  examples: [["$0 snapshot delete photos monday", "Its space is freed in the background"]],
+  async run({ operands: [bucket = "", name = ""] }, context) {
+    await (await context.cluster()).snapshots.delete(bucket, name, operationOptions(context));
+    await context.printer.one({ bucket, name, deleted: true }, `snapshot ${name} deleted`);
+  },
+});
+
+export const snapshot = group({
+  name: "snapshot",
+  describe: "Keep a bucket as it is at one moment, and go back to it",
+  commands: [create, list, diff, restore, lock, remove],
+});

@@ -1,0 +1,89 @@
+import { readFileSync } from "node:fs";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { startCluster } from "@quorumfs/local-cluster";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { CliBench } from "../fakes/cli.js";
+
+jest.setTimeout(120_000);
+
+const large = "x".repeat(400_000);
+let cluster, fs, bench;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
+  fs = await cluster.client();
+  bench = new CliBench(fs);
+  await fs.buckets.create("docs");
+  for (const path of ["site/changed", "site/same", "site2"]) await fs.put(`docs/${path}`, "old");
+  await fs.put("docs/site/large", large);
+  await run("snapshot create docs one");
+  for (const path of ["site/changed", "site/added", "site2"]) await fs.put(`docs/${path}`, "new");
+  await fs.delete("docs/site/large");
+});
+
+afterAll(async () => {
+  bench.close();
+  await cluster.close();
+});
+
+function attempt(line: string) {
+  const clock = new VirtualClock({ wallMs: Date.now() });
+  return bench.run(line.split(" "), { clock, connectTo: () => cluster.client() });
+}
+
+async function run(line: string) {
+  const { code, out, err } = await attempt(line);
+  if (code !== 0) throw new Error(`${line} exited with ${code}: ${err}`);
+  return out;
+}
+
+const json = async (line: string) => JSON.parse(await run(`${line} -o json`));
+
+test("commands read a snapshot as a bucket, and cannot change it", async () => {
+  expect(await json("ls -r docs--one")).toHaveLength(4);
+  expect(await run("stat docs--one/site/large")).toContain("400000 bytes");
+  await run(`get -r docs--one/site ${bench.path("then")}`);
+  expect(readFileSync(bench.path("then/large"), "utf8")).toBe(large);
+  await run("cp -r docs--one/site files/copy");
+  expect(await run("diff docs--one/site files/copy")).toContain("3 the same");
+  for (const line of ["rm docs--one/site2", "cp docs/site2 docs--one/a", `put ${bench.path("then/large")} docs--one/a`])
+    await expect(run(line)).rejects.toThrow("read-only");
+  await expect(run("ls docs--two")).rejects.toThrow("has no snapshot two");
+});
+
+test("list shows the space that a snapshot holds, and diff what has changed", async () => {
+  const { name } = await json("snapshot create docs");
+  expect(await json("snapshot list docs")).toMatchObject([
+    { name: "one", readAs: "docs--one", heldBytes: 400_006, exclusiveBytes: 400_006 },
+    { name: expect.stringMatching(/^\d{8}-\d{6}$/), heldBytes: 0 },
+  ]);
+  expect(await run("snapshot list docs --no-space")).toMatch(/^one .*Z +- +- +- +docs--one$/m);
+  expect(await run("snapshot diff docs/site one")).toBe(
+    "added    site/added\nchanged  site/changed\ndeleted  site/large\n",
+  );
+  expect(await json(`snapshot diff docs/site/large ${name} one`)).toMatchObject([{ kind: "added" }]);
+  await run(`snapshot delete docs ${name}`);
+  expect(await attempt(`snapshot diff docs ${name}`)).toMatchObject({ code: 3 });
+});
+
+test("a restore asks first, stays within its directory, and says how to undo it", async () => {
+  await expect(run("snapshot restore docs/site one")).rejects.toThrow(/brings back 1 and deletes 1.*--yes/);
+  expect(await attempt("snapshot restore docs/ one --yes")).toMatchObject({ code: 2 });
+  const { out, err } = await attempt("snapshot restore docs/site one --yes");
+  expect(out).toBe("2 files restored, 1 deleted\n");
+  expect(await run("snapshot diff docs one")).toBe("changed  site2\n");
+  expect(await json("snapshot restore docs/site one")).toMatchObject({ restored: 0, deleted: 0 });
+  await run(`${/to undo this: quorumfs (.*)/.exec(err)[1]} --yes`);
+  expect(await run("cat docs/site/added")).toBe("new");
+});
+
+test("a locked snapshot survives its deletion, and that of its bucket", async () => {
+  await run("snapshot create docs vault --lock-until 1d");
+  await run("snapshot lock docs vault --until 2d");
+  await expect(run("snapshot lock docs vault --until 1h")).rejects.toThrow("lock");
+  await expect(run("snapshot create docs --lock-until 2001-01-01")).rejects.toThrow("future");
+  await expect(run("snapshot delete docs vault")).rejects.toThrow("locked");
+  await run("rm -r docs --yes");
+  await expect(run("bucket delete docs")).rejects.toThrow("snapshot");
+  expect(await run("cat docs--vault/site2")).toBe("new");
+});
