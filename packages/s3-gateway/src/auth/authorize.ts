@@ -23,6 +23,7 @@ import {
 } from "@quorumfs/core";
 import type { BucketNames } from "../buckets/bucket-names.js";
 import type { CachedSettings, SettingsCache } from "../buckets/settings-cache.js";
+import { decideInSnapshot } from "../buckets/snapshot-buckets.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Address } from "../http/address.js";
 import { decodePercent, parameterOf, type RequestHead } from "../http/request-head.js";
@@ -149,6 +150,8 @@ export class RequestAccess {
   readonly #allowedByTags = new Set<ActionRequest>();
   /** The version that {@link #admitted} is about, once the operation has it. */
   #served: FileInfo | undefined;
+  /** The real buckets of the snapshots that the request names. */
+  #originals: Map<string, BucketInfo> | undefined;
 
   /** @param onRefused audits the refusal of anything but the operation itself */
   constructor(
@@ -161,6 +164,31 @@ export class RequestAccess {
     this.identity = identity;
     this.origin = origin;
     this.#onRefused = onRefused;
+  }
+
+  /**
+   * Call this before any decision about a bucket. Its finding holds for the whole request, so that a snapshot which
+   * appears meanwhile is not read with the rights to a bucket of its name.
+   *
+   * @returns a promise only if the name may be that of a snapshot
+   */
+  findSnapshot(name: string): Promise<void> | undefined {
+    const { buckets, settings } = this.#context;
+    const original = buckets.originalOf(name);
+    if (!original) return undefined;
+    // Strangers cause no calls to the SuperNode.
+    const { identity } = this;
+    const looksUp =
+      identity.kind === "key" && hasBusinessIn(identity, original.name, settings.peek(original).statements);
+    return buckets.hasSnapshot(original, name, { looksUp }).then((exists) => {
+      if (exists) (this.#originals ??= new Map()).set(name, original);
+    });
+  }
+
+  /** The real bucket, if {@link findSnapshot} has found a snapshot under this name. */
+  originalOf(name: string | undefined): BucketInfo | undefined {
+    const original = this.#originals?.get(name ?? "");
+    return original && (this.#context.buckets.find(original.name) ?? original);
   }
 
   /** The operation's own action, with these further facts. Only for operations that have one. */
@@ -178,9 +206,11 @@ export class RequestAccess {
    */
   admit(s3Request: S3Request): Promise<void> | undefined {
     const { permission, name } = s3Request.operation;
+    const original = this.originalOf(s3Request.address.bucket);
+    if (original) this.#requireRead(s3Request, original);
     if (permission === "own") return undefined;
     if (permission === "visible") {
-      const bucket = s3Request.address.bucket ?? "";
+      const bucket = original?.name ?? s3Request.address.bucket ?? "";
       if (hasBusinessIn(this.identity, bucket, noPolicy)) return undefined;
       if (name === "DeleteObjects") return this.#admitDeletes(bucket);
       throw accessDenied();
@@ -216,7 +246,7 @@ export class RequestAccess {
 
   /** @returns the error to throw */
   refuse(request: ActionRequest): S3Error {
-    this.#onRefused(request);
+    this.#onRefused({ ...request, bucket: this.originalOf(request.bucket)?.name ?? request.bucket });
     return accessDenied();
   }
 
@@ -244,14 +274,22 @@ export class RequestAccess {
     );
   }
 
+  #requireRead({ head: { method }, operation }: S3Request, { name }: BucketInfo): void {
+    if ((method === "GET" || method === "HEAD") && operation.permission !== "own") return;
+    if (this.identity.kind !== "key" || !hasBusinessIn(this.identity, name, noPolicy)) throw accessDenied();
+    throw new S3Error("AccessDenied", `This bucket is a snapshot, which is read-only. Use the bucket ${name}.`);
+  }
+
   #bucketOf({ bucket }: ActionRequest): BucketInfo | undefined {
-    return bucket === undefined ? undefined : this.#context.buckets.find(bucket);
+    return bucket === undefined ? undefined : (this.originalOf(bucket) ?? this.#context.buckets.find(bucket));
   }
 
   #decideWith(request: ActionRequest, { statements, honorsAcls }: CachedSettings): Decision {
     const isOwnObject = request.bucket === this.#request?.bucket && request.path === this.#request?.path;
     const hasAcl = this.#objectPolicy !== noPolicy && honorsAcls && isOwnObject;
     const question = { identity: this.identity, request, origin: this.origin, wallMs: this.#context.clock.wallMs() };
+    const original = this.originalOf(request.bucket);
+    if (original) return decideInSnapshot(question, original, statements);
     return decide(question, hasAcl ? [...statements, ...this.#objectPolicy] : statements);
   }
 
@@ -282,7 +320,8 @@ export class RequestAccess {
 
   async #withStoredTags(request: ActionRequest): Promise<ActionRequest> {
     const { fs, buckets } = this.#context;
-    const stat = () => storedTags(fs, `${request.bucket}/${request.path}`, request.facts?.versionId);
+    const versionId = this.originalOf(request.bucket) ? undefined : request.facts?.versionId;
+    const stat = () => storedTags(fs, `${request.bucket}/${request.path}`, versionId);
     return withExistingTags(request, await (buckets.areAudited ? actingFor(auditNameOf(this.identity), stat) : stat()));
   }
 
@@ -305,7 +344,7 @@ export class RequestAccess {
     const { outcome } = await this.#decide(request);
     if (outcome === "allowed") return;
     const bucket = this.#bucketOf(request);
-    if (!bucket || outcome !== "not allowed") throw accessDenied();
+    if (!bucket || outcome !== "not allowed" || this.originalOf(request.bucket)) throw accessDenied();
     if (grantableByAcl.has(s3Request.operation.name) && (await this.#isAllowedByAcl(request, bucket))) return;
     await this.#explainToOperator(s3Request, request, bucket);
     throw accessDenied();

@@ -1,5 +1,5 @@
 /** Looks up buckets without asking the SuperNode on each request. */
-import { checkBucketName, type Clock, isInternalBucket, QuorumError } from "@quorumfs/core";
+import { checkBucketName, type Clock, isInternalBucket, parseSnapshotBucket, QuorumError } from "@quorumfs/core";
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
 import { S3Error } from "../s3-error.js";
 
@@ -75,6 +75,20 @@ export class BucketNames {
   find(name: string): BucketInfo | undefined {
     this.#reindex();
     return isInternalBucket(name) ? undefined : this.#byName.get(name);
+  }
+
+  /** The bucket of which this name would be a snapshot. Looks only in the cached view. */
+  originalOf(name: string): BucketInfo | undefined {
+    const parsed = parseSnapshotBucket(name);
+    return parsed && !this.find(name) ? this.find(parsed.bucket) : undefined;
+  }
+
+  /** @param options.looksUp whether to ask the cluster for a snapshot that is newer than the cached view */
+  async hasSnapshot(original: BucketInfo, name: string, { looksUp }: { readonly looksUp: boolean }): Promise<boolean> {
+    const isIn = (bucket: BucketInfo | undefined) => bucket?.snapshots?.some(({ readAs }) => readAs === name) ?? false;
+    if (isIn(original) || !looksUp) return isIn(original);
+    const asking = this.#fs.buckets.info(original.name, { timeoutMs: propagationMsMax });
+    return isIn(await asking.catch(() => this.latest(original.name)));
   }
 
   /** Finds a bucket that another gateway has just created. */

@@ -165,6 +165,10 @@ export async function deleteBucket(call: Call): Promise<Answer> {
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (error.code !== "precondition_failed") throw thrown;
+    if ((await call.fs.buckets.info(call.bucket)).snapshots?.length) {
+      const message = `The bucket has snapshots. See them with: quorumfs snapshot list ${call.bucket}`;
+      throw new S3Error("BucketNotEmpty", message, { cause: thrown });
+    }
     // The error code does not say why the cluster refused, so check whether the bucket has any file or version.
     for await (const _file of call.fs[versioning ? "versions" : "list"](call.bucket, { pageSize: 1 })) {
       throw new S3Error("BucketNotEmpty", "The bucket you tried to delete is not empty", { cause: thrown });

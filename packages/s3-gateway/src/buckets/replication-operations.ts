@@ -12,7 +12,8 @@ const alwaysOn = ["DeleteMarkerReplication", "DeleteReplication", "ExistingObjec
 
 export const bucketReplication = {
   async get(call: Call): Promise<Answer> {
-    const { name, site } = await call.fs.buckets.info((await call.bucketInfo()).name);
+    const { name } = await call.bucketInfo();
+    const site = call.access.originalOf(name) ? undefined : (await call.fs.buckets.info(name)).site;
     if (site?.role !== "source" && site?.role !== "demoted")
       throw new S3Error("ReplicationConfigurationNotFoundError", "The replication configuration was not found");
     const enabled = text("Status", "Enabled");

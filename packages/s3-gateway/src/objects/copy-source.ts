@@ -28,6 +28,7 @@ export async function copySourceOf(call: Call): Promise<ObjectVersion & Source> 
   const withSpaces = sourceOf(encoded.replaceAll("+", " "));
   const literal = sourceOf(encoded);
   const { access } = call;
+  await access.findSnapshot(literal.bucket);
   const mayRead = async (source: Source): Promise<boolean> => {
     const request = { action: "s3:GetObject", ...source } as const;
     return (await access.allows(request)) || (Boolean(version) && access.allows(onVersionId(request, version)));
@@ -37,7 +38,7 @@ export async function copySourceOf(call: Call): Promise<ObjectVersion & Source> 
   const mayKnow = (await mayRead(withSpaces)) || (await access.allows({ action: "s3:DeleteObject", ...withSpaces }));
   const source = mayKnow ? withSpaces : literal;
   if (!(await mayRead(source))) throw access.refuse({ action: "s3:GetObject", ...source });
-  await call.context.buckets.require(source.bucket);
+  if (!access.originalOf(source.bucket)) await call.context.buckets.require(source.bucket);
   const hasFallback = source.path !== literal.path && (await mayRead(literal));
   const chosen = hasFallback && !(await currentFile(call.fs, nameOf(source))) ? literal : source;
   return { ...(await resolveVersion(call, version, { action: "s3:GetObject", ...chosen })), ...chosen };

@@ -21,7 +21,7 @@ const sourceWithSlash = /^(?:\/|%2f)?((?:(?!%2f)[^/])+)(?:\/|%2f)((?:\/|%2f).*?)
 
 /** The key under which a bucket has the object that a client names. */
 export async function storedKey({ buckets, settings }: Buckets, bucket: string, key: string): Promise<string> {
-  const info = isSlashDropped(key) ? buckets.find(bucket) : undefined;
+  const info = isSlashDropped(key) ? (buckets.find(bucket) ?? buckets.originalOf(bucket)) : undefined;
   return info && (await settings.of(info)).settings.leadingSlash ? key.replaceAll(/\/+/g, "/").slice(1) : key;
 }
 

@@ -161,7 +161,8 @@ async function versionPageOf(
   await call.bucketInfo();
   const { bucket, identity, signal, fs, context } = call;
   // A bucket that was never versioned needs only a plain listing, which DataNodes of earlier releases support too.
-  if (!(await context.buckets.isVersioned(bucket))) return pageOf(call, request, after);
+  if (call.access.originalOf(bucket) || !(await context.buckets.isVersioned(bucket)))
+    return pageOf(call, request, after);
   // The key `anonymous` and ACLs show only what is current, and do not allow a request with a version among its facts.
   if (identity.kind === "anonymous") await call.access.require(call.access.request({ versionId: "" }));
   if (afterVersionId !== "" && after === "") {

@@ -36,7 +36,9 @@ export async function resolveVersion(
   const { bucket = "", path } = request;
   const name = `${bucket}/${path}`;
   if (!versionId) return { name };
-  if (!(await call.context.buckets.isVersioned(bucket))) {
+  // A snapshot lists each file as `null`, but also answers to the id that the file had.
+  const hasIds = call.access.originalOf(bucket) ? versionId !== "null" : await call.context.buckets.isVersioned(bucket);
+  if (!hasIds) {
     if (versionId !== "null") throw noSuchVersion(versionId);
     await call.access.require(request);
     return { name };

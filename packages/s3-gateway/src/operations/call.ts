@@ -4,6 +4,7 @@ import type { KeyService, Log, Random } from "@quorumfs/core";
 import type { BucketInfo, FileInfo, QuorumFs } from "@quorumfs/client";
 import type { AccessContext, RequestAccess } from "../auth/authorize.js";
 import type { Identity } from "../auth/identity.js";
+import { snapshotBucketInfo } from "../buckets/snapshot-buckets.js";
 import type { Address } from "../http/address.js";
 import { clientOriginOf } from "../http/client-origin.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
@@ -146,6 +147,8 @@ export class Call {
 
   /** @throws S3Error `NoSuchBucket` */
   bucketInfo(): Promise<BucketInfo> {
+    const original = this.access.originalOf(this.bucket);
+    if (original) return Promise.resolve(snapshotBucketInfo(this.bucket, original));
     return this.context.buckets.require(this.bucket);
   }
 

@@ -103,6 +103,11 @@ class S3Responder implements Responder {
       const subject = { bucket: refused.bucket ?? "", path: refused.path ?? "", key: attempt.key };
       refusals.audit(this.#incoming, { operation: operationNeeding(refused.action, operation.name), ...subject });
     });
+    const finding = access.findSnapshot(bucket);
+    if (finding) {
+      await finding;
+      attempt.bucket = access.originalOf(bucket)?.name ?? bucket;
+    }
     const admitting = access.admit({ operation, address, head, headers, requestId });
     if (admitting) await admitting;
     if (head.query.length > 0) checkParameters(operation, head, authentication.isPresigned);
