@@ -1355,8 +1355,24 @@ interface SiteBucketStatus {
   readonly failing: number;
   /** Files that differ for no known reason, and were left alone; counted up to 1,000. */
   readonly diverged: number;
+  /** Snapshots that have not arrived whole. The lag is that of the files. */
+  readonly pendingSnapshots: number;
   /** What holds the replication up; empty if nothing does. */
   readonly problem: string;
+}
+interface SourceSnapshot {
+  /** The same at both sites. */
+  readonly id: number;
+  readonly name: string;
+  readonly createdAtMs: number;
+  readonly lockedUntilMs: number;
+  readonly scheduled: boolean;
+}
+interface SourceSnapshots {
+  /** Oldest first. */
+  readonly list: readonly SourceSnapshot[];
+  /** The ids of the latest that were deleted under the rule. */
+  readonly deleted: readonly number[];
 }
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
@@ -1837,6 +1853,8 @@ interface VersionOrigin {
    * `precondition_failed`. Default: its own id.
    */
   readonly reservedIds?: number | undefined;
+  /** For the servers' own replicator: changes what this arriving snapshot shows, and not the file. */
+  readonly snapshot?: string | undefined;
 }
 interface PutOptions extends MutationOptions, ProgressOptions {
   /** The content and attributes were read with this option; see {@link GetOptions}. Default: false. */
@@ -1944,6 +1962,8 @@ interface SetAttributesOptions extends OperationOptions, ConditionOptions {
 interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
   /** Requires that the file is currently deleted. */
   readonly ifAbsent?: boolean;
+  /** In place of a version: the file as this snapshot shows it. The bucket need not be versioned. */
+  readonly snapshot?: string;
 }
 interface LockOptions extends OperationOptions {
   /** Default: the current version. */
@@ -2012,6 +2032,8 @@ interface ListVersionsOptions extends ListOptions {
    * after a null version, or one with an `origin`, that may have been purged, pass `String(sequence)` instead of its id.
    */
   readonly afterVersionId?: string;
+  /** Lists the files of this snapshot instead, each as its only version. */
+  readonly snapshot?: string | undefined;
 }
 interface ListBucketsOptions extends OperationOptions {
   /** Includes programs' internal buckets, whose names begin with a dot. Default: false. */
@@ -4075,6 +4097,8 @@ interface Sites {
   ): Promise<void>;
   /** Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`. */
   follow(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "peer">): Promise<void>;
+  /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
+  snapshots(bucket: string, options?: OperationOptions): Promise<SourceSnapshots>;
 }
 /**
  * A connection to a cluster. Share one per process: it is made for many operations at once, which it batches.

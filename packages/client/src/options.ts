@@ -138,6 +138,8 @@ export interface VersionOrigin {
    * `precondition_failed`. Default: its own id.
    */
   readonly reservedIds?: number | undefined;
+  /** For the servers' own replicator: changes what this arriving snapshot shows, and not the file. */
+  readonly snapshot?: string | undefined;
 }
 
 export interface PutOptions extends MutationOptions, ProgressOptions {
@@ -254,6 +256,8 @@ export interface SetAttributesOptions extends OperationOptions, ConditionOptions
 export interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
   /** Requires that the file is currently deleted. */
   readonly ifAbsent?: boolean;
+  /** In place of a version: the file as this snapshot shows it. The bucket need not be versioned. */
+  readonly snapshot?: string;
 }
 
 export interface LockOptions extends OperationOptions {
@@ -330,6 +334,8 @@ export interface ListVersionsOptions extends ListOptions {
    * after a null version, or one with an `origin`, that may have been purged, pass `String(sequence)` instead of its id.
    */
   readonly afterVersionId?: string;
+  /** Lists the files of this snapshot instead, each as its only version. */
+  readonly snapshot?: string | undefined;
 }
 
 export interface ListBucketsOptions extends OperationOptions {

@@ -33,6 +33,7 @@ export const featureLevels = {
   // 0.4.0
   /** Withholds an object that has a data key from callers that would take its ciphertext for content. */
   envelopes: 7,
+  /** Also keeps the copy of a second site read-only. */
   snapshots: 8,
 } as const;
 

@@ -85,6 +85,7 @@ export interface CopyProgress {
   readonly pending: number;
   readonly failing: number;
   readonly diverged: number;
+  readonly pendingSnapshots: number;
   /** Empty if nothing holds it up. */
   readonly problem: string;
   /** The turn of a fenced source, all of which has arrived. */
@@ -103,8 +104,39 @@ export interface SiteBucketStatus {
   readonly failing: number;
   /** Files that differ for no known reason, and were left alone; counted up to 1,000. */
   readonly diverged: number;
+  /** Snapshots that have not arrived whole. The lag is that of the files. */
+  readonly pendingSnapshots: number;
   /** What holds the replication up; empty if nothing does. */
   readonly problem: string;
+}
+
+export interface SourceSnapshot {
+  /** The same at both sites. */
+  readonly id: number;
+  readonly name: string;
+  readonly createdAtMs: number;
+  readonly lockedUntilMs: number;
+  readonly scheduled: boolean;
+}
+
+export interface SourceSnapshots {
+  /** Oldest first. */
+  readonly list: readonly SourceSnapshot[];
+  /** The ids of the latest that were deleted under the rule. */
+  readonly deleted: readonly number[];
+}
+
+/** The snapshots of a copy, as its replicator changes them. */
+export interface CopiedSnapshots {
+  /** Whether it has arrived whole. */
+  has(original: SourceSnapshot): boolean;
+  /** Follows locks and deletions. */
+  follow(theirs: SourceSnapshots): Promise<void>;
+  /** Takes a hidden snapshot, unless an earlier attempt has. @returns its name */
+  begin(original: SourceSnapshot): Promise<string>;
+  finish(hidden: string, original: SourceSnapshot): Promise<void>;
+  /** For one that differs from its original: drops it if it is hidden, and else renames it. */
+  reject(name: string): Promise<void>;
 }
 
 /** What the leading SuperNode offers to the replicator that serves one other site. */
@@ -124,5 +156,6 @@ export interface SiteLink {
   takeTurn(bucket: string, since: number): Promise<number>;
   /** @param documents a change of settings, as JSON */
   setSettings(bucket: string, documents: string): Promise<void>;
+  snapshots(bucket: string, turn: number): CopiedSnapshots;
   report(bucket: string, since: number, progress: Partial<CopyProgress>): void;
 }

@@ -264,10 +264,10 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const { runPass: run } = options;
   const schedule = run && new LifecycleSchedule({ ...lifecycle, passes, run, stopping: stopping.signal });
   const settings = { ...upgradeGate, ...quotas, requests, targets, policies, timeoutMs: config.deletionTimeoutMs };
-  const sites = new Sites({ ...settings, buckets, run: options.runLink, disk, random });
-  declareSites(gauges, sites);
   const snapshotOptions = { ...upgradeGate, ...quotas, requests, dataNodes };
   const snapshots = new Snapshots(snapshotOptions);
+  const sites = new Sites({ ...settings, buckets, snapshots, run: options.runLink, disk, random });
+  declareSites(gauges, sites);
   const confirmations = new KeyConfirmations({ clock, log });
   const routes = [
     ...clusterRoutes({

@@ -1,5 +1,5 @@
 import type { Login, QuorumFs } from "@quorumfs/client";
-import { invalidArgument, siteRoleText } from "@quorumfs/core";
+import { invalidArgument, siteRoleText, countText } from "@quorumfs/core";
 import { siteBucketText } from "@quorumfs/diagnostics";
 import { findContext, readContexts } from "../adapters/context-file.js";
 import { loginInUse } from "../adapters/logins.js";
@@ -107,7 +107,7 @@ const promote = command({
   },
   examples: [["$0 site promote files --force", "After a disaster"]],
   async run({ operands: [bucket = ""], values: { force, yes: isSure } }, context) {
-    const { sites } = await context.cluster();
+    const { sites, snapshots } = await context.cluster();
     const call = operationOptions(context);
     const askedAtMs = context.clock.wallMs();
     const copy = (await sites.status(call)).buckets.find(
@@ -118,9 +118,15 @@ const promote = command({
       context.printer.note(
         completeUntil ? `the copy has every change until ${completeUntil}` : "the copy is not complete",
       );
+    if (copy?.diverged) context.printer.note(`that leaves out ${countText(copy.diverged, "file")} in which it differs`);
+    const newest = copy && (await snapshots.list(bucket, call)).at(-1);
+    if (newest)
+      context.printer.note(
+        `its newest snapshot is from ${newest.createdAt.toISOString()}; to go back to that moment, run: quorumfs snapshot restore ${bucket} ${newest.name}`,
+      );
     if (force && !isSure) await confirm(context, `Write ${bucket} here from now on, without what has not arrived?`);
     await sites.promote(bucket, { ...call, force });
-    await showRole(context, bucket, { completeUntil });
+    await showRole(context, bucket, { completeUntil, diverged: copy?.diverged, newestSnapshot: newest?.name });
   },
 });
 

@@ -1,5 +1,12 @@
-import { invalidArgument, type SiteBucketStatus, siteOf, type Clock, QuorumError } from "@quorumfs/core";
-import { SetBucketSiteRequest, Site, SiteServiceService } from "@quorumfs/proto";
+import {
+  invalidArgument,
+  type SiteBucketStatus,
+  siteOf,
+  type Clock,
+  QuorumError,
+  type SourceSnapshots,
+} from "@quorumfs/core";
+import { SetBucketSiteRequest, Site, SiteServiceService, SnapshotServiceService } from "@quorumfs/proto";
 import { formatLogin, type Login } from "@quorumfs/security";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { required } from "../model/required.js";
@@ -64,6 +71,8 @@ export interface Sites {
   promote(bucket: string, options?: OperationOptions & { readonly force?: boolean }): Promise<void>;
   /** Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`. */
   follow(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "peer">): Promise<void>;
+  /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
+  snapshots(bucket: string, options?: OperationOptions): Promise<SourceSnapshots>;
 }
 
 export function sitesOf(control: ControlPlane, clock: Clock): Sites {
@@ -99,6 +108,12 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
         sites: sites.map(({ login: _, ...site }) => site),
         buckets: buckets.map((bucket) => ({ ...bucket, site: required(siteOf(bucket), "site") })),
       };
+    },
+    async snapshots(bucket, options = {}) {
+      const request = { bucket, withSpace: false, forCopy: true };
+      const answer = await control.ask(SnapshotServiceService.listSnapshots, request, toCallOptions(options));
+      const list = answer.snapshots.map((one) => ({ ...one, id: required(one.id, "id") }));
+      return { list, deleted: answer.deleted?.ids ?? [] };
     },
     replicate: change("replicate"),
     stop: change("stop"),

@@ -46,9 +46,9 @@ export function mutationOf(name: string, options: MutationRequestOptions, random
   };
 }
 
-function originOf({ modifiedAt, versionId, reservedIds = 0 }: VersionOrigin): Origin {
+function originOf({ modifiedAt, versionId, reservedIds = 0, snapshot }: VersionOrigin): Origin {
   if (!isWallDate(modifiedAt)) throw invalidArgument("an origin needs modifiedAt, a Date");
-  const origin = checkOrigin({ modifiedAtMs: modifiedAt.getTime(), versionId, reservedIds });
+  const origin = checkOrigin({ modifiedAtMs: modifiedAt.getTime(), versionId, reservedIds, snapshot });
   return { ...origin, versionId: versionId ?? "" };
 }
 

@@ -51,7 +51,9 @@ export class Versions {
       if (after === "") throw invalidArgument("afterVersionId needs after, the path of that version");
     }
     const { snapshotNames } = this.#calls;
-    const snapshot = snapshotNames.mayBeSnapshot(bucket) && (await snapshotNames.resolve(bucket));
+    const snapshot = options.snapshot
+      ? { snapshot: options.snapshot }
+      : snapshotNames.mayBeSnapshot(bucket) && (await snapshotNames.resolve(bucket));
     const query = { bucket, prefix, delimiter, limit: checkPageSize(options.pageSize), ...snapshot };
     const call = { timeoutMs: checkTimeout(options.timeoutMs), signal };
     let position = { after, afterVersionId: snapshot ? "" : (afterVersionId ?? "") };
@@ -83,7 +85,8 @@ export class Versions {
 
   async restore(name: string, options: RestoreOptions): Promise<PutResult> {
     const resolved = await this.resolve(name, options);
-    if (resolved.versionId === undefined) throw invalidArgument("restore needs a versionId or asOf");
+    if ((resolved.versionId ?? resolved.snapshot) === undefined)
+      throw invalidArgument("restore needs a versionId or asOf");
     return resultOf(await this.#change(name, { $case: "restore", value: {} }, resolved));
   }
 

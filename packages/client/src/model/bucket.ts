@@ -128,7 +128,9 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     ...(isBucketEncryption(bucket.encryption) && { encryption: bucket.encryption }),
     ...(bucket.store && { store: toBucketStoreInfo(bucket.store) }),
     ...(bucket.snapshots && {
-      snapshots: bucket.snapshots.list.filter(({ ready }) => ready).map((one) => toSnapshotInfo(bucket.name, one)),
+      snapshots: bucket.snapshots.list
+        .filter(({ ready, arrivesAs }) => ready && !arrivesAs)
+        .map((one) => toSnapshotInfo(bucket.name, one)),
     }),
   };
 }

@@ -1,4 +1,4 @@
-import { comparePaths } from "@quorumfs/core";
+import { sideBySide } from "../side-by-side.js";
 import type { Sides } from "./reconcile.js";
 
 export interface ComparedPath {
@@ -9,31 +9,8 @@ export interface ComparedPath {
   readonly isListed: boolean;
 }
 
-/**
- * Merges both sides' listings. If the target does not list in byte order, a path may appear twice, but none is missed.
- */
 export async function* comparedPaths({ source, target, deletes }: Sides, after: string): AsyncGenerator<ComparedPath> {
-  const files = source.list(after);
-  const copies = target.list(after)[Symbol.asyncIterator]();
-  try {
-    let [file, copy] = await Promise.all([nextOf(files), nextOf(copies)]);
-    while (file ?? copy) {
-      if (copy && (!file || comparePaths(copy.path, file.path) < 0)) {
-        if (deletes) yield { path: copy.path, isEqual: false, isListed: true };
-        copy = await nextOf(copies);
-      } else if (file) {
-        const matchingCopy = copy?.path === file.path ? copy : undefined;
-        const isListed = matchingCopy !== undefined;
-        yield { path: file.path, isEqual: isListed && target.isCopyOf(matchingCopy, file), isListed };
-        [file, copy] = await Promise.all([nextOf(files), matchingCopy ? nextOf(copies) : copy]);
-      }
-    }
-  } finally {
-    await Promise.all([files.return(undefined), copies.return?.()]);
-  }
-}
-
-async function nextOf<T>(listing: AsyncIterator<T>): Promise<T | undefined> {
-  const next = await listing.next();
-  return next.done ? undefined : next.value;
+  for await (const [path, [file, copy]] of sideBySide([source.list(after), target.list(after)], (one) => one.path))
+    if (file ?? deletes)
+      yield { path, isEqual: Boolean(file && copy && target.isCopyOf(copy, file)), isListed: Boolean(copy) };
 }

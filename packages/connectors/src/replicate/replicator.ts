@@ -43,7 +43,7 @@ export interface ReplicationStatus {
 /** Replicates all versions of each path, in place of the current one. */
 export interface HistoryCopier {
   compare(after: string): AsyncIterable<ComparedPath>;
-  reconcile(task: Task, history: Pick<SourceHistory, "confirm">): Promise<Outcome>;
+  reconcile(task: Task, history: Pick<SourceHistory, "confirm">, wasKept: boolean): Promise<Outcome>;
 }
 
 export interface ReplicatorOptions extends Sides, SourceHistoryOptions {
@@ -290,7 +290,7 @@ export class Replicator {
     if (!histories) return reconcile({ ...this.#options, history: this.#history, downtimes: this.#downtimes }, task);
     // The feed may name a path before the pass has reached it.
     if (this.#position.pass?.proof === "forked") task.proof = "forked";
-    return histories.reconcile(task, this.#history);
+    return histories.reconcile(task, this.#history, this.#kept.has(task.path));
   }
 
   #bothSidesAnswer(): Promise<boolean> {

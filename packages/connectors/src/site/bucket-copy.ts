@@ -27,6 +27,7 @@ import { Retries } from "../replicate/retries.js";
 import { SiteHistories } from "./histories.js";
 import { ProgressFile } from "./progress-file.js";
 import { SiteBucket } from "./site-bucket.js";
+import { SnapshotCopy } from "./snapshots.js";
 
 export interface BucketCopyOptions {
   readonly bucket: ReturnType<SiteLink["buckets"]>[number];
@@ -51,6 +52,16 @@ interface Progress {
   /** A cursor of the copy's own feed, which expires if the copy loses writes. */
   readonly ownCursor: string;
   readonly checkpoint: Checkpoint;
+  readonly uncheckedSnapshots: readonly string[];
+}
+
+interface Run {
+  readonly replicator: Replicator;
+  readonly snapshots: SnapshotCopy;
+  readonly there: QuorumFs;
+  readonly first: BucketInfo;
+  readonly confirm: () => Promise<unknown>;
+  readonly save: () => Promise<void>;
 }
 
 export const timeoutMs = 30_000;
@@ -115,14 +126,19 @@ export class BucketCopy {
       log,
     } = this.#options;
     const stored = await this.#storedProgress();
-    this.#report({ completeUntilMs: stored ? completeUntilMs(stored.checkpoint) : 0 });
+    this.#report({
+      completeUntilMs: stored ? completeUntilMs(stored.checkpoint) : 0,
+      diverged: stored?.checkpoint.kept?.length ?? 0,
+    });
     const there = await this.#options.there();
     const first = await this.#sourceInfo(there);
     const source = new CheckedSource(there, this.#target.place, this.#call);
     source.check = () => this.#sourceInfo(there, first);
     if (stored) requireSameSource(stored.checkpoint, await source.identify());
     const cursor = await source.cursor(stored?.checkpoint.seen);
-    await this.#copySettings(there, first, () => source.cursor(cursor));
+    // The stamps vouch for the source's DataNodes, and this answer for its SuperNode.
+    const confirmSince = (seen?: string) => source.cursor(seen).then(() => there.sites.snapshots(name, this.#call));
+    await this.#copySettings(there, first, () => confirmSince(cursor));
     const siteTurn = (this.#turn = await link.takeTurn(name, site.since));
 
     const isVersioned = first.versioning !== undefined;
@@ -135,12 +151,17 @@ export class BucketCopy {
     };
     const run = { since: site.since, sourceSince: first.site.since, isVersioned };
     const write = (checkpoint: Checkpoint) =>
-      this.#file.write({ ...run, ownCursor: this.#ownCursor, checkpoint }).catch((thrown: unknown) => {
-        stop.abort(thrown);
-        throw thrown;
-      });
+      this.#file
+        .write({ ...run, ownCursor: this.#ownCursor, checkpoint, uncheckedSnapshots: [...unchecked] })
+        .catch((thrown: unknown) => {
+          stop.abort(thrown);
+          throw thrown;
+        });
     const continues = stored?.sourceSince === run.sourceSince && stored.isVersioned === isVersioned;
     const start = continues ? stored.checkpoint : await this.#firstCheckpoint(source, sides.target, cursor);
+    const unchecked = new Set(
+      continues ? stored.uncheckedSnapshots : (await here.snapshots.list(name, this.#call)).map((one) => one.name),
+    );
     const problem = ({ message }: QuorumError) => log.warn("site.failed", { bucket: name, reason: message });
     const common = { once: false, clock, random, signal: stop.signal, reporter: { note: noop, detail: noop, problem } };
     const save = (): Promise<void> => write(replicator.checkpoint);
@@ -154,7 +175,21 @@ export class BucketCopy {
       },
       start,
     );
-    await Promise.all([replicator.run(), this.#accompany(replicator, { source, first, save })]);
+    const confirm = () => confirmSince(replicator.checkpoint.seen);
+    const own = link.snapshots(name, siteTurn);
+    const snapshots = new SnapshotCopy({ ...sides, own, confirm, unchecked, parallel, random });
+    const bringSnapshots = async () => {
+      for (; !stop.signal.aborted; await pause(clock, tickMs / 4, stop.signal)) {
+        const { checkpoint, errors } = replicator;
+        // A file that keeps failing must not hold them up.
+        await snapshots.step(completeUntilMs(errors.length > 0 ? { ...checkpoint, pending: [] } : checkpoint));
+      }
+    };
+    await Promise.all([
+      replicator.run(),
+      bringSnapshots(),
+      this.#accompany({ replicator, snapshots, there, first, confirm, save }),
+    ]);
   }
 
   /** If the copy has lost writes, only what the progress knows of the source's history still holds. */
@@ -186,40 +221,49 @@ export class BucketCopy {
     };
   }
 
-  /** Follows the settings and the users, saves the progress, and reports it. */
-  async #accompany(
-    replicator: Replicator,
-    { source, first, save }: { source: ClusterBucket; first: BucketInfo; save: () => Promise<void> },
-  ): Promise<void> {
-    const { bucket, copyUsers, clock, stop } = this.#options;
-    const confirm = () => source.cursor(replicator.checkpoint.seen);
+  /** Follows the settings, the users and the list of snapshots, saves the progress, and reports it. */
+  async #accompany({ replicator, snapshots, there, first, confirm, save }: Run): Promise<void> {
+    const { bucket, here, copyUsers, clock, stop } = this.#options;
     let fence: { readonly turn: number; readonly seenAtMs: number } | undefined;
     for (; !stop.signal.aborted; await pause(clock, tickMs, stop.signal)) {
       const problems: string[] = [];
+      // First, so that it holds for what follows too.
+      const untilMs = completeUntilMs(replicator.checkpoint);
       try {
-        const info = await this.#sourceInfo(source.client, first);
+        const info = await this.#sourceInfo(there, first);
         if (info.site.isFenced && fence?.turn !== info.site.turn)
           fence = { turn: info.site.turn, seenAtMs: clock.wallMs() };
-        await this.#copySettings(source.client, info, confirm);
+        if (info.snapshots ?? here.buckets.known().find(({ id }) => id === bucket.id)?.snapshots)
+          await snapshots.follow(await there.sites.snapshots(bucket.name, this.#call));
+        await this.#copySettings(there, info, confirm);
         if (info.site.withUsers) await copyUsers(confirm);
       } catch (thrown) {
         problems.push(QuorumError.from(thrown).message);
       }
-      const untilMs = completeUntilMs(replicator.checkpoint);
       const { pending, failing, kept: diverged } = replicator.status;
       this.#ownCursor = await this.#target.cursor(this.#ownCursor).catch((thrown: unknown) => {
         throw isCursorExpired(thrown) ? outdated() : thrown;
       });
       await save();
-      problems.push(...replicator.errors.slice(0, 1).map(({ message }) => message));
+      const { pendingSnapshots, problems: ofSnapshots } = snapshots.status;
+      problems.push(...replicator.errors.slice(0, 1).map(({ message }) => message), ...ofSnapshots);
       if (diverged > 0) {
         const files = `${countText(diverged, "file")}, such as ${replicator.checkpoint.kept?.[0]}`;
         problems.push(
           `the copy differs in ${files}; unless they are locked, quorumfs site follow ${bucket.name} at the copy sets them aside`,
         );
       }
-      const handedOverAt = fence && untilMs > fence.seenAtMs && problems.length === 0 ? fence.turn : undefined;
-      this.#report({ completeUntilMs: untilMs, pending, failing, diverged, problem: problems[0] ?? "", handedOverAt });
+      const handedOverAt =
+        fence && untilMs > fence.seenAtMs && problems.length + pendingSnapshots === 0 ? fence.turn : undefined;
+      this.#report({
+        completeUntilMs: untilMs,
+        pending,
+        failing,
+        diverged,
+        pendingSnapshots,
+        problem: problems[0] ?? "",
+        handedOverAt,
+      });
     }
   }
 

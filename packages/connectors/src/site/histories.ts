@@ -1,7 +1,7 @@
 /** Makes the copy's history of a key equal to the source's (PROTOCOL.md, "A second site"). */
-import { canKeepVersionId, type Clock, comparePaths, numberOfVersionId, QuorumError } from "@quorumfs/core";
+import { canKeepVersionId, type Clock, numberOfVersionId, QuorumError } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
-import { historiesOf, History } from "../import/history.js";
+import { historiesOf, type History } from "../import/history.js";
 import type { Expected } from "../import/target-bucket.js";
 import { type Copy, findById, type Histories, isCopyOf, isSameLock, type Match, matchesOf } from "../import/version.js";
 import type { ComparedPath } from "../replicate/compared-paths.js";
@@ -9,6 +9,7 @@ import type { Outcome } from "../replicate/reconcile.js";
 import type { HistoryCopier } from "../replicate/replicator.js";
 import type { SourceHistory } from "../replicate/source-history.js";
 import type { Task } from "../replicate/target.js";
+import { sideBySide } from "../side-by-side.js";
 import { hasSameAttributes, type SiteBucket, type SiteVersion } from "./site-bucket.js";
 
 interface Sides {
@@ -35,28 +36,21 @@ export class SiteHistories implements HistoryCopier {
   }
 
   async *compare(after: string): AsyncGenerator<ComparedPath> {
-    const originals = historiesOf(this.#sides.source.versions("", after));
-    const allCopies = historiesOf(this.#sides.target.versions("", after));
-    let original: History<SiteVersion> | undefined, copy: typeof original;
-    try {
-      for (;;) {
-        original ??= (await originals.next()).value;
-        copy ??= (await allCopies.next()).value;
-        const path = (!original || (copy && comparePaths(copy.key, original.key) < 0) ? copy : original)?.key;
-        if (path === undefined) return;
-        const source = original?.key === path ? original : new History<SiteVersion>(path);
-        const copies = copy?.key === path ? copy : new History<SiteVersion>(path);
-        yield { path, isEqual: (await differencesOf({ source, copies })).size === 0, isListed: copies === copy };
-        if (source === original) original = undefined;
-        if (copies === copy) copy = undefined;
-        await Promise.all([source.close(), copies.close()]);
-      }
-    } finally {
-      await Promise.all([original?.close(), copy?.close(), originals.return(undefined), allCopies.return(undefined)]);
+    const listings = [this.#sides.source, this.#sides.target].map((side) => historiesOf(side.versions("", after)));
+    const rows = sideBySide<History<SiteVersion>[]>(
+      listings,
+      ({ key }) => key,
+      (history) => history.close(),
+    );
+    for await (const [path, [source, copies]] of rows) {
+      const isSame = source && copies && (await differencesOf({ source, copies })).size === 0;
+      yield { path, isEqual: isSame === true, isListed: copies !== undefined };
     }
   }
 
-  async reconcile(task: Task, history: Key["history"]): Promise<Outcome> {
+  async reconcile(task: Task, history: Key["history"], wasKept: boolean): Promise<Outcome> {
+    // A later write does not explain why the source lacks an older version.
+    if (wasKept && task.proof && this.#sides.target.isVersioned) task.proof = "forked";
     const { path, proof } = task;
     for (let round = 1; round <= roundsMax; round += 1) {
       // The copy first, so that what is read from the source is at least as new.

@@ -13,6 +13,7 @@ import {
   s3FactsBoundDigits,
   s3FactsOf,
   siteVersionId,
+  snapshotBucketName,
 } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
@@ -45,6 +46,12 @@ export class SiteBucket {
     for await (const copy of this.#bucket.versions(prefix, after)) yield siteVersionOf(copy);
   }
 
+  async *filesOf(snapshot: string): AsyncGenerator<SiteVersion> {
+    const { cluster, name, call } = this.#options;
+    for await (const entry of cluster.versions(name, { ...call, snapshot }))
+      if (entry.kind === "version") yield this.versionOf(entry);
+  }
+
   async history(key: string): Promise<History<SiteVersion>> {
     if (this.isVersioned) return historyOf(key, this.versions(key));
     // A listing asks every partition.
@@ -68,12 +75,12 @@ export class SiteBucket {
     return found?.file.modifiedAt.getTime() === modifiedMs;
   }
 
-  read({ key, sequence }: Copy): Promise<ReadResult> {
+  read({ key, sequence }: Copy, snapshot?: string): Promise<ReadResult> {
     const { cluster, name, call } = this.#options;
-    return cluster.read(`${name}/${key}`, {
+    return cluster.read(`${snapshot ? snapshotBucketName({ bucket: name, snapshot }) : name}/${key}`, {
       ...call,
       ciphertext: true,
-      ...(this.isVersioned && { versionId: String(sequence) }),
+      ...(this.isVersioned && !snapshot && { versionId: String(sequence) }),
     });
   }
 
@@ -96,6 +103,22 @@ export class SiteBucket {
       origin: { modifiedAt: dateOf(version.modifiedMs), ...(this.isVersioned && { versionId: id, reservedIds }) },
     });
     return { ifVersion: file.version };
+  }
+
+  /** Sets what an arriving snapshot shows at a path: nothing, or a file, `from` another snapshot or from its bytes. */
+  graft(
+    snapshot: string,
+    path: string,
+    shown?: { file: SiteVersion; from: string | ReadResult["body"] },
+  ): Promise<unknown> {
+    const { cluster, name, call, random } = this.#options;
+    const { id = "null", modifiedMs = 0 } = shown?.file ?? {};
+    const versionId = canKeepVersionId(id) ? id : id + renumbered;
+    const options = { ...call, origin: { snapshot, versionId, modifiedAt: dateOf(modifiedMs) } };
+    if (!shown) return cluster.delete(`${name}/${path}`, options);
+    const { file, from } = shown;
+    if (typeof from === "string") return cluster.restore(`${name}/${path}`, { ...options, snapshot: from });
+    return cluster.put(`${name}/${path}`, from, { ...options, ...lockAndClassOf(file, random), ...storedAs(file) });
   }
 
   /** Gives a copy the lock and the attributes of its original. Only in a versioned bucket. */

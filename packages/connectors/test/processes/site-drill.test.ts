@@ -1,21 +1,58 @@
-/** Loses a site and gets it back, with the commands of the manual, on real processes with TLS. */
+/** Loses a site and gets it back, with the commands of the manual, between two single machines with TLS. */
 import { execFile } from "node:child_process";
-import { readFile, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "@jest/globals";
-import { formatLogin } from "@quorumfs/client";
+import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
-import { binary, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import { freePorts } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
+import { binary, buildOnce, clone, Program, waitUntil } from "@quorumfs/test-support";
+
+async function startMachine() {
+  const directory = await mkdtemp(join(tmpdir(), "quorumfs-site-"));
+  const secret = join(directory, "secret");
+  await writeFile(secret, (await promisify(execFile)(process.execPath, [binary("client"), "secret"])).stdout, {
+    mode: 0o600,
+  });
+  const port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+  const flags = [
+    `--port=${port}`,
+    `--s3-port=${port + 181}`,
+    `--data-dir=${directory}/data`,
+    `--secret-file=${secret}`,
+  ];
+  const server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, flags);
+  await server.said(/^ready /m);
+  const clients = [];
+  return {
+    directory,
+    server,
+    login: () => logIn(`127.0.0.1:${port}`, ClusterSecret.read(secret).key),
+    async client(login) {
+      clients.push(await connect({ endpoints: login.endpoints, login }));
+      return clients.at(-1);
+    },
+    async [Symbol.asyncDispose]() {
+      await Promise.all(clients.map((client) => client.close()));
+      await server[Symbol.asyncDispose]();
+      await rm(directory, { recursive: true, force: true });
+    },
+  };
+}
 
 test("a site is destroyed under load, the other takes over, and hands back to the rebuilt one", async () => {
   const manual = await readFile(new URL("../../../../docs/SITES.md", import.meta.url), "utf8");
-  const [setUp, takeOver, rebuild, handBack, ...others] = [...manual.matchAll(/```sh\n([^`]+)\n```/g)].map(
+  const [setUp, takeOver, goBack, rebuild, handBack, ...others] = [...manual.matchAll(/```sh\n([^`]+)\n```/g)].map(
     ([, block]) => block,
   );
   expect(others).toEqual([]);
-  await using main = await SecureCluster.start({ nodes: 1 });
-  await using backup = await SecureCluster.start({ nodes: 1 });
+  buildOnce();
+  await using main = await startMachine();
+  await using backup = await startMachine();
   const type = async (block) => {
     let output = "";
     for (const line of block.split("\n")) {
@@ -63,7 +100,16 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     const [askedMs, [copy]] = [Date.now(), (await b.sites.status()).buckets];
     return copy?.isComplete && askedMs - copy.lagMs > written[40]?.atMs;
   });
-  await Promise.all([main.stop(1, "SIGKILL"), main.stop("supernode", "SIGKILL")]);
+  await a.snapshots.create("photos", { name: "nightly" });
+  const contentsOf = (client, bucket) =>
+    Promise.all(
+      Array.from({ length: 25 }, async (_, path) =>
+        Buffer.from((await client.get(`${bucket}/${path}`)).content).toString(),
+      ),
+    );
+  const nightly = await contentsOf(writer, "photos--nightly");
+  await waitUntil("the snapshot has arrived", async () => (await b.snapshots.list("photos")).length > 0);
+  main.server.signal("SIGKILL");
   await writer.close();
   await load;
 
@@ -72,21 +118,26 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   await expect(write(survivor)).rejects.toThrow("read-only at this site");
   await expect(survivor.put("photos/0", "", { siteTurn })).rejects.toThrow("only an operator");
   await expect(survivor.sites.promote("photos", { force: true })).rejects.toThrow("only an operator");
-  const untilMs = Date.parse(/every change until (\S+)/.exec(await type(takeOver))[1]);
+  const report = await type(takeOver);
+  expect(report).toContain("quorumfs snapshot restore photos nightly");
+  const untilMs = Date.parse(/every change until (\S+)/.exec(report)[1]);
   const promised = [...written.filter(({ atMs }) => atMs < untilMs), await write(survivor)];
   expect(promised.length).toBeGreaterThan(30);
   await expectAll(survivor, promised);
+  await type(goBack);
+  expect(await contentsOf(survivor, "photos")).toEqual(nightly);
 
-  await using rebuilt = await SecureCluster.start({ nodes: 1 });
+  await using rebuilt = await startMachine();
   await type("quorumfs context remove main");
   await operate("main", rebuilt);
   await type(rebuild);
   await type(handBack);
   const home = await appAt(rebuilt);
   await expectAll(home, promised);
+  expect(await contentsOf(home, "photos--nightly")).toEqual(nightly);
   const { file } = await write(home);
   await waitUntil(
     "the copy follows again",
     async () => (await survivor.stat(file.name)).file.versionId === file.versionId,
   );
-}, 90_000);
+}, 300_000);

@@ -74,6 +74,7 @@ export function forgottenBuckets<Bucket extends BucketIdentity & { readonly dele
 type BucketWithSettings = BucketIdentity & {
   readonly settingsRevision?: number | undefined;
   readonly snapshots?: { readonly revision: number } | undefined;
+  readonly site?: { readonly turn: number } | undefined;
 };
 
 /** The lineage cannot show this after a reseed, whose base also lies above the views of DataNodes that were not asked. */
@@ -85,6 +86,7 @@ export function hasOlderSettings(
   return known.buckets.some((bucket) => {
     const same = byId.get(bucket.id);
     if (!same || !isSameBucket(same, bucket)) return false;
+    if ((same.site?.turn ?? 0) < (bucket.site?.turn ?? 0)) return true;
     const hasOlderSnapshots = (same.snapshots?.revision ?? 0) < (bucket.snapshots?.revision ?? 0);
     return hasOlderSnapshots || (same.settingsRevision ?? 0) < (bucket.settingsRevision ?? 0);
   });

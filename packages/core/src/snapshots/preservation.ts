@@ -8,7 +8,15 @@
  */
 import type { Update } from "../register/update.js";
 import { inlineBytesMax, type Value } from "../register/value.js";
-import { blockOf, type EpochSpan, hasVersions, versionIdText, withBlock, withoutBlock } from "../versions/block.js";
+import {
+  blockOf,
+  type EpochSpan,
+  hasVersions,
+  versionIdText,
+  withBlock,
+  withoutBlock,
+  type PreservedSpan,
+} from "../versions/block.js";
 import { type ChangePlan, updateOf, versionOf } from "../versions/change.js";
 
 /** A bucket's present epoch, and all its snapshots, also one that is being taken. */
@@ -37,9 +45,15 @@ export function isReleased(span: EpochSpan, { epoch, list }: SnapshotEpochs): bo
 /** What the snapshot of an epoch shows of a file: its head, the entry with this id, or nothing. */
 export function shownBy(epoch: number, head: Value | undefined): "head" | number | undefined {
   const { epoch: since = 0, preserved = [] } = blockOf(head);
+  const grafted = graftOf(epoch, preserved);
+  if (grafted) return grafted.graft === "file" ? preservedId(grafted) : undefined;
   if (since <= epoch) return head?.kind === "live" ? "head" : undefined;
   const span = preserved.find((candidate) => isWithin(epoch, candidate));
   return span && preservedId(span);
+}
+
+export function graftOf(epoch: number, preserved: readonly PreservedSpan[]): PreservedSpan | undefined {
+  return preserved.find(({ graft, from }) => graft && from === epoch);
 }
 
 /** Makes a change keep what the snapshots show. */

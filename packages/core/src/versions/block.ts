@@ -42,6 +42,12 @@ export interface EpochSpan {
   readonly to: number;
 }
 
+export interface PreservedSpan extends EpochSpan {
+  readonly hasChunks?: true | undefined;
+  /** What a snapshot from another site shows, whatever the file held here at that time. */
+  readonly graft?: "file" | "none";
+}
+
 export interface VersionBlock {
   /** The counter of the ballot that created the version. 0 in a head that holds no version. */
   readonly id: number;
@@ -74,7 +80,7 @@ export interface VersionBlock {
   /** Heads only: the bucket's epoch when this became the current version; 0 if undefined. */
   readonly epoch?: number | undefined;
   /** Heads only: the earlier states of the file that are preserved for snapshots. */
-  readonly preserved?: readonly (EpochSpan & { readonly hasChunks?: true | undefined })[] | undefined;
+  readonly preserved?: readonly PreservedSpan[] | undefined;
   /** In the entry of such a state: when it was current, and how users knew it. */
   readonly original?: (EpochSpan & { readonly version: number; readonly versionId: string }) | undefined;
 }

@@ -25,7 +25,7 @@ import { numberOfVersionId, type VersionOrigin, siteVersionId } from "./origin.j
 /** A version as users name it; `current` is whichever is the newest. */
 export type VersionName = number | "null" | "current" | ForeignVersionId;
 
-type Body = Pick<Value, "size" | "etag" | "content" | "attributes">;
+export type Body = Pick<Value, "size" | "etag" | "content" | "attributes">;
 
 export type VersionChange =
   | ({ readonly kind: "put"; readonly lock?: VersionLock | undefined; readonly keepsModifiedAt?: boolean } & Body)
@@ -324,7 +324,7 @@ function isExtension(requested: Retention | undefined, existing: Retention | und
   return requested?.mode === existing?.mode && (requested?.untilMs ?? 0) >= (existing?.untilMs ?? 0);
 }
 
-function refusalPlan({ head }: History, refusal: ChangeRefusal): ChangePlan {
+export function refusalPlan({ head }: Pick<History, "head">, refusal: ChangeRefusal): ChangePlan {
   const update: Update = {
     kind: "update",
     judge: (current) => (isSameRevision(current, head) ? "refuse" : "outdated"),

@@ -12,6 +12,8 @@ export interface VersionOrigin {
   readonly versionId?: string | undefined;
   /** The version's counter is above this one, so that the numbers up to it are free for aliases. */
   readonly reservedIds: number;
+  /** Makes the write a graft into this arriving snapshot. */
+  readonly snapshot?: string | undefined;
 }
 
 /** Reserving numbers raises counters, which must stay far below those that a recovery starts from. */
@@ -36,7 +38,7 @@ export function canKeepVersionId(text: string): boolean {
 }
 
 /** @returns the origin, with its own id among the reserved ones. @throws QuorumError `invalid_argument` */
-export function checkOrigin({ modifiedAtMs, versionId, reservedIds }: VersionOrigin): VersionOrigin {
+export function checkOrigin({ modifiedAtMs, versionId, reservedIds, snapshot }: VersionOrigin): VersionOrigin {
   if (!Number.isInteger(modifiedAtMs) || modifiedAtMs < 0 || modifiedAtMs > modifiedAtMsMax) {
     throw invalidArgument("the time of an origin must lie in the years 1970 to 9999");
   }
@@ -48,7 +50,12 @@ export function checkOrigin({ modifiedAtMs, versionId, reservedIds }: VersionOri
   if (!Number.isInteger(reservedIds) || reservedIds < 0 || reservedIds > reservedIdsMax) {
     throw invalidArgument(`reservedIds must be a whole number up to ${reservedIdsMax}, got ${reservedIds}`);
   }
-  return { modifiedAtMs, versionId, reservedIds: Math.max(reservedIds, numberOfVersionId(versionId ?? "") ?? 0) };
+  return {
+    modifiedAtMs,
+    versionId,
+    reservedIds: Math.max(reservedIds, numberOfVersionId(versionId ?? "") ?? 0),
+    ...(snapshot !== undefined && { snapshot }),
+  };
 }
 
 /** The id of a version in a bucket with a second site. A bare counter could name another version there. */

@@ -1,7 +1,7 @@
 /**
  * The format number of a DataNode's store. A store has none until it learns of a versioned bucket or a change of N, and
  * then has format 2. It has format 3 once a bucket may have shards, 4 once objects may have keys of their own,
- * and 5 once a bucket has had a snapshot.
+ * and 5 once a bucket has had a snapshot or a second site.
  *
  * Earlier releases must not open such a store: they would mistake versioned records for damage, miscount votes, or
  * serve ciphertext as content. The first ones do not check a format number. They do refuse to start on a row of unknown
@@ -33,7 +33,7 @@ export function formatWrite(disk: Pick<Disk, "table">, cluster: Cluster): TableW
 }
 
 function formatFor({ buckets, layout, hasEnvelopes }: Cluster): number {
-  if (buckets.some(({ snapshots }) => snapshots)) return snapshotsFormat;
+  if (buckets.some(({ snapshots, site }) => snapshots ?? site)) return snapshotsFormat;
   if (hasEnvelopes) return envelopesFormat;
   const hasVersions = buckets.some(({ versioning }) => versioning) || layout?.resizedAt !== undefined;
   return buckets.some(({ store }) => store) ? shardsFormat : hasVersions ? versionsFormat : 0;

@@ -83,6 +83,7 @@ export class Serving {
     const durability = new DurabilityCheck({ pieces, receipts, store, clock });
     const check = new UploadCheck({ durability, pages, current, history });
     const mutate: Coordinator["mutate"] = (request, done) => {
+      if (request.origin?.snapshot !== undefined) return versions.mutate(request, done);
       const { versioning, snapshots } = epochs.current(request.bucket);
       const keepsPast = versioning !== undefined || (snapshots !== undefined && snapshots.list.length > 0);
       return keepsPast ? versions.mutate(request, done) : coordinator.mutate(request, done);

@@ -141,6 +141,7 @@ export class UndecidedVotes {
 
   #missedEpoch(bucket: BucketId, node: NodeId): number | undefined {
     const snapshots = this.#options.store.view.buckets.get(bucket)?.snapshots;
-    return snapshots?.list.findLast(({ absent }) => absent.includes(node))?.epoch;
+    const missed = snapshots?.list.filter(({ absent }) => absent.includes(node));
+    return missed?.length ? Math.max(...missed.map(({ epoch }) => epoch)) : undefined;
   }
 }

@@ -1,5 +1,5 @@
 import type { ClusterStatus, OperationOptions, QuorumFs, SiteBucketStatus } from "@quorumfs/client";
-import { durationText, QuorumError, siteRoleText } from "@quorumfs/core";
+import { durationText, QuorumError, siteRoleText, countText } from "@quorumfs/core";
 import { type CheckResult, error, ok, warning } from "./finding.js";
 
 const lagWarningMs = 5 * 60_000;
@@ -18,11 +18,21 @@ export async function siteBucketsOf(
   }
 }
 
-export function siteBucketText({ name, site, isComplete, lagMs, pending, failing, problem }: SiteBucketStatus): string {
+export function siteBucketText({
+  name,
+  site,
+  isComplete,
+  lagMs,
+  pending,
+  failing,
+  pendingSnapshots,
+  problem,
+}: SiteBucketStatus): string {
   const facts = [
     isComplete ? `lag ${durationText(Math.ceil(lagMs / 1000))}` : "not known to be complete",
     pending > 0 && `${pending} pending`,
     failing > 0 && `${failing} failing`,
+    pendingSnapshots > 0 && `${countText(pendingSnapshots, "snapshot")} on the way`,
   ];
   return `${siteRoleText(name, site)}: ${facts.filter(Boolean).join(", ")}${problem && `; ${problem}`}`;
 }

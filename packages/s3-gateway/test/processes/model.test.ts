@@ -338,6 +338,12 @@ describe("all other operations", () => {
         .filter(({ isRequired }) => isRequired)
         .map((member) => [member.name, member.sample] as const);
       const input = { ...Object.fromEntries(required), ...(await prepare(name)) };
+      // It needs a second site, and is tested with one.
+      if (name === "PutBucketReplication") {
+        const Rules = [{ Status: "Enabled", Destination: { Bucket: `arn:aws:s3:::${Bucket}` } }];
+        const refusal = await outcome(name, { ...input, ReplicationConfiguration: { Role: "", Rules } });
+        return expect(refusal).toMatchObject({ error: "400 InvalidArgument" });
+      }
       if (name in unavailable) {
         return expect(await outcome(name, { ...input, ...unavailable[name] })).toMatchObject({
           error: "400 InvalidRequest",

@@ -54,7 +54,7 @@ export const policiesFormat = 6;
 export const minioFormat = 7;
 /** The format once an object has had a data key. Earlier DataNodes would hand out its ciphertext as content. */
 export const envelopesFormat = 8;
-/** The format once a bucket has had a snapshot. Earlier DataNodes would overwrite what it shows. */
+/** The format once there has been a snapshot or a second site. Earlier DataNodes would let clients change either. */
 export const snapshotsFormat = 9;
 
 export function encodeIdentity(identity: Identity): Uint8Array {

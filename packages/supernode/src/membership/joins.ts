@@ -84,7 +84,7 @@ export class Joins {
       // `fileRules` is the feature level of the DataNode's release.
       if (member.fileRules < fileRulesFor(state.storeFormat)) {
         const features = [
-          [snapshotsFormat, "snapshots"],
+          [snapshotsFormat, "snapshots and sites"],
           [envelopesFormat, "encrypted objects"],
           [policiesFormat, "policies"],
           [shardsFormat, "erasure coding"],

@@ -149,6 +149,14 @@ function bucketWarnings({ buckets }: Seed, memories: readonly NodeMemory[], stor
   const warnings: string[] = [];
   for (const { id, name, settingsRevision, policy } of buckets) {
     const renamed = remembered.find((bucket) => bucket.id === id && bucket.name !== name);
+    if (
+      remembered.some(
+        ({ id: other, site }) => other === id && site?.role === "source" && (site.withSettings || site.withUsers),
+      )
+    )
+      warnings.push(
+        `bucket ${name} no longer replicates settings or users; check them, then run quorumfs site replicate with their flags`,
+      );
     if (renamed) warnings.push(`two buckets were named ${renamed.name}; one of them is now ${name}`);
     if (settingsRevision !== stored.buckets.find((bucket) => bucket.id === id)?.settingsRevision) {
       warnings.push(

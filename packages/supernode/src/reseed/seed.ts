@@ -77,7 +77,7 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
         identity?.format ?? 0,
         hasSettings ? settingsFormat : identityFormat,
         newest.hasEnvelopes ? envelopesFormat : 0,
-        newest.buckets.some(({ snapshots }) => snapshots) ? snapshotsFormat : 0,
+        newest.buckets.some(({ snapshots, site }) => snapshots ?? site) ? snapshotsFormat : 0,
       ),
       clusterId: newest.clusterId,
       replicas: newest.replicas,
@@ -92,7 +92,7 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
     formers: newest.formerNodes.map((id) => formerOf(nodeId(id), existing, newest)),
     layout: newest.layout && renumbered(newest.layout),
     shardTables: newest.shardTables,
-    buckets: newest.buckets,
+    buckets: newest.buckets.map(withFilesOnly),
     deletedBuckets,
     jobBytesPerSecond: newest.jobBytesPerSecond ?? 0,
   };
@@ -117,6 +117,12 @@ export function seedFromStore(
     identity: { ...identity, changes: identity.changes + counterGap, bucketsMade: identity.bucketsMade + counterGap },
     layout: stored.layout && renumbered(stored.layout),
   };
+}
+
+/** The store may have lost users and settings, and a second site must not follow that: it has the last copies. */
+function withFilesOnly(bucket: Bucket): Bucket {
+  const { site } = bucket;
+  return site ? { ...bucket, site: { ...site, withSettings: false, withUsers: false } } : bucket;
 }
 
 function newestOf(memories: readonly NodeMemory[]): Cluster {

@@ -7,12 +7,21 @@ import {
   type SiteBucketStatus,
   type SiteLink,
   siteOf,
+  type CopiedSnapshots,
 } from "@quorumfs/core";
 import { SetBucketSettingsRequest, type Site } from "@quorumfs/proto";
 import { setSettings } from "../buckets/settings.js";
+import { copiedSnapshots } from "./copied-snapshots.js";
 import { refused, type Roles, type RolesOptions } from "./roles.js";
 
-export const noProgress: CopyProgress = { completeUntilMs: 0, pending: 0, failing: 0, diverged: 0, problem: "" };
+export const noProgress: CopyProgress = {
+  completeUntilMs: 0,
+  pending: 0,
+  failing: 0,
+  diverged: 0,
+  pendingSnapshots: 0,
+  problem: "",
+};
 
 /** The other site looks once a second, and needs a moment to create a copy. */
 const setUpMs = 15_000;
@@ -68,6 +77,10 @@ export class Peer implements SiteLink {
     if (this.#options.state.bucket(name)?.site?.role !== "copy") throw refused(`bucket ${name} is no longer a copy`);
     const request = SetBucketSettingsRequest.fromPartial({ name, documents });
     await setSettings(request, { kind: "supernode", certificateId: "" }, this.#options);
+  }
+
+  snapshots(bucket: string, turn: number): CopiedSnapshots {
+    return copiedSnapshots(this.#options, { bucket, turn, by: `site ${this.peer.name}` });
   }
 
   report(bucket: string, since: number, progress: Partial<CopyProgress>): void {

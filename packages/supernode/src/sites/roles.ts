@@ -17,9 +17,11 @@ import { CreateBucketRequest, Durability, type SetBucketSiteRequest, type Site }
 import { type Buckets, requireChangeable } from "../buckets/buckets.js";
 import { awaitDataNodes, type SettingsOptions } from "../buckets/settings.js";
 import { requireConfirmed } from "../cluster/confirmation.js";
+import type { Snapshots } from "../snapshots/snapshots.js";
 
 export interface RolesOptions extends SettingsOptions {
   readonly buckets: Buckets;
+  readonly snapshots: Snapshots;
   readonly random: Random;
 }
 

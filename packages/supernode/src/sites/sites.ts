@@ -94,10 +94,20 @@ export class Sites {
       const [{ name }, site] = [bucket, siteOf(bucket)];
       if (!site || site.role === "off") return [];
       const unknown = { ...noProgress, problem: unknownSite(site.peer) };
-      const { completeUntilMs, pending, failing, diverged, problem } =
+      const { completeUntilMs, pending, failing, diverged, pendingSnapshots, problem } =
         this.#peers.get(site.peer)?.progressOf(name, site) ?? unknown;
       const lagMs = Math.max(0, Math.ceil(clock.wallMs() - (completeUntilMs || site.since)));
-      return { name, site, lagMs, isComplete: completeUntilMs > 0, pending, failing, diverged, problem };
+      return {
+        name,
+        site,
+        lagMs,
+        isComplete: completeUntilMs > 0,
+        pending,
+        failing,
+        diverged,
+        pendingSnapshots,
+        problem,
+      };
     });
   }
 
@@ -198,9 +208,9 @@ export class Sites {
         `site ${peer.peer.name} has not handed ${name} over; run quorumfs site demote there or, if that site is lost, add --force`,
       );
     }
-    const { handedOverAt, problem, pending } = peer.progressOf(name, own);
+    const { handedOverAt, problem, pending, pendingSnapshots } = peer.progressOf(name, own);
     if (handedOverAt === theirs.turn) return;
-    const message = `not all of ${name} has arrived yet: ${problem || `${pending} files are pending`}`;
+    const message = `not all of ${name} has arrived yet: ${problem || `${pending} files and ${pendingSnapshots} snapshots are pending`}`;
     throw new QuorumError({ code: "unavailable", message, details: { retryAfterMs: checkEveryMs } });
   }
 

@@ -1,4 +1,5 @@
 /** Changes a bucket's list of snapshots, and asks the DataNodes to act on it (PROTOCOL.md, "Snapshots"). */
+import { createHash } from "node:crypto";
 import {
   assignmentsOf,
   type Clock,
@@ -150,4 +151,13 @@ export function without(snapshots: BucketSnapshots, isGone: (snapshot: Snapshot)
 /** A snapshot that is being taken needs one layout from start to end. */
 export function isTakingSnapshot({ snapshots }: Bucket): boolean {
   return snapshots?.list.at(-1)?.ready === false;
+}
+
+/** Whether a snapshot will never count, unless it is being taken right now. */
+export function isUnfinished({ ready, arrivesAs }: Snapshot, { site }: Bucket): boolean {
+  return !ready || (arrivesAs !== undefined && site?.role !== "copy");
+}
+
+export function snapshotIdOf({ id, epoch, createdAtMs }: Snapshot, clusterId: string): number {
+  return id ?? createHash("sha256").update(`${clusterId} ${epoch} ${createdAtMs}`).digest().readUIntBE(0, 6);
 }

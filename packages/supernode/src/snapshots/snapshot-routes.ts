@@ -1,8 +1,9 @@
-import { type CallContext, type Route, unaryRoute } from "@quorumfs/core";
-import { SnapshotServiceService } from "@quorumfs/proto";
+import { type CallContext, type Route, unaryRoute, isReadOnlyHere, requireAction } from "@quorumfs/core";
+import { SnapshotServiceService, type ListSnapshotsResponse } from "@quorumfs/proto";
 import { requireMayWatch } from "../buckets/settings.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
-import { SnapshotList, type SnapshotListOptions } from "./snapshot-list.js";
+import { requireConfirmed } from "../cluster/confirmation.js";
+import { SnapshotList, type SnapshotListOptions, snapshotIdOf } from "./snapshot-list.js";
 import type { Snapshots } from "./snapshots.js";
 import { reviewPreserved } from "./upkeep.js";
 
@@ -20,19 +21,29 @@ export function snapshotRoutes(options: SnapshotListOptions & { readonly snapsho
       snapshot: await snapshots.lock(request, callerOf(call)),
     })),
     unaryRoute(SnapshotServiceService.deleteSnapshot, async (request, call) => {
+      if (isReadOnlyHere(state.requireBucket(request.bucket)))
+        requireAction(call.principal, { action: "quorumfs:Operate" });
       await snapshots.delete(request, callerOf(call));
       return {};
     }),
-    unaryRoute(SnapshotServiceService.listSnapshots, async ({ bucket, withSpace }, call) => {
-      checkCallersCluster(call, state.clusterId);
-      if (withSpace) requireMayWatch(call.principal, bucket);
-      const list = new SnapshotList(options, state.requireBucket(bucket));
-      const ready = list.current.list.filter((snapshot) => snapshot.ready);
-      if (!withSpace || ready.length === 0) return { snapshots: ready, space: new Map() };
-      return {
-        snapshots: ready,
-        space: await reviewPreserved(options, list, { releases: false, signal: call.signal }),
-      };
-    }),
+    unaryRoute(
+      SnapshotServiceService.listSnapshots,
+      async ({ bucket, withSpace, forCopy }, call): Promise<ListSnapshotsResponse> => {
+        checkCallersCluster(call, state.clusterId);
+        if (withSpace) requireMayWatch(call.principal, bucket);
+        const list = new SnapshotList(options, state.requireBucket(bucket));
+        const ready = list.current.list.filter((snapshot) => snapshot.ready && !snapshot.arrivesAs);
+        if (forCopy) {
+          requireConfirmed(state);
+          const withIds = ready.map((one) => ({ ...one, id: snapshotIdOf(one, state.clusterId) }));
+          return { snapshots: withIds, deleted: list.current.deleted, space: new Map() };
+        }
+        if (!withSpace || ready.length === 0) return { snapshots: ready, space: new Map() };
+        return {
+          snapshots: ready,
+          space: await reviewPreserved(options, list, { releases: false, signal: call.signal }),
+        };
+      },
+    ),
   ];
 }

@@ -17,6 +17,7 @@ import {
   pause,
   QuorumError,
   snapshotBucketName,
+  siteWriteRefusal,
 } from "@quorumfs/core";
 import {
   type Bucket,
@@ -25,18 +26,30 @@ import {
   Durability,
   type LockSnapshotRequest,
   type Snapshot,
+  type BucketSnapshots,
 } from "@quorumfs/proto";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "../buckets/upgrade-gate.js";
 import { snapshotsFormat } from "../cluster/identity.js";
 import type { Notice } from "../events/event-log.js";
-import { SnapshotList, type SnapshotListOptions, withChanged, without } from "./snapshot-list.js";
+import {
+  SnapshotList,
+  type SnapshotListOptions,
+  withChanged,
+  without,
+  isUnfinished,
+  snapshotIdOf,
+} from "./snapshot-list.js";
 
 export interface SnapshotsOptions extends SnapshotListOptions, UpgradeGateOptions {
   readonly notice: Notice;
   readonly log: Log;
 }
 
-type CreateRequest = CreateSnapshotRequest & { readonly scheduled?: boolean };
+type CreateRequest = CreateSnapshotRequest & {
+  readonly scheduled?: boolean;
+  /** For the replicator of a copy: the snapshot stays hidden. */
+  readonly arrival?: { readonly turn: number; readonly id: number; readonly arrivesAs: string };
+};
 
 /** A file that changes all the time lists one preserved state for each in its head. */
 export const snapshotsPerBucketMax = 256;
@@ -76,11 +89,11 @@ export class Snapshots {
         if (pauseMs > 0) await pause(clock, pauseMs, stopping);
         try {
           const snapshot = await this.#take(list, request, requireUpgraded);
-          this.#record("created", { bucket, snapshot: snapshot.name, by });
+          if (!request.arrival) this.record("created", { bucket, snapshot: snapshot.name, by });
           return await this.#publish(list, snapshot);
         } catch (thrown) {
           failure = QuorumError.from(thrown);
-          if (!stopping.aborted) await dropUnfinished(list);
+          if (!stopping.aborted) await dropUnfinished(list, this.#options.state.requireBucket(bucket));
           if (failure.code !== "unavailable" || stopping.aborted) throw failure;
         }
       }
@@ -97,15 +110,18 @@ export class Snapshots {
       const snapshot = find(list, request);
       this.#checkLockEnd(lockedUntilMs);
       if (lockedUntilMs < snapshot.lockedUntilMs) throw lockedError(bucket, snapshot);
-      await list.change((before) => withChanged(before, snapshot.epoch, { lockedUntilMs }));
-      this.#record("locked", { bucket, snapshot: name, by });
+      await list.change((before) => {
+        this.#requireWriter(bucket);
+        return withChanged(before, snapshot.epoch, { lockedUntilMs });
+      });
+      this.record("locked", { bucket, snapshot: name, by });
       return this.#publish(list, { ...snapshot, lockedUntilMs });
     });
   }
 
   /** @throws QuorumError `not_found`; `permission_denied` if it is locked */
   delete(request: DeleteSnapshotRequest, by: string): Promise<void> {
-    const { requests, clock } = this.#options;
+    const { state, requests, clock } = this.#options;
     const { bucket, name, requestId } = request;
     return this.#inTurn(bucket, async (list) => {
       if (requests.isDone(requestId)) return;
@@ -114,13 +130,35 @@ export class Snapshots {
         if (snapshot.lockedUntilMs > clock.wallMs()) throw lockedError(bucket, snapshot);
         throw unavailable("no lock ends while the cluster is not sure of the time; run `quorumfs doctor`");
       }
-      await list.change((before) => without(before, ({ epoch }) => epoch === snapshot.epoch), requestId);
-      this.#record("deleted", { bucket, snapshot: name, by });
+      await list.change((before) => {
+        const role = state.bucket(bucket)?.site?.role;
+        if (role !== "copy" || !snapshot.kept) this.#requireWriter(bucket);
+        const after = without(before, ({ epoch }) => epoch === snapshot.epoch);
+        const ids = [...(before.deleted?.ids ?? []), snapshotIdOf(snapshot, state.clusterId)];
+        return role === "source" ? { ...after, deleted: { ids: ids.slice(-snapshotsPerBucketMax) } } : after;
+      }, requestId);
+      this.record("deleted", { bucket, snapshot: name, by });
       await list.followedBy(this.#running(list.voters), { isEnough: list.quorumTest() });
     });
   }
 
-  /** Drops a snapshot that an earlier leader has begun. */
+  /** Changes the list for the replicator of a copy. */
+  editCopy(bucket: string, turn: number, edit: (before: BucketSnapshots) => BucketSnapshots): Promise<void> {
+    return this.#inTurn(bucket, async (list) => {
+      await list.change((before) => {
+        this.#requireWriter(bucket, turn);
+        return edit(before);
+      });
+      await list.followedBy(this.#running(list.voters), { isEnough: list.quorumTest() });
+    });
+  }
+
+  #requireWriter(bucket: string, turn?: number): void {
+    const refusal = siteWriteRefusal(this.#options.state.requireBucket(bucket), turn);
+    if (refusal) throw refusal;
+  }
+
+  /** Drops a snapshot that an earlier leader has begun, or that a promotion has cut short. */
   async tidy(bucket: string): Promise<void> {
     await this.#inTurn(bucket, async () => undefined);
   }
@@ -128,7 +166,7 @@ export class Snapshots {
   #inTurn<Result>(bucket: string, work: (list: SnapshotList) => Promise<Result>): Promise<Result> {
     return this.#queues.run(bucket, async () => {
       const list = new SnapshotList(this.#options, this.#options.state.requireBucket(bucket));
-      await dropUnfinished(list);
+      await dropUnfinished(list, this.#options.state.requireBucket(bucket));
       return work(list);
     });
   }
@@ -151,6 +189,7 @@ export class Snapshots {
 
     const { epoch: pausedEpoch } = await list.change((before) => {
       requireUpgraded();
+      this.#requireWriter(request.bucket, request.arrival?.turn);
       const snapshot = this.#newSnapshot(request, state.requireBucket(request.bucket));
       requireQuorum(candidates);
       return { ...before, epoch: before.epoch + 1, closed: true, list: [...before.list, snapshot] };
@@ -171,6 +210,7 @@ export class Snapshots {
 
     const after = await list.change((before) => {
       requireQuorum(present);
+      this.#requireWriter(request.bucket, request.arrival?.turn);
       return withChanged(before, epoch, { ready: true });
     }, request.requestId);
     return find(list, { bucket: request.bucket, name: after.list.at(-1)?.name ?? "" });
@@ -189,7 +229,7 @@ export class Snapshots {
     return nodes.filter((node) => state.healthOf(node) !== "down" && state.member(node)?.role !== "lost");
   }
 
-  #newSnapshot({ lockedUntilMs, scheduled = false, ...request }: CreateRequest, bucket: Bucket): Snapshot {
+  #newSnapshot({ lockedUntilMs, scheduled = false, arrival, ...request }: CreateRequest, bucket: Bucket): Snapshot {
     const { state, clock } = this.#options;
     const { epoch = 0, list = [] } = bucket.snapshots ?? {};
     if (isInternalBucket(bucket.name)) throw invalidArgument(`bucket ${bucket.name} is internal, and has no snapshots`);
@@ -205,7 +245,7 @@ export class Snapshots {
     let name = request.name || stem;
     for (let count = 2; request.name === "" && isTaken(name); count += 1) name = `${stem}-${count}`;
     checkSnapshotName({ bucket: bucket.name, snapshot: name });
-    if (isTaken(name)) throw refused(`bucket ${bucket.name} already has a snapshot ${name}`);
+    if (isTaken(name) && !arrival) throw refused(`bucket ${bucket.name} already has a snapshot ${name}`);
     const readAs = snapshotBucketName({ bucket: bucket.name, snapshot: name });
     if (state.bucket(readAs)) throw refused(`the snapshot would be read as bucket ${readAs}, which exists`);
 
@@ -213,7 +253,9 @@ export class Snapshots {
       throw refused(`a bucket can have ${snapshotsPerBucketMax} snapshots; delete one of ${bucket.name} first`);
     if (state.buckets.reduce((sum, { snapshots }) => sum + (snapshots?.list.length ?? 0), 0) >= snapshotsMax)
       throw refused(`a cluster can have ${snapshotsMax} snapshots; delete one first`);
-    return { name, epoch, createdAtMs, lockedUntilMs, ready: false, absent: [], scheduled };
+    // No bucket's name can stand for this one.
+    const hidden = arrival && { name: `.${epoch}`, id: arrival.id, arrivesAs: arrival.arrivesAs };
+    return { name, epoch, createdAtMs, lockedUntilMs, ready: false, absent: [], scheduled, ...hidden };
   }
 
   #checkLockEnd(untilMs: number): void {
@@ -222,7 +264,7 @@ export class Snapshots {
     checkRetentionEnd(untilMs, wallMs);
   }
 
-  #record(what: "created" | "locked" | "deleted", fields: Record<"bucket" | "snapshot" | "by", string>): void {
+  record(what: "created" | "locked" | "deleted", fields: Record<"bucket" | "snapshot" | "by", string>): void {
     const { notice, log } = this.#options;
     const { bucket, snapshot, by } = fields;
     log.info(`snapshot.${what}`, fields);
@@ -230,9 +272,9 @@ export class Snapshots {
   }
 }
 
-async function dropUnfinished(list: SnapshotList): Promise<void> {
-  const isUnfinished = ({ ready }: Snapshot) => !ready;
-  if (list.current.list.some(isUnfinished)) await list.change((before) => without(before, isUnfinished));
+async function dropUnfinished(list: SnapshotList, bucket: Bucket): Promise<void> {
+  const isGone = (snapshot: Snapshot) => isUnfinished(snapshot, bucket);
+  if (list.current.list.some(isGone)) await list.change((before) => without(before, isGone));
 }
 
 function find(list: SnapshotList, { bucket, name }: { readonly bucket: string; readonly name: string }): Snapshot {

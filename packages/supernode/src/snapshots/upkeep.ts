@@ -4,7 +4,7 @@
  */
 import { type CancelSignal, nodeId, pause, QuorumError, Semaphore } from "@quorumfs/core";
 import { type Bucket, type ReviewPreservedResponse, SnapshotServiceService } from "@quorumfs/proto";
-import { isTakingSnapshot, SnapshotList, type SnapshotListOptions } from "./snapshot-list.js";
+import { isUnfinished, SnapshotList, type SnapshotListOptions } from "./snapshot-list.js";
 import type { Snapshots, SnapshotsOptions } from "./snapshots.js";
 
 /** Enough for a node to scan 100 million records. */
@@ -37,7 +37,8 @@ export class SnapshotUpkeep {
     const { state, snapshots, stopping } = this.#options;
     if (!bucket?.snapshots || bucket.deleting || stopping.aborted) return;
     const list = new SnapshotList(this.#options, bucket);
-    if (isTakingSnapshot(bucket)) this.#start(bucket, "tidy", () => snapshots.tidy(bucket.name));
+    if (bucket.snapshots.list.some((one) => isUnfinished(one, bucket)))
+      this.#start(bucket, "tidy", () => snapshots.tidy(bucket.name));
     if (bucket.snapshots.releasingSince > 0) this.#start(bucket, "release", () => this.#release(list));
     for (const node of new Set(bucket.snapshots.list.flatMap(({ ready, absent }) => (ready ? absent : [])))) {
       const member = state.member(nodeId(node));

@@ -38,6 +38,9 @@ import {
   type VersionLock,
   visibleEntry,
   withPreservation,
+  claimOf,
+  planGraft,
+  type VersionOrigin,
 } from "@quorumfs/core";
 import type { Snapshot } from "@quorumfs/proto";
 import type { TagCheck } from "@quorumfs/security";
@@ -248,7 +251,7 @@ export class VersionedChanges {
       return await this.#options.history.read(run, { withContent: true, signal });
     } catch (thrown) {
       const mayReplace = change.kind === "reinstate" || mayReplaceLost(change.kind, condition);
-      if (QuorumError.from(thrown).code !== "corrupt" || !mayReplace) throw thrown;
+      if (QuorumError.from(thrown).code !== "corrupt" || !mayReplace || run.origin?.snapshot) throw thrown;
       run.replacesLost = true;
       run.condition = { kind: "none" };
       return undefined;
@@ -257,13 +260,38 @@ export class VersionedChanges {
 
   /** @returns undefined if the file's head is no longer `head` */
   async #attempt(run: RunningChange, head: Value | undefined): Promise<VersionChangeResult | undefined> {
-    const { coordinator, onChunksRemoved } = this.#options;
-    const { bucket, path, condition, signal } = run;
+    const { bucket, path, origin, signal } = run;
     // A reinstatement goes on even if the pending change cannot be completed: a recovery has rolled the head back, so
     // the entry may have a later amendment than the head knows.
     if (head && !(await this.#completePending(run, head, signal)) && run.change.kind !== "reinstate") return undefined;
     checkVersioningIsKnown(bucket, path, head);
-    const { plan, target } = await this.#plan(run, head);
+    if (origin?.snapshot !== undefined) return this.#graft(run, head, origin);
+    return this.#carryOut(run, head, await this.#plan(run, head));
+  }
+
+  async #graft(run: RunningChange, head: Value | undefined, origin: VersionOrigin) {
+    const { bucket, change, snapshot, signal } = run;
+    const arriving = bucket.snapshots?.list.find((one) => one.name === origin.snapshot && one.ready && one.arrivesAs);
+    if (!arriving) throw unavailable(`this DataNode knows no arriving snapshot ${origin.snapshot}`);
+    const claim = await this.#update(run, claimOf(head, Math.trunc(this.#options.clock.wallMs())), { signal });
+    if (claim.kind !== "applied") return undefined;
+    const target = snapshot && (await this.#shownBy(snapshot, run, claim.value));
+    if (snapshot && !target) throw versionNotFound(displayName(run), undefined);
+    const plan = planGraft(claim.value, {
+      epoch: arriving.epoch,
+      body: change.kind === "put" ? change : target,
+      origin,
+    });
+    return this.#carryOut(run, claim.value, { plan, target });
+  }
+
+  async #carryOut(
+    run: RunningChange,
+    head: Value | undefined,
+    { plan, target }: { readonly plan: ChangePlan; readonly target: Value | undefined },
+  ): Promise<VersionChangeResult | undefined> {
+    const { coordinator, onChunksRemoved } = this.#options;
+    const { bucket, path, condition, signal } = run;
     const source = conditionHolds(condition, head) ? plan.preserves : undefined;
     if (source && !(await this.#writeEntry(run, { source, revision: blockOf(head).revision }, signal)))
       return undefined;

@@ -187,7 +187,7 @@ export class FileDispatcher {
     return this.#calls.run(subject, call, done, (bucket, finish) => {
       checkFileRules(this.#options.store.view, request);
       const params = parseDelete(request, this.#options.random, bucket);
-      if (params.origin) checkOriginFits(this.#options.store.view, bucket, { needsVersions: true });
+      if (params.origin) checkOriginFits(this.#options.store.view, bucket, { needsVersions: !params.origin.snapshot });
       call.requestId = params.requestId;
       const intent = { kind: "delete" } as const;
       return this.#options.changes.change({ bucket, path, deadlineMs, tracer, intent, ...params }, (error, result) => {

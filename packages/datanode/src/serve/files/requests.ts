@@ -119,6 +119,7 @@ export function parseDelete(request: DeleteRequest, random: Random, bucket?: Buc
   if (params.condition.kind === "absent" && !(params.origin && request.evenIfAbsent)) {
     throw invalidArgument("if_absent cannot be used with a delete");
   }
+  if (params.origin?.snapshot !== undefined) return params;
   // Deleting a missing file fails, unless the caller wants a delete marker for it.
   if (request.evenIfAbsent === true && bucket?.versioning) return params;
   return params.condition.kind === "none" ? { ...params, condition: { kind: "exists" } } : params;

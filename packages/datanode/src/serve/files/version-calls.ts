@@ -132,7 +132,8 @@ export class VersionCalls {
     const { bucket, call, signal } = scope;
     const { changes, history, snapshots, random } = this.#options;
     const params = parseMutation(request.mutation, random);
-    if (params.origin) throw invalidArgument("only a put or a delete can have an origin");
+    const isGraft = params.origin?.snapshot !== undefined && request.snapshot !== undefined;
+    if (params.origin && !isGraft) throw invalidArgument("only a put or a delete can have an origin");
     call.requestId = params.requestId;
     const change = changeOf(request, bucket, changes.lockOfNewVersion(bucket));
     if (change.kind === "restore") checkQuota(bucket);

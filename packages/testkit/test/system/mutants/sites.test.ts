@@ -9,9 +9,40 @@ const calls = "datanode/src/serve/files/admitted-calls.ts";
 const copy = "connectors/src/site/bucket-copy.ts";
 const histories = "connectors/src/site/histories.ts";
 const roles = "supernode/src/sites/roles.ts";
+const list = "supernode/src/sites/copied-snapshots.ts";
+const snapshots = "supernode/src/snapshots/snapshots.ts";
+const routes = "supernode/src/snapshots/snapshot-routes.ts";
 
 /** The rules that each story needs: the rule, its file, its text, and what replaces that. */
 const rules = {
+  "snapshots of files from before the rule arrive, and can be restored": [
+    ["a graft keeps its chunks", "core/src/snapshots/graft.ts", "...span, hasChunks,", "...span,"],
+  ],
+  "users cannot change the snapshots of a copy": [
+    ["only the replicator changes the list", snapshots, "if (refusal)", "if (false)"],
+    ["a whole snapshot takes no graft", "datanode/src/content/files/versioned-changes.ts", " && one.arrivesAs", ""],
+  ],
+  "a promotion drops half a snapshot, and has the newest files": [
+    ["an arriving snapshot is hidden", routes, " && !snapshot.arrivesAs", ""],
+  ],
+  "the next leader completes a snapshot, and starts over if it is wrong": [
+    ["a snapshot is compared before it counts", "connectors/src/site/snapshots.ts", "if (first.done)", "if (true)"],
+  ],
+  "a handover waits for the snapshots, and they go back": [
+    ["a handover counts snapshots", copy, " + pendingSnapshots", ""],
+  ],
+  "a snapshot stays unless it was deleted under the rule": [
+    ["a deletion needs proof", list, "deleted.includes(idOf(own))", "true"],
+    ["only a source gives proof", snapshots, 'role === "source"', "true"],
+  ],
+  "a deletion waits for the lock at the copy": [["no deletion breaks a lock", list, " && !isLocked", ""]],
+  "a source whose SuperNode went back costs the copy no user or setting": [
+    ["the source's leader is confirmed", routes, "requireConfirmed(state);", ""],
+    ["a reseed ends the copying of users", "supernode/src/reseed/seed.ts", ".map(withFilesOnly)", ""],
+  ],
+  "a version that the source lacks for no reason outlasts the next write": [
+    ["a known difference is set aside", histories, "wasKept && ", "false && "],
+  ],
   "versions, markers, locks and purges arrive with their ids and times": [
     ["the feed reports changes of history", "datanode/src/store/feed/change-log.ts", "withHistory || ", ""],
     ["ids name their site", "core/src/versions/change.ts", "history.siteId && ", "false && "],

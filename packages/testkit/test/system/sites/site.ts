@@ -26,8 +26,21 @@ class Site extends Disaster {
     return exists ? Object.values(await this.files(".site-kept")).sort() : [];
   }
 
-  async versions() {
-    return (await all(this.fs.versions("box"))).map(({ sequence: _, version: _version, ...rest }) => rest);
+  async versions(bucket = "box") {
+    return (await all(this.fs.versions(bucket))).map(({ sequence: _, version: _version, ...rest }) => rest);
+  }
+
+  snapshot(name: string, options = {}) {
+    return this.fs.snapshots.create("box", { name, ...options });
+  }
+
+  async snapshotNames() {
+    return (await this.fs.snapshots.list("box")).map(({ name }) => name);
+  }
+
+  async snapshots() {
+    const withFiles = async (one) => [one, await this.versions(one.readAs), await this.files(one.readAs)];
+    return Promise.all((await this.fs.snapshots.list("box")).map(withFiles));
   }
 
   async status() {
@@ -43,10 +56,18 @@ class Site extends Disaster {
     }
   }
 
-  /** Waits until the reported lag says that this copy has all that was written so far, and holds it to that. */
+  /** Waits until the status says that this copy has all that was written so far. */
+  caughtUp(): Promise<void> {
+    return this.until(
+      ({ isComplete, lagMs, problem, pendingSnapshots }, waitedMs) =>
+        isComplete && lagMs < waitedMs && !problem && !pendingSnapshots,
+    );
+  }
+
   async equals(source: Site): Promise<void> {
-    await this.until(({ isComplete, lagMs, problem }, waitedMs) => isComplete && lagMs < waitedMs && !problem);
+    await this.caughtUp();
     assert.deepEqual(await this.versions(), await source.versions());
+    assert.deepEqual(await this.snapshots(), await source.snapshots());
   }
 
   /** @returns a function that heals the links */

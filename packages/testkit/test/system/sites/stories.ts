@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { dayMs, noop } from "@quorumfs/core";
 import { all, large } from "../recovery/disaster.js";
 import { story } from "./site.js";
+import { snapshotStories } from "./snapshot-stories.js";
 
 const versioned = { bucket: { versioning: "enabled" } };
 const locked = { bucket: { objectLock: { defaultRetention: { mode: "governance", days: 1 } } } };
@@ -50,6 +51,9 @@ async function underFaults(a, b, world) {
       const victim = random.pick([source, copy].flatMap(({ cluster }) => [cluster.superNode, ...cluster.dataNodes]));
       const heal = random.pick([true, false, false]) ? a.cutFrom(b) : noop;
       for (let step = 0; step < 8; step += 1) {
+        if (step === 1) await source.snapshot(`at-${nowMs()}`).catch(noop);
+        if (step === 2 && round === 2)
+          await source.fs.snapshots.delete("box", (await source.snapshotNames())[0]).catch(noop);
         if (step === 3) victim.kill("killed");
         const [path, mark] = [random.pick(["x", "y"]), `at-${nowMs()}`];
         const { name, versionId } = random.pick(
@@ -58,7 +62,7 @@ async function underFaults(a, b, world) {
         await random
           .pick([
             () => source.write({ [path]: mark }),
-            () => source.write({ [path]: mark }),
+            () => source.write({ [path]: large(mark) }),
             () => source.write({ [path]: null }),
             () => source.fs.delete(name, { versionId }),
             () => source.fs.setAttributes(name, { mark }, { versionId }),
@@ -87,6 +91,8 @@ export const randomStories = {
 };
 
 export const stories = {
+  ...snapshotStories,
+
   "versions, markers, locks and purges arrive with their ids and times": story(locked, async (a, b) => {
     for (const old of [large("second"), null, "third"]) await a.write({ old });
     await b.equals(a);
@@ -206,6 +212,34 @@ export const stories = {
     await b.fs.sites.promote("box", { force: true });
     await world.sleep(2000);
     assert.deepEqual([(await a.status()).site.role, await b.files()], ["source", { old: "old" }]);
+  }),
+
+  "a source whose SuperNode went back costs the copy no user or setting": story(
+    { rule: { withSettings: true, withUsers: true } },
+    async (a, b, world) => {
+      const restore = a.image([a.cluster.superNode]);
+      await a.fs.keys.create("ada", { allow: ["read:box"] });
+      await a.fs.buckets.setSettings("box", { tags: { team: "blue" } });
+      await b.equals(a);
+      await restore();
+      await world.sleep(5000);
+      await a.fs.superNodes.reseed();
+      await b.equals(a);
+      assert.equal((await b.fs.keys.list()).length, 1);
+      assert.deepEqual((await b.fs.buckets.settings("box")).settings.tags, { team: "blue" });
+    },
+  ),
+
+  "a version that the source lacks for no reason outlasts the next write": story(versioned, async (a, b) => {
+    const origin = { modifiedAt: new Date(0), versionId: "lost-at-the-source" };
+    await b.fs.put("box/old", "only copy", { origin, siteTurn: (await b.status()).site.turn });
+    // Makes the daily comparison due.
+    const [[path, text]] = Object.entries(await b.files(".site-progress"));
+    await b.fs.put(`.site-progress/${path}`, text.replace(/"lastPassMs":[\d.]+/, '"lastPassMs":0'));
+    await b.until(({ diverged }) => diverged === 1);
+    await a.write({ old: "next" });
+    await b.equals(a);
+    assert.deepEqual(await b.kept(), ["only copy"]);
   }),
 
   "both sites have written files": story({}, splitBrain),

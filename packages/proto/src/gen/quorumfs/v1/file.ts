@@ -174,6 +174,8 @@ export interface Origin {
   versionId: string;
   /** In a file's first version: the highest number that later versions may have as their version_id. */
   reservedIds: number;
+  /** Leaves the file as it is, and sets what this arriving snapshot shows of it. Also for a restore from a snapshot. */
+  snapshot?: string | undefined;
 }
 
 /** A file as users see it. */
@@ -1407,7 +1409,7 @@ export const Mutation: MessageFns<Mutation> = {
 };
 
 function createBaseOrigin(): Origin {
-  return { modifiedAtMs: 0, versionId: "", reservedIds: 0 };
+  return { modifiedAtMs: 0, versionId: "", reservedIds: 0, snapshot: undefined };
 }
 
 export const Origin: MessageFns<Origin> = {
@@ -1420,6 +1422,9 @@ export const Origin: MessageFns<Origin> = {
     }
     if (message.reservedIds !== 0) {
       writer.uint32(24).uint64(message.reservedIds);
+    }
+    if (message.snapshot !== undefined) {
+      writer.uint32(482).string(message.snapshot);
     }
     return writer;
   },
@@ -1461,6 +1466,14 @@ export const Origin: MessageFns<Origin> = {
             message.reservedIds = reader.safeUint64();
             continue;
           }
+          case 60: {
+            if (tag !== 482) {
+              break;
+            }
+
+            message.snapshot = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1481,6 +1494,7 @@ export const Origin: MessageFns<Origin> = {
     message.modifiedAtMs = object.modifiedAtMs ?? 0;
     message.versionId = object.versionId ?? "";
     message.reservedIds = object.reservedIds ?? 0;
+    message.snapshot = object.snapshot ?? undefined;
     return message;
   },
 };

@@ -59,6 +59,8 @@ export interface SiteBucket {
   diverged: number;
   /** What holds the replication up; empty if nothing does. */
   problem: string;
+  /** Snapshots that have not arrived whole. The lag is that of the files. */
+  pendingSnapshots: number;
 }
 
 export interface SetBucketSiteRequest {
@@ -405,7 +407,17 @@ export const ListSitesResponse: MessageFns<ListSitesResponse> = {
 };
 
 function createBaseSiteBucket(): SiteBucket {
-  return { name: "", site: undefined, lagMs: 0, isComplete: false, pending: 0, failing: 0, diverged: 0, problem: "" };
+  return {
+    name: "",
+    site: undefined,
+    lagMs: 0,
+    isComplete: false,
+    pending: 0,
+    failing: 0,
+    diverged: 0,
+    problem: "",
+    pendingSnapshots: 0,
+  };
 }
 
 export const SiteBucket: MessageFns<SiteBucket> = {
@@ -433,6 +445,9 @@ export const SiteBucket: MessageFns<SiteBucket> = {
     }
     if (message.problem !== "") {
       writer.uint32(66).string(message.problem);
+    }
+    if (message.pendingSnapshots !== 0) {
+      writer.uint32(72).uint32(message.pendingSnapshots);
     }
     return writer;
   },
@@ -514,6 +529,14 @@ export const SiteBucket: MessageFns<SiteBucket> = {
             message.problem = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.pendingSnapshots = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -541,6 +564,7 @@ export const SiteBucket: MessageFns<SiteBucket> = {
     message.failing = object.failing ?? 0;
     message.diverged = object.diverged ?? 0;
     message.problem = object.problem ?? "";
+    message.pendingSnapshots = object.pendingSnapshots ?? 0;
     return message;
   },
 };

@@ -17,7 +17,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Snapshot } from "./types.js";
+import { Snapshot, SnapshotIds } from "./types.js";
 
 export interface CreateSnapshotRequest {
   bucket: string;
@@ -37,6 +37,8 @@ export interface ListSnapshotsRequest {
   bucket: string;
   /** Also counts their space, which lists the bucket's older versions and preserved files. */
   withSpace: boolean;
+  /** For a second site: adds ids and deletions, and needs a confirmed leader. */
+  forCopy?: boolean | undefined;
 }
 
 export interface ListSnapshotsResponse {
@@ -44,6 +46,7 @@ export interface ListSnapshotsResponse {
   snapshots: Snapshot[];
   /** By the snapshot's name. */
   space: Map<string, SnapshotSpace>;
+  deleted?: SnapshotIds | undefined;
 }
 
 export interface ListSnapshotsResponse_SpaceEntry {
@@ -271,7 +274,7 @@ export const CreateSnapshotResponse: MessageFns<CreateSnapshotResponse> = {
 };
 
 function createBaseListSnapshotsRequest(): ListSnapshotsRequest {
-  return { bucket: "", withSpace: false };
+  return { bucket: "", withSpace: false, forCopy: undefined };
 }
 
 export const ListSnapshotsRequest: MessageFns<ListSnapshotsRequest> = {
@@ -281,6 +284,9 @@ export const ListSnapshotsRequest: MessageFns<ListSnapshotsRequest> = {
     }
     if (message.withSpace !== false) {
       writer.uint32(16).bool(message.withSpace);
+    }
+    if (message.forCopy !== undefined) {
+      writer.uint32(480).bool(message.forCopy);
     }
     return writer;
   },
@@ -314,6 +320,14 @@ export const ListSnapshotsRequest: MessageFns<ListSnapshotsRequest> = {
             message.withSpace = reader.bool();
             continue;
           }
+          case 60: {
+            if (tag !== 480) {
+              break;
+            }
+
+            message.forCopy = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -333,12 +347,13 @@ export const ListSnapshotsRequest: MessageFns<ListSnapshotsRequest> = {
     const message = createBaseListSnapshotsRequest();
     message.bucket = object.bucket ?? "";
     message.withSpace = object.withSpace ?? false;
+    message.forCopy = object.forCopy ?? undefined;
     return message;
   },
 };
 
 function createBaseListSnapshotsResponse(): ListSnapshotsResponse {
-  return { snapshots: [], space: new Map() };
+  return { snapshots: [], space: new Map(), deleted: undefined };
 }
 
 export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
@@ -349,6 +364,9 @@ export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
     message.space.forEach((value, key) => {
       ListSnapshotsResponse_SpaceEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
     });
+    if (message.deleted !== undefined) {
+      SnapshotIds.encode(message.deleted, writer.uint32(482).fork()).join();
+    }
     return writer;
   },
 
@@ -384,6 +402,14 @@ export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
             }
             continue;
           }
+          case 60: {
+            if (tag !== 482) {
+              break;
+            }
+
+            message.deleted = SnapshotIds.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -411,6 +437,9 @@ export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
       });
       return m;
     })();
+    message.deleted = (object.deleted !== undefined && object.deleted !== null)
+      ? SnapshotIds.fromPartial(object.deleted)
+      : undefined;
     return message;
   },
 };

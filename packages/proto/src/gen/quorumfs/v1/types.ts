@@ -306,10 +306,16 @@ export interface BucketSnapshots {
   epoch: number;
   /** A snapshot is being taken, and writes wait for the next epoch. */
   closed: boolean;
-  /** Oldest first. */
+  /** Oldest first. Those from another site may have their epochs in any order. */
   list: Snapshot[];
   /** The epoch that began with the latest deletion of a snapshot; 0 once its space has been freed. */
   releasingSince: number;
+  /** The latest that were deleted while the bucket was a source: the proof for its copy. */
+  deleted?: SnapshotIds | undefined;
+}
+
+export interface SnapshotIds {
+  ids: number[];
 }
 
 export interface Snapshot {
@@ -325,6 +331,16 @@ export interface Snapshot {
   absent: number[];
   /** The bucket's schedule took it, and will delete it. */
   scheduled: boolean;
+  /** The same at both sites. The site that took it derives it, and stores none. */
+  id?:
+    | number
+    | undefined;
+  /** It is on its way from another site, and gets this name once it is whole. Until then, users cannot see it. */
+  arrivesAs?:
+    | string
+    | undefined;
+  /** At a copy: the source lacks it, so an operator may delete it. */
+  kept?: boolean | undefined;
 }
 
 export interface BucketPolicyState {
@@ -1403,7 +1419,7 @@ export const Bucket: MessageFns<Bucket> = {
 };
 
 function createBaseBucketSnapshots(): BucketSnapshots {
-  return { revision: 0, epoch: 0, closed: false, list: [], releasingSince: 0 };
+  return { revision: 0, epoch: 0, closed: false, list: [], releasingSince: 0, deleted: undefined };
 }
 
 export const BucketSnapshots: MessageFns<BucketSnapshots> = {
@@ -1422,6 +1438,9 @@ export const BucketSnapshots: MessageFns<BucketSnapshots> = {
     }
     if (message.releasingSince !== 0) {
       writer.uint32(40).uint64(message.releasingSince);
+    }
+    if (message.deleted !== undefined) {
+      SnapshotIds.encode(message.deleted, writer.uint32(482).fork()).join();
     }
     return writer;
   },
@@ -1479,6 +1498,14 @@ export const BucketSnapshots: MessageFns<BucketSnapshots> = {
             message.releasingSince = reader.safeUint64();
             continue;
           }
+          case 60: {
+            if (tag !== 482) {
+              break;
+            }
+
+            message.deleted = SnapshotIds.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1501,12 +1528,95 @@ export const BucketSnapshots: MessageFns<BucketSnapshots> = {
     message.closed = object.closed ?? false;
     message.list = object.list?.map((e) => Snapshot.fromPartial(e)) || [];
     message.releasingSince = object.releasingSince ?? 0;
+    message.deleted = (object.deleted !== undefined && object.deleted !== null)
+      ? SnapshotIds.fromPartial(object.deleted)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSnapshotIds(): SnapshotIds {
+  return { ids: [] };
+}
+
+export const SnapshotIds: MessageFns<SnapshotIds> = {
+  encode(message: SnapshotIds, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.ids.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.ids) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SnapshotIds {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSnapshotIds();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.ids.push(reader.safeUint64());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ids.push(reader.safeUint64());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SnapshotIds>, I>>(base?: I): SnapshotIds {
+    return SnapshotIds.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SnapshotIds>, I>>(object: I): SnapshotIds {
+    const message = createBaseSnapshotIds();
+    message.ids = object.ids?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBaseSnapshot(): Snapshot {
-  return { name: "", epoch: 0, createdAtMs: 0, lockedUntilMs: 0, ready: false, absent: [], scheduled: false };
+  return {
+    name: "",
+    epoch: 0,
+    createdAtMs: 0,
+    lockedUntilMs: 0,
+    ready: false,
+    absent: [],
+    scheduled: false,
+    id: undefined,
+    arrivesAs: undefined,
+    kept: undefined,
+  };
 }
 
 export const Snapshot: MessageFns<Snapshot> = {
@@ -1535,6 +1645,15 @@ export const Snapshot: MessageFns<Snapshot> = {
     }
     if (message.scheduled !== false) {
       writer.uint32(56).bool(message.scheduled);
+    }
+    if (message.id !== undefined) {
+      writer.uint32(480).uint64(message.id);
+    }
+    if (message.arrivesAs !== undefined) {
+      writer.uint32(490).string(message.arrivesAs);
+    }
+    if (message.kept !== undefined) {
+      writer.uint32(496).bool(message.kept);
     }
     return writer;
   },
@@ -1618,6 +1737,30 @@ export const Snapshot: MessageFns<Snapshot> = {
             message.scheduled = reader.bool();
             continue;
           }
+          case 60: {
+            if (tag !== 480) {
+              break;
+            }
+
+            message.id = reader.safeUint64();
+            continue;
+          }
+          case 61: {
+            if (tag !== 490) {
+              break;
+            }
+
+            message.arrivesAs = reader.string();
+            continue;
+          }
+          case 62: {
+            if (tag !== 496) {
+              break;
+            }
+
+            message.kept = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1642,6 +1785,9 @@ export const Snapshot: MessageFns<Snapshot> = {
     message.ready = object.ready ?? false;
     message.absent = object.absent?.map((e) => e) || [];
     message.scheduled = object.scheduled ?? false;
+    message.id = object.id ?? undefined;
+    message.arrivesAs = object.arrivesAs ?? undefined;
+    message.kept = object.kept ?? undefined;
     return message;
   },
 };

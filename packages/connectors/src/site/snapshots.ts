@@ -1,0 +1,126 @@
+/** Brings the source's snapshots to a copy, beside the files and without touching them (PROTOCOL.md, "A second site"). */
+import {
+  backOffMs,
+  type Clock,
+  type CopiedSnapshots,
+  QuorumError,
+  type Random,
+  type SourceSnapshot,
+  type SourceSnapshots,
+} from "@quorumfs/core";
+import { consuming } from "@quorumfs/platform";
+import { isCopyOf } from "../import/version.js";
+import { sideBySide } from "../side-by-side.js";
+import { hasSameAttributes, type SiteBucket, type SiteVersion } from "./site-bucket.js";
+
+interface SnapshotCopyOptions {
+  readonly source: SiteBucket;
+  readonly target: SiteBucket;
+  readonly own: CopiedSnapshots;
+  /** Throws if the source has gone back, or its rule has changed. */
+  readonly confirm: () => Promise<SourceSnapshots>;
+  /** The names of the snapshots that the copy has had before its last resync. Each goes once it has been compared. */
+  readonly unchecked: Set<string>;
+  readonly parallel: number;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Each attempt lists all files. */
+const backOff = { firstMs: 2000, longestMs: 5 * 60_000 };
+
+export class SnapshotCopy {
+  readonly #options: SnapshotCopyOptions;
+  #wanted: readonly SourceSnapshot[] = [];
+  /** By the snapshot's id. */
+  #attempts = new Map<number, { dueMs: number; failures: number; problem?: string | undefined }>();
+
+  constructor(options: SnapshotCopyOptions) {
+    this.#options = options;
+  }
+
+  get status(): { readonly pendingSnapshots: number; readonly problems: readonly string[] } {
+    return {
+      pendingSnapshots: this.#wanted.filter((one) => !this.#options.own.has(one)).length,
+      problems: [...this.#attempts.values()].flatMap(({ problem }) => problem ?? []),
+    };
+  }
+
+  async follow(theirs: SourceSnapshots): Promise<void> {
+    const dueMs = this.#options.clock.wallMs();
+    this.#wanted = theirs.list;
+    this.#attempts = new Map(theirs.list.map(({ id }) => [id, this.#attempts.get(id) ?? { dueMs, failures: 0 }]));
+    await this.#options.own.follow(theirs);
+  }
+
+  /**
+   * Works on the newest snapshot that needs it. Never rejects.
+   *
+   * @param filesUntilMs how far the files have arrived. A snapshot waits for them, or they would travel twice
+   */
+  async step(filesUntilMs: number): Promise<void> {
+    const { own, unchecked, clock, random } = this.#options;
+    const due = this.#wanted.filter(({ id }) => (this.#attempts.get(id)?.dueMs ?? 0) <= filesUntilMs);
+    const original = due.findLast((one) => !own.has(one)) ?? due.findLast(({ name }) => unchecked.has(name));
+    const attempt = original && this.#attempts.get(original.id);
+    if (!attempt) return;
+    try {
+      await (own.has(original) ? this.#check(original, original.name) : this.#bring(original));
+      unchecked.delete(original.name);
+      attempt.problem = undefined;
+    } catch (thrown) {
+      attempt.problem = `cannot replicate snapshot ${original.name}: ${QuorumError.from(thrown).message}`;
+      attempt.dueMs = clock.wallMs() + backOffMs((attempt.failures += 1), backOff, random);
+    }
+  }
+
+  async #bring(original: SourceSnapshot): Promise<void> {
+    const { source, target, own, parallel } = this.#options;
+    const hidden = await own.begin(original);
+    // The nearest snapshot that is here has most files that have changed since, and can share their chunks.
+    const arrived = this.#wanted.filter((one) => own.has(one));
+    const from = (arrived.find(({ createdAtMs }) => createdAtMs > original.createdAtMs) ?? arrived.at(-1))?.name;
+    // The loops share this generator. One that fails closes it, which ends the others.
+    const differences = this.#differences(original.name, from ? [hidden, from] : [hidden]);
+    const loops = Array.from({ length: parallel }, async () => {
+      for await (const [path, [file, , nearest]] of differences) {
+        if (!file) await target.graft(hidden, path);
+        else if (from && isSame(file, nearest)) await target.graft(hidden, path, { file, from });
+        else {
+          const { body } = await source.read(file, original.name);
+          await consuming(body, () => target.graft(hidden, path, { file, from: body }));
+        }
+      }
+    });
+    await Promise.allSettled(loops);
+    await Promise.all(loops).catch((thrown: unknown) => {
+      // A file can be grafted only once. If that went wrong, the check has the snapshot start over.
+      if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
+    });
+    await own.finish(hidden, await this.#check(original, hidden));
+  }
+
+  /** Throws unless the snapshot `name` here equals the original. @returns that with its present lock */
+  async #check(original: SourceSnapshot, name: string): Promise<SourceSnapshot> {
+    const { own, confirm } = this.#options;
+    const first = await this.#differences(original.name, [name]).next();
+    // Files are read by the snapshot's name, which another one may have by now.
+    const same = (await confirm()).list.find((one) => one.id === original.id && one.name === original.name);
+    if (!same) throw new QuorumError({ code: "not_found", message: "it was deleted meanwhile" });
+    if (first.done) return same;
+    await own.reject(name);
+    throw new QuorumError({ code: "corrupt", message: `its copy differs in ${first.value[0]}, and is made again` });
+  }
+
+  /** The paths in which the first of `copies` differs from the original. */
+  async *#differences(original: string, copies: readonly string[]) {
+    const { source, target } = this.#options;
+    const listings = [source.filesOf(original), ...copies.map((name) => target.filesOf(name))];
+    for await (const row of sideBySide<SiteVersion[]>(listings, ({ key }) => key))
+      if (!isSame(row[1][0], row[1][1])) yield row;
+  }
+}
+
+function isSame(a: SiteVersion | undefined, b: SiteVersion | undefined): boolean {
+  return a && b ? isCopyOf(b, a) && hasSameAttributes(a, b) : a === b;
+}

@@ -1,0 +1,144 @@
+import assert from "node:assert/strict";
+import { dayMs } from "@quorumfs/core";
+import { large } from "../recovery/disaster.js";
+import { story } from "./site.js";
+
+const denied = { code: "permission_denied" };
+const inMs = (site, ms) => new Date(site.cluster.superNode.machine.wallMs() + ms);
+
+/** Leaves two snapshots, whose files have been changed, deleted or purged since. */
+async function takeTwo(a): Promise<void> {
+  await a.write({ big: large("first"), "gone/big": large("gone"), same: "same", tagged: "tagged" });
+  await a.snapshot("one", { lockedUntil: inMs(a, dayMs) });
+  await a.write({ old: "second", added: "added" });
+  await a.snapshot("two");
+  await a.fs.setAttributes("box/tagged", { "s3:tags": "a=b" });
+  await a.fs.delete("box/gone/big", { versionId: (await a.fs.stat("box/gone/big")).file.versionId });
+  await a.write({ old: null, big: large("last"), "new/file": "new" });
+}
+
+async function takeOver(a, b, world): Promise<void> {
+  await a.fs.snapshots.lock("box", "one", inMs(a, 2 * dayMs));
+  await a.fs.snapshots.delete("box", "two");
+  await a.write({ big: "small", same: null });
+  await b.equals(a);
+  await world.sleep(3000);
+  await b.fs.sites.promote("box", { force: true });
+  await b.fs.snapshots.restore("box", "one");
+  assert.deepEqual(await b.files(), await a.files("box--one"));
+}
+
+/** Returns while the snapshot `half` is on its way. */
+async function halfWay(a, b): Promise<void> {
+  const all = (text) => Object.fromEntries(Array.from({ length: 40 }, (_, index) => [index, text]));
+  const heal = a.cutFrom(b);
+  await a.write(all("then"));
+  await a.snapshot("half");
+  await a.write(all("now"));
+  heal();
+  while ((await b.read("box/39")) !== "now") await b.world.sleep(100);
+  // The first snapshot of a bucket has epoch 0.
+  while ((await hidden(b))?.size !== "then".length) await b.world.sleep(1);
+}
+
+function hidden({ fs }) {
+  return fs
+    .versions("box", { snapshot: ".0", pageSize: 1 })
+    .next()
+    .then(
+      ({ value }) => value,
+      () => undefined,
+    );
+}
+
+export const snapshotStories = {
+  "snapshots of files from before the rule arrive, and can be restored": story({ before: takeTwo }, takeOver),
+  "snapshots of versions from before the rule arrive, and can be restored": story(
+    { before: takeTwo, bucket: { versioning: "enabled" } },
+    takeOver,
+  ),
+
+  "users cannot change the snapshots of a copy": story({ before: (a) => a.snapshot("one") }, async (a, b) => {
+    await a.write({ old: "new" });
+    await b.equals(a);
+    await assert.rejects(b.snapshot("mine"), denied);
+    await assert.rejects(b.fs.snapshots.lock("box", "one", inMs(b, dayMs)), denied);
+    await assert.rejects(b.fs.snapshots.restore("box", "one"), denied);
+    await assert.rejects(b.fs.snapshots.delete("box", "one"), denied);
+    const options = { siteTurn: (await b.status()).site.turn, timeoutMs: 500 };
+    await assert.rejects(
+      b.fs.put("box/old", "x", { ...options, origin: { snapshot: "one", modifiedAt: new Date(0) } }),
+    );
+    await b.equals(a);
+  }),
+
+  "a promotion drops half a snapshot, and has the newest files": story({}, async (a, b, world) => {
+    await halfWay(a, b);
+    a.cutFrom(b);
+    assert.deepEqual([await b.snapshotNames(), (await b.fs.buckets.info("box")).snapshots], [[], []]);
+    assert.equal((await b.status()).pendingSnapshots, 1);
+    await b.fs.sites.promote("box", { force: true });
+    assert.deepEqual(await b.versions(), await a.versions());
+    await world.sleep(1000);
+    assert.equal(await hidden(b), undefined);
+  }),
+
+  "the next leader completes a snapshot, and starts over if it is wrong": story({}, async (a, b) => {
+    await halfWay(a, b);
+    const heal = a.cutFrom(b);
+    const origin = { snapshot: ".0", modifiedAt: new Date(0) };
+    await b.fs.put("box/old", "wrong", { origin, siteTurn: (await b.status()).site.turn });
+    await b.image([b.cluster.superNode])();
+    heal();
+    await b.equals(a);
+  }),
+
+  "a handover waits for the snapshots, and they go back": story({}, async (a, b) => {
+    // The copy cannot give the snapshot its name while this bucket exists.
+    await b.fs.buckets.create("box--one");
+    await a.snapshot("one");
+    await b.until(({ problem }) => problem.includes("cannot replicate snapshot one"));
+    await b.fs.buckets.delete("box--one");
+    await b.equals(a);
+    for (let count = 0; count < 10; count += 1) await a.snapshot(`more${count}`);
+    await a.fs.sites.demote("box");
+    await b.fs.sites.promote("box");
+    assert.deepEqual(await b.snapshots(), await a.snapshots());
+    await b.fs.snapshots.delete("box", "one");
+    await b.snapshot("one");
+    await a.equals(b);
+  }),
+
+  "a snapshot stays unless it was deleted under the rule": story({}, async (a, b) => {
+    await a.snapshot("stopped");
+    const restore = a.image();
+    await a.snapshot("nightly");
+    await b.equals(a);
+    await restore();
+    await a.fs.sites.stop("box");
+    await a.fs.snapshots.delete("box", "stopped");
+    await a.write({ old: "new" });
+    await a.snapshot("nightly");
+    await a.fs.sites.replicate("box");
+    await b.fs.sites.follow("box");
+    await b.caughtUp();
+    assert.deepEqual(await b.snapshotNames(), ["stopped", "kept1", "nightly"]);
+    assert.deepEqual(await b.files("box--kept1"), { old: "old" });
+    for (const name of ["stopped", "kept1"]) await b.fs.snapshots.delete("box", name);
+    await b.equals(a);
+  }),
+
+  "a deletion waits for the lock at the copy": story({ before: (a) => a.snapshot("one") }, async (a, b, world) => {
+    const heal = a.cutFrom(b);
+    await a.fs.snapshots.lock("box", "one", inMs(a, 25_000));
+    await b.fs.sites.promote("box", { force: true });
+    await b.fs.snapshots.delete("box", "one");
+    heal();
+    await a.until(({ site }) => site.role === "demoted");
+    await a.fs.sites.follow("box");
+    await a.caughtUp();
+    assert.deepEqual(await a.snapshotNames(), ["one"]);
+    await world.sleep(25_000);
+    await a.equals(b);
+  }),
+};
