@@ -256,3 +256,9 @@ test("a private error document is not shown, nor a private bucket, nor a deleted
   await s3("DeleteBucketWebsite");
   expect(await outcomeOf("/")).toBe("404 NoSuchWebsiteConfiguration");
 });
+
+test("the snapshot of a website is no website", async () => {
+  const { readAs } = await fs.snapshots.create("site");
+  await s3("HeadObject", { Bucket: readAs, Key: "index.html" });
+  expect(await outcomeOf("/", { site: `${readAs}.localhost` })).toBe("404 NoSuchWebsiteConfiguration");
+});
