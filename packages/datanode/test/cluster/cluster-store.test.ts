@@ -22,7 +22,7 @@ describe("cluster store", () => {
     expect(open(disk.crash()).view).toMatchObject({ revision: 4, layoutNumber: 2 });
   });
 
-  it("raises the store's format for good with versions, shards or encrypted objects, and refuses a newer one", async () => {
+  it("raises the store's format for good with each feature that needs it, and refuses a newer one", async () => {
     const disk = new MemoryDisk();
     const holdings = new SealedTable(disk.table("holdings"));
     const bucket = Bucket.fromPartial({ id: 1, name: "docs", readQuorum: 2, writeQuorum: 2 });
@@ -37,8 +37,10 @@ describe("cluster store", () => {
     expect([...holdings.get(key)]).toEqual([3]);
     await open(disk).install({ ...cluster(9), hasEnvelopes: true });
     expect([...holdings.get(key)]).toEqual([4]);
+    await open(disk).install({ ...cluster(10), buckets: [Bucket.fromPartial({ ...bucket, snapshots: {} })] });
+    expect([...holdings.get(key)]).toEqual([5]);
     checkStoreFormat(disk);
-    await disk.commit([holdings.write(key, Uint8Array.of(5))]);
+    await disk.commit([holdings.write(key, Uint8Array.of(6))]);
     expect(() => checkStoreFormat(disk)).toThrow("start a newer release");
   });
 

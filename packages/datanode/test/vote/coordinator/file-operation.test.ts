@@ -9,6 +9,7 @@ async function cancelDuringLayoutChange({ mayHaveRun }) {
   const ends = [];
   const context = {
     store: { view: { layoutNumber: 1, place: () => ({ layout: 1, voters: { groups: [] } }) } },
+    epochs: { of: () => undefined, pauseOf: () => undefined },
     clock: new VirtualClock(),
     votes: new VoteMeter(),
     refresh: async () => undefined,

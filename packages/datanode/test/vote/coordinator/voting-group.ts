@@ -4,6 +4,7 @@ import { type Bucket, type Cluster, NodeRole, NodeState } from "@quorumfs/proto"
 import { MemoryDisk, MemoryNetwork, settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { ClusterStore } from "../../../src/cluster/cluster-store.js";
 import type { BucketView } from "../../../src/cluster/cluster-view.js";
+import { Epochs } from "../../../src/cluster/epochs.js";
 import { LocalNode } from "../../../src/cluster/local-node.js";
 import { replicaContext } from "../../../src/vote/replica/cluster-context.js";
 import { Coordinator } from "../../../src/vote/coordinator/coordinator.js";
@@ -72,6 +73,7 @@ export class VotingGroup {
       hasCaughtUp: () => false,
       self,
       store,
+      epochs: new Epochs({ store, clock, log: silentLog }),
       replica,
       links: new VoteLinks({ self, replica, peers: this.#peers, clock, pauses, log: silentLog, voteTimeoutMs: 30_000 }),
       pauses,

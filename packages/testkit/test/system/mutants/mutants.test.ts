@@ -119,9 +119,9 @@ const mutants: readonly SystemMutant[] = [
     rule: "versions, rule 6: a sweep names the chunks of all versions",
     patches: [
       {
-        file: "datanode/src/content/files/needed-chunks.ts",
-        find: "if (listedVersion.size <= inlineBytesMax) continue;",
-        replace: "continue;",
+        file: "datanode/src/content/files/history.ts",
+        find: "version.size > inlineBytesMax &&",
+        replace: "false &&",
       },
     ],
     plan: versions,
