@@ -133,12 +133,12 @@ export class ClusterRecovery implements Recovery {
     );
   }
 
-  /** In versioned buckets, makes each file's newest surviving version current again. Idempotent. */
+  /** Makes each file's newest surviving version current again, and finds what its snapshots show. Idempotent. */
   async #reinstateVersions(cluster: Cluster, options: OperationOptions): Promise<void> {
     if (!isRecovering(cluster.layout)) return;
     const layout = cluster.layout?.number ?? 0;
     const call = toCallOptions({ ...options, timeoutMs: scanTimeoutMs });
-    for (const { name: bucket } of cluster.buckets.filter(({ versioning }) => versioning)) {
+    for (const { name: bucket } of cluster.buckets.filter(({ versioning, snapshots }) => versioning || snapshots)) {
       await this.#survivorChannels(cluster)[0].unary(
         RecoveryServiceService.reinstateVersions,
         { layout, bucket },

@@ -35,10 +35,10 @@ export function planGraft(head: Value, { epoch, body, origin }: Graft): ChangePl
     return refusalPlan({ head }, { kind: "forbidden", error });
   }
   // The epoch after a snapshot's is closed, so no other span ends there.
-  const span = { from: epoch, to: epoch + 1 };
+  const span = { from: epoch, to: epoch + 1, graft: body ? "file" : "none" } as const;
   const hasChunks = (body?.size ?? 0) > inlineBytesMax || undefined;
   const update = revised(head, head.modifiedAtMs, {
-    preserved: [...preserved, { ...span, hasChunks, graft: body ? "file" : "none" }],
+    preserved: [...preserved, { ...span, hasChunks }],
   });
   // `make` must not throw during the vote, so see now whether the block fits.
   update.make({ ...head.version, counter: Number.MAX_SAFE_INTEGER });

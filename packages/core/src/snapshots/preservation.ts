@@ -56,17 +56,32 @@ export function graftOf(epoch: number, preserved: readonly PreservedSpan[]): Pre
   return preserved.find(({ graft, from }) => graft && from === epoch);
 }
 
-/** Makes a change keep what the snapshots show. */
-export function withPreservation(plan: ChangePlan, head: Value | undefined, snapshots: SnapshotEpochs): ChangePlan {
+/**
+ * Makes a change keep what the snapshots show.
+ *
+ * @param file.survivors its preserved entries, if its head may have been lost or set back
+ */
+export function withPreservation(
+  plan: ChangePlan,
+  { head, survivors }: { readonly head: Value | undefined; readonly survivors: readonly Value[] },
+  snapshots: SnapshotEpochs,
+): ChangePlan {
   if (plan.refusal) return plan;
   const before = blockOf(head);
+  // An entry has the revision of the head that it preserves, so a higher one proves that heads were lost.
+  const forgotten = survivors.flatMap((entry) => {
+    const { original, revision } = blockOf(entry);
+    return original && revision > before.revision ? listedSpan(original, entry) : [];
+  });
   // A change to an older version, or to a lock, leaves the version of the head as it is.
   const trial = plan.update.make({ counter: Number.MAX_SAFE_INTEGER, node: 0, incarnation: 0 });
-  const replacesHead = trial.version.counter !== head?.version.counter;
-  const span = { from: before.epoch ?? 0, to: snapshots.epoch };
+  const laterEpochs = forgotten.flatMap(({ from, graft }) => (graft ? [] : from));
+  const replacesHead = trial.version.counter !== head?.version.counter || laterEpochs.length > 0;
+  const span = { from: before.epoch ?? 0, to: Math.min(snapshots.epoch, ...laterEpochs) };
   const shownHead = replacesHead && head?.kind === "live" && !isReleased(span, snapshots) ? head : undefined;
   const { kept, releasesChunks } = spansOf(head, snapshots);
-  const preserved = shownHead ? [...kept, { ...span, hasChunks: shownHead.size > inlineBytesMax || undefined }] : kept;
+  const preserved = [...kept, ...forgotten.filter((one) => !isReleased(one, snapshots))];
+  if (shownHead) preserved.push(listedSpan(span, shownHead));
   const make: Update["make"] = (ballot) => {
     const value = plan.update.make(ballot);
     const block = blockOf(value);
@@ -108,6 +123,10 @@ function spansOf(head: Value | undefined, snapshots: SnapshotEpochs) {
     kept: preserved.filter((span) => !isReleased(span, snapshots)),
     releasesChunks: preserved.some((span) => span.hasChunks && isReleased(span, snapshots)),
   };
+}
+
+function listedSpan({ from, to, graft }: PreservedSpan, { size }: Value): PreservedSpan {
+  return { from, to, graft, hasChunks: size > inlineBytesMax || undefined };
 }
 
 function preservedEntry(head: Value, span: EpochSpan): Value {

@@ -45,7 +45,7 @@ export interface EpochSpan {
 export interface PreservedSpan extends EpochSpan {
   readonly hasChunks?: true | undefined;
   /** What a snapshot from another site shows, whatever the file held here at that time. */
-  readonly graft?: "file" | "none";
+  readonly graft?: "file" | "none" | undefined;
 }
 
 export interface VersionBlock {
@@ -82,7 +82,7 @@ export interface VersionBlock {
   /** Heads only: the earlier states of the file that are preserved for snapshots. */
   readonly preserved?: readonly PreservedSpan[] | undefined;
   /** In the entry of such a state: when it was current, and how users knew it. */
-  readonly original?: (EpochSpan & { readonly version: number; readonly versionId: string }) | undefined;
+  readonly original?: (PreservedSpan & { readonly version: number; readonly versionId: string }) | undefined;
 }
 
 /** A version id of another store, which has at least 16 characters. */

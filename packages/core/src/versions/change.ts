@@ -39,8 +39,8 @@ export type VersionChange =
 /** After a recovery: replaces a head that is older than its entries (PROTOCOL.md, "Recovery"). */
 export interface Reinstatement {
   readonly kind: "reinstate";
-  /** The newest entry, with its content. The head's own version stays if it is newer. */
-  readonly entry: Value;
+  /** The newest entry, with its content. The head's own version stays if it is newer, or if only snapshots have entries. */
+  readonly entry: Value | undefined;
   /** The id of the newest entry that is a null version. */
   readonly nullId: number | undefined;
   /** Whether the head's version has an entry already. */
@@ -249,11 +249,12 @@ function purge(history: History, target: Value, bypass: boolean): ChangePlan {
   return { update, copiesHead: false };
 }
 
-function reinstate({ head }: History, { entry, nullId, isHeadCopied }: Reinstatement): ChangePlan {
+function reinstate({ head, isPlain, nowMs }: History, { entry, nullId, isHeadCopied }: Reinstatement): ChangePlan {
   const before = blockOf(head);
-  const newest = head && before.id > blockOf(entry).id ? head : entry;
+  const newest = head && (!entry || before.id > blockOf(entry).id) ? head : entry;
   const update = updateOf(head, (ballot) =>
-    promoteToHead(newest, ballot, {
+    promoteToHead(newest ?? { ...tombstoneAt(ballot, nowMs), ring: [] }, ballot, {
+      isPlain: isPlain || undefined,
       revision: ballot.counter,
       nullId: Math.max(nullId ?? 0, before.nullId ?? 0) || undefined,
       wasNullLocked: before.wasNullLocked,

@@ -54,7 +54,16 @@ export function createContent(options: ContentOptions) {
   const history = new VersionHistory({ coordinator, lister });
   // A disk failure stops this node anyway.
   const onChunksRemoved = (owner: FileOwner) => void owedFiles.owe([owner], "removed").catch(noop);
-  const versions = new VersionedChanges({ coordinator, epochs, history, onChunksRemoved, clock, random, log });
+  const versions = new VersionedChanges({
+    coordinator,
+    epochs,
+    history,
+    isAtRisk: ({ bucket, path }) => store.view.isAtRisk(bucket, path),
+    onChunksRemoved,
+    clock,
+    random,
+    log,
+  });
   const neededChunks = new NeededChunks({ coordinator, history, current, clock });
   const notices = new KeepNotices({ pieces, store, clock, log });
   const ownerWalks = new OwnerWalks({ ...options, neededChunks, notices, refresh });

@@ -126,8 +126,10 @@ export class Salvager {
     const head = records.newest(recordKey(owner.bucket, owner.path).bytes);
     const block = blockOf(value);
     // If the current version is lost, the older ones are all that is left of the file.
-    const isWanted = head ? withVersions && visibleEntry(blockOf(head.record.decode().value), value) : true;
-    if (isWanted && !block.isMarker) return this.#salvageFile({ ...file, versionId: versionIdText(block) });
+    const { original } = block;
+    const isWanted = !head || (withVersions && (original ?? visibleEntry(blockOf(head.record.decode().value), value)));
+    const versionId = original ? `snapshot-${original.to}` : versionIdText(block);
+    if (isWanted && !block.isMarker) return this.#salvageFile({ ...file, versionId });
     const content = head?.isFromCurrentStore ? undefined : records.contentOf(key, record);
     if (content?.kind === "manifest") await this.#extentsOf(owner, content.bytes);
   }

@@ -58,6 +58,7 @@ const snapshotsMax = 10_000;
 const waitingPerBucketMax = 64;
 /** The pause before each attempt. A node that was absent has usually settled its votes by the last one. */
 const attemptPausesMs = [0, 200, 1000];
+const behindRecordsMax = 1000;
 const readmissionMs = 200;
 const settleTimeoutMs = 50_000;
 
@@ -79,11 +80,11 @@ export class Snapshots {
     const requireUpgraded = await prepareUpgradeCheck(this.#options, "buckets cannot have snapshots", snapshotsFormat);
     return this.#inTurn(bucket, async (list) => {
       // Without a name, a later snapshot may stand in for that of the earlier attempt. It keeps the same promises.
-      if (requests.isDone(requestId))
-        return this.#publish(
-          list,
-          find(list, { bucket, name: request.name || (list.current.list.at(-1)?.name ?? "") }),
-        );
+      if (requests.isDone(requestId)) {
+        const isAsGood = (one: Snapshot) => !one.scheduled && one.lockedUntilMs === request.lockedUntilMs;
+        const name = request.name || (list.current.list.findLast(isAsGood)?.name ?? "");
+        return this.#publish(list, find(list, { bucket, name }));
+      }
       let failure: QuorumError | undefined;
       for (const pauseMs of attemptPausesMs) {
         if (pauseMs > 0) await pause(clock, pauseMs, stopping);
@@ -185,7 +186,13 @@ export class Snapshots {
       const missing = voters.filter((node) => !nodes.includes(node));
       throw unavailable(`DataNodes ${missing.join(", ")} are down, slow, or have not caught up with the last one`);
     };
-    const candidates = this.#running(voters).filter((node) => !wasAbsent(node));
+    const able = this.#running(voters).filter((node) => !wasAbsent(node));
+    // Each record that a present node lacks costs the others a read.
+    const upToDate = able.filter((node) => {
+      const { joiningPartitions = 0, behindRecords = 0 } = state.loadOf(node)?.sync ?? {};
+      return joiningPartitions === 0 && behindRecords <= behindRecordsMax;
+    });
+    const candidates = isEnough(upToDate) ? upToDate : able;
 
     const { epoch: pausedEpoch } = await list.change((before) => {
       requireUpgraded();

@@ -13,6 +13,8 @@ const pageTimeoutMs = 120_000;
 const retryAfterMs = 2000;
 /** Lets the writes of the last epoch end, and joins deletions that follow each other into one pass. */
 const releaseAfterMs = 1000;
+/** A pass also lists all older versions, and a schedule starts one after another. */
+const betweenPagesMs = 100;
 
 export class SnapshotUpkeep {
   readonly #options: SnapshotsOptions & { readonly snapshots: Snapshots };
@@ -54,7 +56,7 @@ export class SnapshotUpkeep {
     this.#running.add(key);
     void work()
       .catch((thrown: unknown) => {
-        log.debug("snapshot.upkeep-failed", { bucket: name, task, reason: QuorumError.from(thrown).message });
+        log.info("snapshot.upkeep-failed", { bucket: name, task, reason: QuorumError.from(thrown).message });
         return pause(clock, retryAfterMs, stopping);
       })
       .then(() => {
@@ -92,7 +94,7 @@ export class SnapshotUpkeep {
 
 /** Has the DataNodes go through all that is preserved in a bucket. @returns the space that each snapshot holds */
 export async function reviewPreserved(
-  { state, dataNodes }: SnapshotListOptions,
+  { state, dataNodes, clock }: SnapshotListOptions,
   list: SnapshotList,
   { releases, signal }: { readonly releases: boolean; readonly signal: CancelSignal },
 ): Promise<ReviewPreservedResponse["space"]> {
@@ -113,13 +115,18 @@ export async function reviewPreserved(
     throw failure;
   };
   let after = "";
+  let message = "";
   do {
+    if (releases && after !== "") await pause(clock, betweenPagesMs, signal);
     const page = await pageAfter(after);
+    // One file must not hold up the rest.
+    message ||= page.failure;
     for (const [name, sum] of space) {
       sum.heldBytes += page.space.get(name)?.heldBytes ?? 0;
       sum.exclusiveBytes += page.space.get(name)?.exclusiveBytes ?? 0;
     }
     after = page.nextAfter;
   } while (after !== "");
+  if (message) throw new QuorumError({ code: "unavailable", message });
   return space;
 }

@@ -118,6 +118,7 @@ export class Node {
     const history = (this.#history = new VersionHistory({ coordinator, lister }));
     const sharedDeps = { coordinator, history, clock, log: silentLog, onChunksRemoved: () => undefined };
     this.#changes = new VersionedChanges({
+      isAtRisk: () => false,
       ...sharedDeps,
       epochs: { current: (bucket) => bucket, pauseOf: () => undefined },
     });

@@ -170,6 +170,22 @@ export class VersionHistory {
     }
   }
 
+  /** What is preserved of a file for snapshots, whether its head lists it or not. Newest first, and without content. */
+  async preserved({ bucket, path, deadlineMs }: FileRequest, signal: CancelSignal): Promise<readonly Value[]> {
+    const entries: Value[] = [];
+    let query = { prefix: entryPrefix(path), delimiter: "", after: "", limit: entriesPerPage };
+    do {
+      const page = await this.#page({ bucket: twinOf(bucket), query, deadlineMs, skipsLost: true }, signal);
+      for (const { value } of page.files) {
+        // They sort before all versions.
+        if (!blockOf(value).original) return entries;
+        entries.push(value);
+      }
+      query = { ...query, after: page.nextAfter };
+    } while (query.after !== "");
+    return entries;
+  }
+
   /** All else that has chunks of the file, with its manifest: older versions, and what is preserved for snapshots. */
   async *largeEntries(
     file: Omit<FileRequest, "deadlineMs">,

@@ -83,12 +83,17 @@ export class NeededChunks {
     const withNewDeadline = (): FileRequest => ({ ...file, deadlineMs: deadlineMs() });
     // Versions that were made by appending or restoring share most of their ranges.
     const ranges = new Map(newestVersion.ranges.map((range) => [keyOf(range), range]));
+    let missingCount = block.preserved?.filter(({ hasChunks }) => hasChunks).length ?? 0;
     for await (const entry of history.largeEntries(file, head, { deadlineMs, signal })) {
+      if (blockOf(entry).original) missingCount -= 1;
       for (const range of (await current.open(file, entry, signal)).ranges) ranges.set(keyOf(range), range);
     }
     // Read the head again: if a version was restored and then purged during the scan, the scan may have missed its
-    // chunks.
-    const headAfterScan = await history.read(withNewDeadline(), { withContent: false, signal });
+    // chunks. A head without versions lists all its entries, and every overwrite would overtake the scan.
+    const isComplete = block.isPlain && missingCount === 0;
+    const headAfterScan = isComplete
+      ? { value: head }
+      : await history.read(withNewDeadline(), { withContent: false, signal });
     if (blockOf(headAfterScan?.value).chunksRemovedAt !== block.chunksRemovedAt) {
       const message = "a version was removed while the history was being read";
       throw new QuorumError({ code: "unavailable", message, cause: new Overtaken() });
@@ -97,7 +102,7 @@ export class NeededChunks {
     return {
       value: { version: { ...head.version, counter: block.revision } },
       ranges: [...ranges.values()],
-      lacksRemoval: !block.chunksRemovedAt,
+      lacksRemoval: !block.chunksRemovedAt || missingCount > 0,
     };
   }
 }

@@ -68,6 +68,8 @@ export interface VersionedChangesOptions {
   readonly coordinator: Pick<Coordinator, "update" | "settle" | "guess" | "noRoomErrorFor">;
   readonly epochs: Pick<Epochs, "current" | "pauseOf">;
   readonly history: VersionHistory;
+  /** Whether a recovery may have set this file back. */
+  readonly isAtRisk: (file: FileRequest) => boolean;
   /** Called when a version that may have had chunks has been removed. */
   readonly onChunksRemoved: (owner: FileOwner) => void;
   readonly clock: Clock;
@@ -350,7 +352,9 @@ export class VersionedChanges {
     if (plan.refusal?.kind === "locked" && clock.isInDoubt === true && !planAt(nowMs).refusal) {
       throw unavailable("no retention ends while the cluster is not sure of the time; run `quorumfs doctor`");
     }
-    return { plan: bucket.snapshots ? withPreservation(plan, head, bucket.snapshots) : plan, target };
+    if (!bucket.snapshots) return { plan, target };
+    const survivors = run.replacesLost || this.#options.isAtRisk(run) ? await history.preserved(run, signal) : [];
+    return { plan: withPreservation(plan, { head, survivors }, bucket.snapshots), target };
   }
 
   async #shownBy({ epoch, name }: Snapshot, run: RunningChange, head: Value | undefined): Promise<Value | undefined> {

@@ -14,10 +14,14 @@ import {
   extentsBytes,
   hasTwin,
   inlineBytesMax,
+  isWithin,
+  type ListedFile,
   type ListedVersion,
+  parseEntryPath,
   QuorumError,
   revisionOf,
   Semaphore,
+  snapshotBucketName,
   type Value,
   versionIdText,
 } from "@quorumfs/core";
@@ -36,7 +40,7 @@ import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
 import type { Quarantine } from "./quarantine.js";
-import type { ReinstateOptions } from "./reinstate.js";
+import { entryPages, type ReinstateOptions } from "./reinstate.js";
 import { unlessLost, withRetries } from "./retries.js";
 
 export interface LossReportOptions extends ReinstateOptions {
@@ -127,10 +131,30 @@ export class LossReport {
         versions.map((version) => semaphore.run(() => this.#checkVersion(bucket, version, signal))),
       );
       yield losses.filter((loss) => loss !== undefined);
-      if (!next) return;
+      if (!next) break;
       // An id of 0 means that the page ended after all versions of that path.
       query = { ...query, after: next.path, afterVersion: next.id === 0 ? undefined : next.id };
     }
+    if (!bucket.snapshots) return;
+    for await (const entries of entryPages(this.#options, bucket, signal)) {
+      const checks = entries.map((entry) => semaphore.run(() => this.#checkPreserved(bucket, entry, signal)));
+      yield (await Promise.all(checks)).flat();
+    }
+  }
+
+  /** Names the file in each snapshot that shows it. */
+  async #checkPreserved(bucket: BucketView, entry: ListedFile, signal: CancelSignal): Promise<FileLoss[]> {
+    const { original } = blockOf(entry.value);
+    const showing = bucket.snapshots?.list.filter(({ epoch }) => original && isWithin(epoch, original)) ?? [];
+    if (showing.length === 0 || entry.value.size <= inlineBytesMax) return [];
+    const file = { path: parseEntryPath(entry.path).path, value: entry.value };
+    const lostBytes = await this.#lostBytesOfVersion(bucket, file, signal);
+    if (lostBytes === 0) return [];
+    const loss = { ...lossOf(LossKind.LOSS_KIND_UNREADABLE, { bucket, ...file }), lostBytes };
+    return showing.map(({ name }) => ({
+      ...loss,
+      bucket: snapshotBucketName({ bucket: bucket.name, snapshot: name }),
+    }));
   }
 
   async #checkVersion(bucket: BucketView, version: ListedVersion, signal: CancelSignal): Promise<FileLoss | undefined> {
@@ -148,11 +172,16 @@ export class LossReport {
     return lossOf(LossKind.LOSS_KIND_POSSIBLY_OLD, { bucket, path, value });
   }
 
-  async #lostBytesOfVersion(bucket: BucketView, { path, value }: ListedVersion, signal: CancelSignal): Promise<number> {
+  async #lostBytesOfVersion(bucket: BucketView, { path, value }: ListedFile, signal: CancelSignal): Promise<number> {
     const { history, pages, clock } = this.#options;
-    const stored = await withRetries(clock, signal, (deadlineMs) =>
-      unlessLost(history.version({ bucket, path, deadlineMs }, blockOf(value).id, { withContent: true, signal })),
-    );
+    const { id, original } = blockOf(value);
+    const stored = await withRetries(clock, signal, (deadlineMs) => {
+      const [file, read] = [
+        { bucket, path, deadlineMs },
+        { withContent: true, signal },
+      ];
+      return unlessLost(original ? history.entry(file, id, read) : history.version(file, id, read));
+    });
     // The file has been replaced since it was listed.
     if (stored?.value.content.kind !== "manifest") return 0;
     const owner = { bucket: bucket.id, path };

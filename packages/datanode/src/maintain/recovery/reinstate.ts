@@ -1,9 +1,17 @@
 /**
  * A recovery, or damage to the only copy, can roll back or lose a versioned file's head (its current version), while the entries of newer versions
  * survive in other partitions. Those would be invisible, and their chunks would be collected. This makes the newest of
- * them current (PROTOCOL.md, "Recovery").
+ * them current, and has the head list again what is preserved for snapshots (PROTOCOL.md, "Recovery").
  */
-import { blockOf, type CancelSignal, type Clock, parseEntryPath, type VersionBlock } from "@quorumfs/core";
+import {
+  blockOf,
+  type CancelSignal,
+  type Clock,
+  hasTwin,
+  type ListedFile,
+  parseEntryPath,
+  type VersionBlock,
+} from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
 import { asPromise } from "../../content/files/current-file.js";
@@ -36,7 +44,7 @@ export async function reinstateVersions(
   signal: CancelSignal,
 ): Promise<void> {
   const { clock } = options;
-  if (!bucket.versioning) return;
+  if (!hasTwin(bucket)) return;
   for await (const { path, blocks } of entriesOf(options, bucket, signal)) {
     if (!isAtRisk(path)) continue;
     await withRetries(clock, signal, (deadlineMs) => reinstate(options, { bucket, path, deadlineMs, blocks }, signal));
@@ -51,22 +59,43 @@ async function reinstate(
   const head = blockOf((await unlessLost(history.read(file, { withContent: true, signal })))?.value);
   // Each entry records a chosen revision of the head, so a higher one proves that the head was rolled back.
   if (blocks.every(({ revision }) => revision <= head.revision)) return;
-  const entry = await unlessLost(history.entry(file, blocks[0].id, { withContent: true, signal }));
-  if (!entry) return;
+  const newest = blocks.find(({ original }) => !original);
+  const entry = newest && (await unlessLost(history.entry(file, newest.id, { withContent: true, signal })));
+  if (!entry && !blocks[0].original) return;
   // As in S3, a "null version" is one that was written while versioning was off or suspended.
   const nullId = blocks.find(({ isNull }) => isNull)?.id;
   const isHeadCopied = blocks.some(({ id }) => id === head.id);
-  const change = { kind: "reinstate", entry: entry.value, nullId, isHeadCopied } as const;
+  const change = { kind: "reinstate", entry: entry?.value, nullId, isHeadCopied } as const;
   const requestFields = { requestId: noRequestId, mayHaveRun: false, mayBeRepeated: false, seenVersion: 0 };
   await versions.change({ ...file, ...requestFields, condition: { kind: "none" }, change }, signal);
 }
 
 async function* entriesOf(
-  { lister, clock }: ReinstateOptions,
+  options: ReinstateOptions,
   bucket: BucketView,
   signal: CancelSignal,
 ): AsyncGenerator<FileEntries> {
   let entries: FileEntries | undefined;
+  for await (const page of entryPages(options, bucket, signal)) {
+    for (const listedEntry of page) {
+      const { path } = parseEntryPath(listedEntry.path);
+      if (entries?.path === path) {
+        entries.blocks.push(blockOf(listedEntry.value));
+        continue;
+      }
+      if (entries) yield entries;
+      entries = { path, blocks: [blockOf(listedEntry.value)] };
+    }
+  }
+  if (entries) yield entries;
+}
+
+/** All entries of a bucket that are not lost. */
+export async function* entryPages(
+  { lister, clock }: ReinstateOptions,
+  bucket: BucketView,
+  signal: CancelSignal,
+): AsyncGenerator<readonly ListedFile[]> {
   let after = "";
   do {
     const query = { prefix: "", delimiter: "", after, limit: entriesPerPage };
@@ -76,17 +105,7 @@ async function* entriesOf(
         signal,
       ),
     );
-    for (const listedEntry of page.files) {
-      if (blockOf(listedEntry.value).original) continue;
-      const { path } = parseEntryPath(listedEntry.path);
-      if (entries?.path === path) {
-        entries.blocks.push(blockOf(listedEntry.value));
-        continue;
-      }
-      if (entries) yield entries;
-      entries = { path, blocks: [blockOf(listedEntry.value)] };
-    }
+    yield page.files;
     after = page.nextAfter;
   } while (after !== "");
-  if (entries) yield entries;
 }

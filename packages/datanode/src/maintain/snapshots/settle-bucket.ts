@@ -74,7 +74,11 @@ function sharedPartitions({ self, store, undecided, bucket }: Run): ReadonlyMap<
   const shared = new Map(trusted.map((node): [NodeId, ComparedPartition[]] => [node, []]));
   for (const [partition, { nodes, joining, layout }] of assignmentsOf(store.view.layout).entries()) {
     const voters = new Set([...nodes, ...joining]);
-    if (voters.has(self.id)) for (const node of voters) shared.get(node)?.push({ partition, layout });
+    if (!voters.has(self.id)) continue;
+    const running = [...voters].filter((node) => shared.has(node) && store.view.nodes.get(node)?.state !== "down");
+    // A vote of an absent node is harmless if any trusted node has it.
+    const peers = !undecided.isTrusted(bucket, self.id) && running.length > 0 ? running : voters;
+    for (const node of peers) shared.get(node)?.push({ partition, layout });
   }
   return shared;
 }

@@ -74,8 +74,10 @@ export function snapshotRoutes(options: SnapshotRoutesOptions): readonly Route[]
         return request.releases && original && isReleased(original, snapshots);
       });
       const slots = new Semaphore({ unitsMax: releasesAtOnce });
-      await Promise.all(released.map((entry) => slots.run(() => release(options, { bucket, entry }, signal))));
-      return { space: spaceOf(entries, snapshots.list), nextAfter };
+      const releases = released.map((entry) => slots.run(() => release(options, { bucket, entry }, signal)));
+      const failed = (await Promise.allSettled(releases)).find((outcome) => outcome.status === "rejected");
+      const failure = failed ? QuorumError.from(failed.reason).message : "";
+      return { space: spaceOf(entries, snapshots.list), nextAfter, failure };
     }),
   ];
 }

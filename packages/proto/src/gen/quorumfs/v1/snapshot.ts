@@ -118,6 +118,8 @@ export interface ReviewPreservedResponse {
   space: Map<string, SnapshotSpace>;
   /** Empty on the last page. */
   nextAfter: string;
+  /** Why a file of this page could not be released; empty if all were. */
+  failure: string;
 }
 
 export interface ReviewPreservedResponse_SpaceEntry {
@@ -1178,7 +1180,7 @@ export const ReviewPreservedRequest: MessageFns<ReviewPreservedRequest> = {
 };
 
 function createBaseReviewPreservedResponse(): ReviewPreservedResponse {
-  return { space: new Map(), nextAfter: "" };
+  return { space: new Map(), nextAfter: "", failure: "" };
 }
 
 export const ReviewPreservedResponse: MessageFns<ReviewPreservedResponse> = {
@@ -1188,6 +1190,9 @@ export const ReviewPreservedResponse: MessageFns<ReviewPreservedResponse> = {
     });
     if (message.nextAfter !== "") {
       writer.uint32(18).string(message.nextAfter);
+    }
+    if (message.failure !== "") {
+      writer.uint32(26).string(message.failure);
     }
     return writer;
   },
@@ -1224,6 +1229,14 @@ export const ReviewPreservedResponse: MessageFns<ReviewPreservedResponse> = {
             message.nextAfter = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.failure = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1251,6 +1264,7 @@ export const ReviewPreservedResponse: MessageFns<ReviewPreservedResponse> = {
       return m;
     })();
     message.nextAfter = object.nextAfter ?? "";
+    message.failure = object.failure ?? "";
     return message;
   },
 };
