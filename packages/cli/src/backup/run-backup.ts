@@ -41,7 +41,8 @@ type KeysFlag = { readonly keys: boolean | undefined };
 
 export async function create(
   context: Context,
-  values: Arguments<"secrets-key", "plain-secrets" | "full"> & KeysFlag & { readonly buckets: readonly string[] },
+  values: Arguments<"secrets-key", "plain-secrets" | "full"> &
+    KeysFlag & { readonly buckets: readonly string[]; readonly live: boolean | undefined },
 ): Promise<void> {
   const { "secrets-key": keySource, "plain-secrets": isPlain, full } = values;
   if ([keySource !== undefined, isPlain, values.keys === false].filter(Boolean).length > 1) {
@@ -52,7 +53,7 @@ export async function create(
   // `"omitted"` saves the access keys without their secrets; undefined saves no keys at all.
   const secrets = isPlain ? "plain" : ((await secretsKeyOf(values)) ?? (hasKeys ? "omitted" : undefined));
   const result = await withRun(context, values, async (run) =>
-    createSnapshot(run, await context.cluster(), { buckets, secrets, full }),
+    createSnapshot(run, await context.cluster(), { buckets, secrets, full, live: values.live }),
   );
   const { id, files, bytes, copied, addedBytes, unreadable } = result;
   await context.printer.one(

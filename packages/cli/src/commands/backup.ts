@@ -25,6 +25,11 @@ const create = command({
     "plain-secrets": { ...toggle, describe: "Keep them unencrypted" },
     keys: { type: "boolean", describe: "Include access keys", defaultDescription: "unless buckets are named" },
     full: { ...toggle, describe: "Copy every file again, to replace what is damaged in the backup" },
+    live: {
+      type: "boolean",
+      describe: "Read buckets while they change; --no-live reads each at one moment, or fails",
+      defaultDescription: "only where necessary",
+    },
     ...s3Options,
   },
   canBeSilent: true,

@@ -20,6 +20,7 @@ import { packsAtOnce, PackWriter } from "./content.js";
 import {
   type Entry,
   historiesOf,
+  type History,
   packBytesMax,
   type Page,
   type SavedBucket,
@@ -28,8 +29,9 @@ import {
   policiesFeature,
   versionsFeature,
 } from "./format.js";
-import { type ListedFile, listHistories } from "./listing.js";
+import { type ListedFile, listHistories, listHistoriesAt } from "./listing.js";
 import { type Lock, withLock } from "./lock.js";
+import { Moments } from "./moment.js";
 import { rethrowUnlessCorrupt, Repository, sha256, type SnapshotSummary, summaryOf } from "./repository.js";
 import { type BackupRun, countSkipped, Cursor, inParallel } from "./run.js";
 
@@ -50,12 +52,16 @@ export interface CreateOptions {
   readonly secrets: Secrets | undefined;
   /** Reuses nothing from earlier snapshots, so damaged objects get replaced. */
   readonly full: boolean;
+  /** True: reads the buckets while they change. False: each at one moment, or fails. Default: that where possible. */
+  readonly live?: boolean | undefined;
 }
 
 export interface CreateResult extends SnapshotSummary {
   /** Files that were read from the cluster. */
   readonly copied: number;
   readonly addedBytes: number;
+  /** The buckets that were not read at one moment. */
+  readonly live: readonly { readonly bucket: string; readonly reason: string }[];
 }
 
 type StoredContent = Pick<Entry, "sha256" | "content">;
@@ -75,7 +81,7 @@ interface Candidate {
 export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options: CreateOptions): Promise<CreateResult> {
   const { call, clock } = run;
   const startedAt = isoTime(clock.wallMs());
-  const { clusterId } = await cluster.status(call);
+  const status = await cluster.status(call);
   const selection = [...new Set(options.buckets)].sort();
   const infos = await (selection.length === 0
     ? cluster.buckets.list(call)
@@ -92,6 +98,8 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     else await addNewestIndexes(repository, names, indexes);
     const packs = options.full ? new Map<string, number>() : await repository.packs();
     const copier = new Copier({ run, cluster, repository, lock, packs, indexes });
+    const moments = new Moments({ run, cluster, status, lock, live: options.live });
+    await moments.deleteLeftovers();
     const buckets: SavedBucket[] = [];
     for (const info of infos) {
       const {
@@ -100,12 +108,19 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
         createdAt: _createdAt,
         full: _full,
         policy: _policy,
+        snapshots: _snapshots,
         settingsRevision,
         ...settings
       } = info;
       const documents =
         settingsRevision === undefined ? undefined : (await cluster.buckets.settings(name, call)).settings;
-      buckets.push({ name, settings, ...(documents && { documents }), pages: await copier.copyBucket(info) });
+      const pages = await moments.read(info, (readAs) => copier.copyBucket(info, readAs));
+      buckets.push({ name, settings, ...(documents && { documents }), pages });
+    }
+    const live = [...moments.live].map(([bucket, reason]) => ({ bucket, reason }));
+    for (const reason of new Set(options.live ? [] : moments.live.values())) {
+      const affected = live.flatMap((one) => (one.reason === reason ? one.bucket : []));
+      run.reporter.note(`the backup of ${affected.join(", ")} is not of one moment: ${reason}`);
     }
     const { unreadable, copied, writer } = copier;
     const hasPolicies =
@@ -119,7 +134,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
       ],
       startedAt,
       ...(parent && { parent: parent.id }),
-      clusterId,
+      clusterId: status.clusterId,
       selection,
       unreadable,
       ...access?.saved,
@@ -130,7 +145,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     const otherIndexes = selection.length === 0 ? [] : checkpoint.filter(({ name }) => !names.includes(name));
     // Ignore failures: a leftover checkpoint only costs time.
     await repository.writeCheckpoint(otherIndexes).catch(() => undefined);
-    return { ...summaryOf(id, snapshot), copied, addedBytes: writer.addedBytes };
+    return { ...summaryOf(id, snapshot), copied, addedBytes: writer.addedBytes, live };
   });
 }
 
@@ -189,15 +204,19 @@ class Copier {
     this.writer = new PackWriter(deps.run, deps.packs);
   }
 
-  async copyBucket(info: BucketInfo): Promise<Page[]> {
+  async copyBucket(info: BucketInfo, readAs: string | undefined): Promise<Page[]> {
     const bucket = info.name;
-    const { run, repository, lock, indexes } = this.#deps;
+    const { run, cluster, repository, lock, indexes } = this.#deps;
     const earlierPages = indexes.get(bucket) ?? [];
     const pages: Page[] = [];
-    for await (const batch of this.#batches(info, earlierPages)) {
+    const histories =
+      readAs === undefined
+        ? listHistories(cluster, info, run.call)
+        : listHistoriesAt(cluster, { ...info, readAs }, run.call);
+    for await (const batch of this.#batches(histories, earlierPages)) {
       lock.check();
       const copiedBefore = this.copied;
-      const entries = await this.#store(batch);
+      const entries = await this.#store(bucket, batch);
       this.hasEnvelopes ||= entries.some(({ attributes }) => s3EnvelopeAttribute in attributes);
       if (entries.length === 0) continue;
       const page = await repository.writePage(entries, this.#intactPages);
@@ -212,13 +231,16 @@ class Copier {
     return pages;
   }
 
-  async *#batches(bucket: BucketInfo, earlierPages: readonly Page[]): AsyncGenerator<readonly Candidate[]> {
-    const { run, cluster, packs } = this.#deps;
+  async *#batches(
+    histories: AsyncIterable<History<ListedFile>>,
+    earlierPages: readonly Page[],
+  ): AsyncGenerator<readonly Candidate[]> {
+    const { packs } = this.#deps;
     const cursor = new Cursor(historiesOf(this.#entriesOf(earlierPages)));
     let [batch, textBytes, copyBytes]: [Candidate[], number, number] = [[], 0, 0];
     const isIntact = ({ error, content }: Entry): boolean =>
       error === undefined && content.every(({ pack, offset, length }) => offset + length <= (packs.get(pack) ?? 0));
-    for await (const { path, versions } of listHistories(cluster, bucket, run.call)) {
+    for await (const { path, versions } of histories) {
       const entries = (await cursor.find(path))?.versions.filter(isIntact);
       const byEtag = new Map(entries?.map((entry) => [entry.etag, entry]));
       for (const file of versions) {
@@ -246,7 +268,7 @@ class Copier {
     }
   }
 
-  async #store(batch: readonly Candidate[]): Promise<Entry[]> {
+  async #store(bucket: string, batch: readonly Candidate[]): Promise<Entry[]> {
     const { run, packs } = this.#deps;
     const usedBytesByPack = new Map<string, number>();
     for (const { pack, length } of batch.flatMap(({ stored }) => stored?.content ?? [])) {
@@ -258,28 +280,27 @@ class Copier {
     await inParallel(batch.entries(), run, async ([index, { file, stored }]) => {
       const isReused = stored?.content.every(({ pack }) => isMostlyUsed(pack));
       if (isReused) countSkipped(run, file.size);
-      entries[index] = stored && isReused ? entryOf(file, stored) : await this.#copy(file, stored);
+      entries[index] = stored && isReused ? entryOf(file, stored) : await this.#copy(bucket, file, stored);
     });
     await this.writer.flush();
     return entries.filter((entry) => entry !== undefined);
   }
 
   /** @returns undefined if the file was deleted meanwhile */
-  async #copy(listed: ListedFile, stored: StoredContent | undefined): Promise<Entry | undefined> {
+  async #copy(bucket: string, listed: ListedFile, stored: StoredContent | undefined): Promise<Entry | undefined> {
     const { run, cluster } = this.#deps;
     const release = await this.#memory.acquire(Math.min(listed.size, packBytesMax));
     try {
-      const source = await unlessMissing(
-        cluster.read(listed.name, { ...run.call, versionId: listed.versionId, ciphertext: true }),
-      );
+      const read = (versionId?: string) => cluster.read(listed.name, { ...run.call, versionId, ciphertext: true });
+      const source = await (listed.isInSnapshot ? read() : unlessMissing(read(listed.versionId)));
       if (!source) return undefined;
       const { file, content } = source;
       const newContent = await (content
         ? this.writer.add(file.size, [content])
         : consuming(source.body, (body) => this.writer.add(file.size, body)));
-      run.reporter.detail(`copied ${file.name}`);
+      run.reporter.detail(`copied ${bucket}/${file.path}`);
       this.copied += 1;
-      return entryOf(file, newContent);
+      return entryOf(listed.isInSnapshot ? { ...listed, attributes: file.attributes } : file, newContent);
     } catch (thrown) {
       const error = rethrowUnlessCorrupt(thrown);
       // With `stored`, the file was only being moved out of a mostly unused pack, so keep its earlier copy.

@@ -68,7 +68,10 @@ export interface BucketIndex {
   readonly pages: readonly Page[];
 }
 
-export type BucketSettings = Omit<BucketInfo, "name" | "id" | "createdAt" | "settingsRevision" | "full" | "policy">;
+export type BucketSettings = Omit<
+  BucketInfo,
+  "name" | "id" | "createdAt" | "settingsRevision" | "full" | "policy" | "snapshots"
+>;
 
 export interface SavedBucket extends BucketIndex {
   readonly settings: BucketSettings;

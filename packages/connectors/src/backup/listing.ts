@@ -1,7 +1,13 @@
 import type { BucketInfo, FileInfo, ListOptions, QuorumFs } from "@quorumfs/client";
+import { comparePaths } from "@quorumfs/core";
 import { type History, historiesOf } from "./format.js";
 
-export type ListedFile = FileInfo & { readonly isDeleteMarker?: boolean; readonly sequence?: number };
+export type ListedFile = FileInfo & {
+  readonly isDeleteMarker?: boolean;
+  readonly sequence?: number;
+  /** Its `name` is in a snapshot, and is read without the version id. */
+  readonly isInSnapshot?: true;
+};
 
 /** The files of a bucket with their versions, oldest first. Holds one file's history in memory. */
 export async function* listHistories(
@@ -15,4 +21,48 @@ export async function* listHistories(
     }
   }
   for await (const { path, versions } of historiesOf(listFiles())) yield { path, versions: versions.toReversed() };
+}
+
+/**
+ * Like {@link listHistories}, but each history ends as the snapshot `readAs` shows its file. A snapshot has no older
+ * versions and no locks, so those come from the bucket itself.
+ */
+export async function* listHistoriesAt(
+  cluster: QuorumFs,
+  { readAs, ...bucket }: Pick<BucketInfo, "name" | "versioning"> & { readonly readAs: string },
+  options: ListOptions,
+): AsyncGenerator<History<ListedFile>> {
+  const histories = bucket.versioning ? listHistories(cluster, bucket, options) : historiesOf<ListedFile>([]);
+  let live = await histories.next();
+  async function* deletedBefore(end?: string): AsyncGenerator<History<ListedFile>> {
+    for (; !live.done && (end === undefined || comparePaths(live.value.path, end) < 0); live = await histories.next()) {
+      const { path, versions } = live.value;
+      const count = versions.findLastIndex(({ isDeleteMarker }) => isDeleteMarker) + 1;
+      if (count > 0) yield { path, versions: versions.slice(0, count) };
+    }
+  }
+  async function historyUpTo(file: ListedFile, versions: readonly ListedFile[]): Promise<ListedFile[]> {
+    const isAlike = ({ etag, modifiedAt }: ListedFile) =>
+      etag === file.etag && modifiedAt.getTime() === file.modifiedAt.getTime();
+    // A snapshot's listing has no version ids.
+    const unchanged = versions.find((one) => one.version === file.version && isAlike(one));
+    const { versionId = "null" } = unchanged ?? (await cluster.stat(file.name, options)).file;
+    // The version may have been purged since, and the id `null` may have passed to a later one.
+    const at = versions.findIndex((one) => one.versionId === versionId && isAlike(one));
+    const older =
+      at < 0
+        ? versions.filter((one) => one.version < file.version && one.versionId !== versionId)
+        : versions.slice(0, at);
+    const lock = versions[at]?.lock;
+    return [...older, { ...file, versionId, ...(lock && { lock }) }];
+  }
+  for await (const file of cluster.list(readAs, options)) {
+    if (file.kind !== "file") continue;
+    yield* deletedBefore(file.path);
+    const versions = !live.done && live.value.path === file.path ? live.value.versions : [];
+    if (versions.length > 0) live = await histories.next();
+    const shown = { ...file, isInSnapshot: true } as const;
+    yield { path: file.path, versions: bucket.versioning ? await historyUpTo(shown, versions) : [shown] };
+  }
+  yield* deletedBefore();
 }

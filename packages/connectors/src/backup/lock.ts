@@ -98,6 +98,12 @@ async function requireNoConflictingLock(
   }
 }
 
+/** Whether the run that had this lock has ended. It may take minutes to find that out. */
+export async function isReleased(run: BackupRun, name: string): Promise<boolean> {
+  const holder = tryParseJson<Holder>(await run.place.read(name));
+  return !holder || hasEnded(holder) || isAbandoned(run, name, holder);
+}
+
 async function isAbandoned(
   { place, clock, reporter, call }: BackupRun,
   name: string,

@@ -1,0 +1,124 @@
+/** `backup create` reads each bucket from a snapshot. The first test needs a cluster that has had none. */
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { QuorumError } from "@quorumfs/core";
+import { startCluster } from "@quorumfs/local-cluster";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { CliBench } from "../fakes/cli.js";
+
+jest.setTimeout(120_000);
+
+let cluster, fs, bench;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
+  fs = await cluster.client();
+  bench = new CliBench(fs);
+});
+
+afterAll(async () => {
+  bench.close();
+  await cluster.close();
+});
+
+/** @param meanwhile runs when the command has taken its snapshot, with the command's client */
+async function backup(line: string, meanwhile = (_client): unknown => undefined) {
+  const [command, ...args] = line.split(" ");
+  const clock = Object.assign(new VirtualClock({ wallMs: 0 }), { wallMs: () => Date.now() });
+  const connectTo = async () => {
+    const client = await cluster.client();
+    client.snapshots.create = async (...call) => {
+      const snapshot = await fs.snapshots.create(...call);
+      await meanwhile(client);
+      return snapshot;
+    };
+    return client;
+  };
+  const { code, out } = await bench.run(["backup", command, bench.path("backup"), ...args, "-o", "json"], {
+    clock,
+    connectTo,
+  });
+  return { code, ...JSON.parse(out || "{}") };
+}
+
+const textOf = async (name, options = {}) => Buffer.from((await fs.get(name, options)).content).toString();
+
+test("the cluster's first snapshot is taken only on request, and the output says which buckets were read live", async () => {
+  await fs.put("files/a", "a");
+  expect(await backup("create files")).toMatchObject({ live: [{ reason: expect.stringContaining("--no-live") }] });
+  expect(await fs.buckets.info("files")).not.toHaveProperty("snapshots");
+  expect(await backup("create files --no-live")).toMatchObject({ code: 0, live: [], copied: 0 });
+  expect(await backup("create files --live")).toMatchObject({ live: [{ bucket: "files" }] });
+  await fs.buckets.create("cache", { durability: "memory" });
+  expect(await backup("create")).toMatchObject({ code: 0, live: [{ reason: expect.stringContaining("memory") }] });
+  expect(await backup("create --no-live")).toMatchObject({ code: 4 });
+  expect(await fs.snapshots.list("files")).toEqual([]);
+});
+
+test("a pointer that is written after its target, and moved before that is deleted, never dangles", async () => {
+  await fs.buckets.create("table");
+  let [count, isWriting] = [0, true];
+  const advance = async () => {
+    await fs.put(`table/data-${count + 1}`, "rows");
+    await fs.put("table/pointer", `data-${count + 1}`);
+    if (count > 0) await fs.delete(`table/data-${count}`);
+    count += 1;
+  };
+  await advance();
+  const writer = (async () => {
+    for (;;) {
+      if (!isWriting) return;
+      await advance();
+    }
+  })();
+  try {
+    for (const copy of ["copy-1", "copy-2", "copy-3"]) {
+      let newest;
+      await backup("create table", () => {
+        newest = count + 1;
+        return cluster.waitUntil("the writer has moved on", () => count > newest, 60_000);
+      });
+      await backup(`restore table --to ${copy}`);
+      const target = await textOf(`${copy}/pointer`);
+      expect(Number(target.slice(5))).toBeLessThanOrEqual(newest);
+      expect(await textOf(`${copy}/${target}`)).toBe("rows");
+    }
+  } finally {
+    isWriting = false;
+    await writer;
+  }
+});
+
+test("with versions, each history ends at that moment, and keeps its ids and locks", async () => {
+  await fs.buckets.create("docs", { objectLock: {} });
+  for (const path of ["back", "changed", "deleted", "purged", "was-deleted"])
+    for (const text of ["1", "2"]) await fs.put(`docs/${path}`, text);
+  for (const path of ["back", "was-deleted"]) await fs.delete(`docs/${path}`);
+  await fs.lock("docs/changed", { legalHold: true });
+  const historyOf = async (bucket) => {
+    const lines = [];
+    for await (const { name, path, versionId, isDeleteMarker, lock } of fs.versions(bucket))
+      lines.push([path, versionId, isDeleteMarker || (await textOf(name, { versionId })), lock?.legalHold]);
+    return lines;
+  };
+  const before = await historyOf("docs");
+  const result = await backup("create docs", async () => {
+    const { versionId } = (await fs.stat("docs/purged")).file;
+    for (const path of ["added", "back", "changed", "purged"]) await fs.put(`docs/${path}`, "3");
+    await fs.delete("docs/deleted");
+    await fs.delete("docs/purged", { versionId });
+  });
+  expect(result).toMatchObject({ code: 0, live: [] });
+  await backup("restore docs --to docs-copy");
+  expect(await historyOf("docs-copy")).toEqual(before);
+});
+
+test("the next run deletes a snapshot that was left behind, but none that is in use or is not its own", async () => {
+  await fs.snapshots.create("files", { name: "backup-00000000" });
+  const { code } = await backup("create files --full", async (client) => {
+    expect(await backup("create files")).toMatchObject({ code: 0 });
+    client.snapshots.delete = () => Promise.reject(new QuorumError({ code: "unavailable", message: "cut off" }));
+  });
+  expect([code, (await fs.snapshots.list("files")).length]).toEqual([0, 2]);
+  await backup("create table --live");
+  expect(await fs.snapshots.list("files")).toMatchObject([{ name: "backup-00000000" }]);
+});
