@@ -1174,6 +1174,15 @@ interface NotificationRule {
   /** The region in the ARN that an S3 client gave. It has no effect, and is only stored to be returned. */
   readonly region?: string;
 }
+/** Durations are texts like `15m`, `6h` or `7d`, and at least a minute. */
+interface SnapshotSchedule {
+  /** The time between two snapshots. The first is taken at once. */
+  readonly every: string;
+  /** 1 to 200. After each new one, the scheduled snapshots beyond this number are deleted, unless they are locked. */
+  readonly keep: number;
+  /** Locks each new snapshot for this long: at most 200 times `every`. */
+  readonly lock?: string;
+}
 /** Has either `redirectAll` alone, or `index`. */
 interface WebsiteSettings {
   /** The file that stands for its folder, such as `index.html`. */
@@ -1279,6 +1288,8 @@ interface BucketSettings {
   readonly leadingSlash?: "drop";
   /** Gateways with `--website-port` or `--website-domain` serve the bucket's public files to browsers. */
   readonly website?: WebsiteSettings;
+  /** Removing it deletes no snapshot. It rests while the bucket is a read-only copy from another site. */
+  readonly snapshotSchedule?: SnapshotSchedule;
 }
 /** Each document that is named is replaced as a whole; `null` removes it. */
 type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
@@ -3589,6 +3600,11 @@ interface ClusterStatus {
   readonly condition: string;
   /** Present while the SuperNode's store is known to be an old copy. `superNodes.reseed()` mends that. */
   readonly outdated?: true;
+  /** The buckets whose snapshot schedule has failed at its last attempt. Absent if there are none. */
+  readonly failingSchedules?: readonly {
+    readonly bucket: string;
+    readonly problem: string;
+  }[];
   /** N: the number of replicas of each file. */
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
@@ -4999,6 +5015,7 @@ export {
   type SnapshotDifference,
   type SnapshotInfo,
   type SnapshotRestore,
+  type SnapshotSchedule,
   type Snapshots,
   type StartScrubOptions,
   type StatResult,

@@ -211,6 +211,23 @@ tests:
       - eval_time: 20m
         alertname: QuorumFSSiteBehind
 
+  - name: a schedule that keeps failing raises SnapshotsFailing
+    interval: 1m
+    input_series:
+      - series: quorumfs_supernode_snapshot_schedules_failing{process="supernode"}
+        values: 1x18 0x10
+    alert_rule_test:
+      - eval_time: 17m
+        alertname: QuorumFSSnapshotsFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, process: supernode }
+            exp_annotations:
+              summary: A snapshot schedule fails
+              description: A bucket gets no new snapshots.
+              runbook_url: docs/ALERTS.md#quorumfssnapshotsfailing
+      - eval_time: 25m
+        alertname: QuorumFSSnapshotsFailing
+
   - name: missing shards raise ShardsMissing, and unreadable chunks raise ShardsLost
     interval: 1m
     input_series:

@@ -130,6 +130,16 @@ export const alerts: readonly Alert[] = [
     todo: "Run `quorumfs site status`.",
   },
   {
+    name: "SnapshotsFailing",
+    severity: "warning",
+    expr: "quorumfs_supernode_snapshot_schedules_failing > 0",
+    forAtLeast: "15m",
+    summary: "A snapshot schedule fails",
+    description: "A bucket gets no new snapshots.",
+    meaning: "Its older snapshots stay.",
+    todo: "Run `quorumfs doctor`.",
+  },
+  {
     name: "ShardsLost",
     severity: "critical",
     expr: 'quorumfs_supernode_degraded_chunks{spare="unreadable"} > 0',

@@ -1,7 +1,13 @@
 /** All metrics, as the packages declare them. Their values are never read here. */
 import { dataNodeMetrics } from "@quorumfs/datanode";
 import { gatewayMetrics } from "@quorumfs/s3-gateway";
-import { declareGroup, declareReadings, declareSites, superNodeInstruments } from "@quorumfs/supernode";
+import {
+  declareGroup,
+  declareReadings,
+  declareSchedules,
+  declareSites,
+  superNodeInstruments,
+} from "@quorumfs/supernode";
 import { Metrics, processMetrics } from "@quorumfs/service/metrics";
 import { workloadMetrics } from "@quorumfs/workload-generator";
 import type { Registry } from "./metrics-reference.js";
@@ -24,6 +30,7 @@ function superNodeRegistry(): Registry {
   const metrics = new Metrics();
   superNodeInstruments(metrics);
   declareGroup(metrics, () => undefined);
+  declareSchedules(metrics, { failing: [] });
   declareSites(metrics, { status: [] });
   declareReadings(metrics, {
     state: {

@@ -27,6 +27,7 @@ export {
   type TraceStep,
   type TraceStepKind,
   type WebsiteRedirect,
+  type SnapshotSchedule,
   type WebsiteSettings,
 } from "@quorumfs/core";
 export type {

@@ -50,6 +50,7 @@ export { compilePolicy, compileStoredPolicy } from "./policy/policy.js";
 export * from "./policy/question.js";
 export * from "./bucket-rules/lifecycle.js";
 export * from "./bucket-rules/notifications.js";
+export * from "./bucket-rules/snapshot-schedule.js";
 export * from "./bucket-rules/website.js";
 export * from "./coding/at-once.js";
 export * from "./coding/bucket-store.js";

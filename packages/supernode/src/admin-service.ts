@@ -27,12 +27,14 @@ import type { ClusterState } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
 import { requireLayout } from "./cluster/forming.js";
 import type { LayoutDriver } from "./layout/layout-driver.js";
+import type { SnapshotScheduler } from "./snapshots/scheduler.js";
 
 export interface AdminServiceOptions {
   readonly state: ClusterState;
   readonly buckets: Buckets;
   readonly deletion: Deletion;
   readonly driver: LayoutDriver;
+  readonly scheduler: SnapshotScheduler;
   readonly initialNodes: number;
   readonly version: string;
   readonly startedAtMs: number;
@@ -138,6 +140,8 @@ class AdminService {
     const { state, driver, initialNodes, version, startedAtMs, process } = this.#options;
     const { change } = state;
     const { ready, text } = conditionOf(state, initialNodes, (bucket) => maySee(principal, bucket));
+    const failing = this.#options.scheduler.failing.filter(({ bucket }) => maySee(principal, bucket));
+    const problems = new Map(failing.map(({ bucket, problem }) => [bucket, problem]));
     return {
       clusterId: state.clusterId,
       version,
@@ -150,6 +154,7 @@ class AdminService {
       process: process(),
       caller: callerKeyOf(principal, state.buckets),
       schemes: this.#schemes(principal),
+      failingSchedules: problems.size > 0 ? { problems } : undefined,
     };
   }
 

@@ -71,8 +71,9 @@ import { silencesFor } from "./membership/copies.js";
 import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
 import type { ReportedClock } from "./membership/reported-clock.js";
-import { declareReadings, type SuperNodeInstruments, declareSites } from "./metrics.js";
+import { declareReadings, declareSchedules, type SuperNodeInstruments, declareSites } from "./metrics.js";
 import { Reseeder } from "./reseed/reseeder.js";
+import { SnapshotScheduler } from "./snapshots/scheduler.js";
 import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
 import { Snapshots } from "./snapshots/snapshots.js";
 import { SnapshotUpkeep } from "./snapshots/upkeep.js";
@@ -268,6 +269,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const snapshots = new Snapshots(snapshotOptions);
   const sites = new Sites({ ...settings, buckets, snapshots, run: options.runLink, disk, random });
   declareSites(gauges, sites);
+  const scheduler = new SnapshotScheduler({ ...snapshotOptions, snapshots, settingsOf });
+  declareSchedules(gauges, scheduler);
   const confirmations = new KeyConfirmations({ clock, log });
   const routes = [
     ...clusterRoutes({
@@ -287,6 +290,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       buckets,
       deletion,
       driver,
+      scheduler,
       initialNodes,
       version,
       startedAtMs: clock.wallMs(),
@@ -350,6 +354,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       void usage.record();
       void policies.follow(stopping.signal);
       void new SnapshotUpkeep({ ...snapshotOptions, snapshots }).run();
+      void scheduler.run();
       schedule?.start();
       sites.start();
       const { text: condition } = conditionOf(state, initialNodes);

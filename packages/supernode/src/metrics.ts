@@ -155,6 +155,14 @@ export function declareSites(metrics: Gauges, sites: { readonly status: readonly
   });
 }
 
+export function declareSchedules(metrics: Gauges, scheduler: { readonly failing: readonly unknown[] }): void {
+  metrics.gauge({
+    name: "quorumfs_supernode_snapshot_schedules_failing",
+    help: "Snapshot schedules whose last attempt failed.",
+    read: () => scheduler.failing.length,
+  });
+}
+
 function declareNodes(metrics: Gauges, { state, heartbeats }: SuperNodeReadings): void {
   metrics.gauge({
     name: "quorumfs_supernode_nodes",

@@ -91,6 +91,15 @@ groups:
           summary: The copy at the second site is behind
           description: A replicated bucket lags by over five minutes, or has a problem.
           runbook_url: docs/ALERTS.md#quorumfssitebehind
+      - alert: QuorumFSSnapshotsFailing
+        expr: quorumfs_supernode_snapshot_schedules_failing > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A snapshot schedule fails
+          description: A bucket gets no new snapshots.
+          runbook_url: docs/ALERTS.md#quorumfssnapshotsfailing
       - alert: QuorumFSShardsLost
         expr: quorumfs_supernode_degraded_chunks{spare="unreadable"} > 0
         for: 1m

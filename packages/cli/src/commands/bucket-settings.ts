@@ -20,6 +20,7 @@ import { storeChangeOf, storeFacts, storeOptions } from "../options/store-option
 import { websiteLines, websiteOf, websiteOptions } from "../options/website-options.js";
 import { printable } from "../output/wording.js";
 import { confirmStore } from "./bucket-store.js";
+import { scheduleText } from "./snapshot-schedule.js";
 
 const text = { type: "string", requiresArg: true } as const;
 
@@ -122,9 +123,10 @@ export const set = command({
       tags: tag.length + untag.length > 0 ? changedTags(settings.tags, { tag, untag }) : undefined,
       leadingSlash: slash === "keep" ? null : slash,
       website: websiteOf(values, settings.website),
-      // These have the commands `lifecycle` and `notify`.
+      // These have the commands `lifecycle`, `notify` and `snapshot schedule`.
       lifecycle: undefined,
       notifications: undefined,
+      snapshotSchedule: undefined,
     };
     if (access !== undefined) {
       const policy = file === undefined ? settings.policy : (change.policy ?? undefined);
@@ -241,6 +243,9 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     notifications: [["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []]],
     leadingSlash: info.settings.leadingSlash ? [["leading slash", ["dropped from the keys of S3 requests"]]] : [],
     website: info.settings.website ? [["website", websiteLines(info.settings.website)]] : [],
+    snapshotSchedule: info.settings.snapshotSchedule
+      ? [["snapshots", [scheduleText(info.settings.snapshotSchedule)]]]
+      : [],
   };
   const lines = Object.values(facts)
     .flat()

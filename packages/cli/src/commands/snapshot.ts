@@ -7,6 +7,7 @@ import { parseEnd } from "../options/moment.js";
 import { tableText } from "../output/table.js";
 import { printable, shellQuote, timeText } from "../output/wording.js";
 import { mayLackPath } from "../transfer/remote-files.js";
+import { schedule } from "./snapshot-schedule.js";
 
 const lockOption = {
   type: "string",
@@ -173,5 +174,5 @@ const remove = command({
 export const snapshot = group({
   name: "snapshot",
   describe: "Keep a bucket as it is at one moment, and go back to it",
-  commands: [create, list, diff, restore, lock, remove],
+  commands: [create, list, diff, restore, lock, remove, schedule],
 });

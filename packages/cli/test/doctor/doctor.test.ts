@@ -186,6 +186,13 @@ describe("doctor: checks", () => {
     expect(findings).toHaveLength(19);
   });
 
+  it("names a snapshot schedule that fails", () => {
+    const findings = examine(factsOf({ status: { failingSchedules: [{ bucket: "files", problem: "no room" }] } }));
+    expect(findings.filter(({ level }) => level !== "ok")).toMatchObject([
+      { check: "snapshots", message: "the snapshot schedule of bucket files fails: no room" },
+    ]);
+  });
+
   it("reports a dead machine once, with its DataNodes and its SuperNode", () => {
     const nodes = [nodeOf(1, { state: "down" }), ...others, nodeOf(4, { address: "n1:7002", state: "down" })];
     const superNodes = [1, 2, 3].map((id) => ({ address: `n${id}:7000`, state: id === 1 ? "down" : "up" }));

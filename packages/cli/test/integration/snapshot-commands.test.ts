@@ -87,3 +87,34 @@ test("a locked snapshot survives its deletion, and that of its bucket", async ()
   await expect(run("bucket delete docs")).rejects.toThrow("snapshot");
   expect(await run("cat docs--vault/site2")).toBe("new");
 });
+
+test("a schedule is set, changed field by field and removed, and apply and a backup carry it", async () => {
+  await fs.buckets.create("timed");
+  const scheduleAfter = async (flags = "") => (await json(`snapshot schedule timed${flags}`)).schedule;
+  expect(await scheduleAfter(" --every 1h --keep 3 --lock 2h")).toEqual({ every: "1h", keep: 3, lock: "2h" });
+  await cluster.waitUntil("the first is taken", async () => (await fs.snapshots.list("timed")).length > 0, 60_000);
+  expect(await fs.snapshots.list("timed")).toMatchObject([{ scheduled: true, lockedUntil: expect.anything() }]);
+  expect(await scheduleAfter(" --lock none")).toEqual({ every: "1h", keep: 3 });
+  expect(await run("bucket settings timed")).toContain("every 1h, keeping 3");
+  await bench.write({ "all.yaml": await run("export") });
+  await run(`backup create ${bench.path("timed")} timed`);
+  expect(await scheduleAfter(" --off")).toBeNull();
+  await run(`apply ${bench.path("all.yaml")}`);
+  expect(await scheduleAfter()).toEqual({ every: "1h", keep: 3 });
+
+  const { err } = await attempt(`backup restore ${bench.path("timed")} timed --to timed-copy`);
+  expect(err).toContain("timed-copy does not get the rules for snapshotSchedule");
+});
+
+test.each([
+  ["--every 1h", "needs --every and --keep"],
+  ["--every 5s --keep 1", "from 1m"],
+  ["--every 1h --keep 0", "1 to 200"],
+  ["--every 1h --keep 1 --lock 30d", "locked at once"],
+  ["--off --keep 1", "excludes"],
+])("a schedule with %s is refused", async (flags, reason) => {
+  expect(await attempt(`snapshot schedule files ${flags}`)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining(reason),
+  });
+});

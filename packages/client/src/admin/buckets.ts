@@ -123,6 +123,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     async setSettings(name, change, options = {}) {
       checkBucketName(name);
       if (change.leadingSlash) await requireNoLeadingSlash(deps.files, name, options);
+      if (change.snapshotSchedule) await requireStoreFormat(control, { format: 9, feature: "snapshots" }, options);
       const { ifRevision, actsFor } = options;
       const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
       const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor };

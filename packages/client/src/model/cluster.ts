@@ -17,6 +17,8 @@ export interface ClusterStatus {
   readonly condition: string;
   /** Present while the SuperNode's store is known to be an old copy. `superNodes.reseed()` mends that. */
   readonly outdated?: true;
+  /** The buckets whose snapshot schedule has failed at its last attempt. Absent if there are none. */
+  readonly failingSchedules?: readonly { readonly bucket: string; readonly problem: string }[];
   /** N: the number of replicas of each file. */
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
@@ -57,6 +59,9 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
     ready: response.ready,
     condition: response.condition,
     ...(response.outdated === true && { outdated: true }),
+    ...(response.failingSchedules && {
+      failingSchedules: [...response.failingSchedules.problems].map(([bucket, problem]) => ({ bucket, problem })),
+    }),
     replicas: cluster.replicas,
     tls: tlsModes[cluster.tls] ?? "required",
     layout: cluster.layout?.number,

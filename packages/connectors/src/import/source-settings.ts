@@ -49,7 +49,9 @@ interface Translation<Setting> {
 }
 
 const translations: {
-  readonly [Name in Exclude<SettingKind, "quotaBytes" | "leadingSlash">]: Translation<BucketSettings[Name]>;
+  readonly [Name in Exclude<SettingKind, "quotaBytes" | "leadingSlash" | "snapshotSchedule">]: Translation<
+    BucketSettings[Name]
+  >;
 } = {
   versioning: { resource: "versioning", translate: versioningOf },
   objectLock: {

@@ -294,7 +294,9 @@ export class BucketCopy {
     if (revisions === this.#equalSettings) return;
     const { settings: wanted } = await there.buckets.settings(name, this.#call);
     const { settings: present } = await here.buckets.settings(name, this.#call);
-    const further = site?.withSettings ? [...settingKindsIn("requests"), "lifecycle" as const] : [];
+    const further = site?.withSettings
+      ? ([...settingKindsIn("requests"), "lifecycle", "snapshotSchedule"] as const)
+      : [];
     const kinds = (["versioning", "objectLock", ...further] as const).filter(
       (kind) => !isDeepStrictEqual(wanted[kind], present[kind]),
     );

@@ -97,6 +97,13 @@ test("the next leader goes on copying", async () => {
   expect(await b.cli("site follow photos --site other --yes")).toContain("read-only copy");
 }, 30_000);
 
+test("at the copy, a snapshot schedule rests and a backup reads live", async () => {
+  await b.cli("snapshot schedule photos --every 1d --keep 1");
+  expect(await b.cli(`backup create ${b.cluster.dataDir}/backup photos -o json`)).toContain("read-only copy");
+  expect(await b.fs.status()).not.toHaveProperty("failingSchedules");
+  expect(await b.fs.snapshots.list(Bucket)).toEqual([]);
+}, 60_000);
+
 test("the copy reports that its rule is gone, and can go its own way", async () => {
   await a.s3("DeleteBucketReplication");
   await expect(a.s3("GetBucketReplication")).rejects.toMatchObject({ name: "ReplicationConfigurationNotFoundError" });
@@ -105,6 +112,7 @@ test("the copy reports that its rule is gone, and can go its own way", async () 
   );
   expect(await b.cli("doctor -o json")).toContain("site other does not replicate this bucket");
   await b.cli("site promote photos --force --yes");
+  await b.cluster.waitUntil("its schedule runs", async () => (await b.fs.snapshots.list(Bucket)).length > 0, 25_000);
   expect(await b.cli("site stop photos")).toContain("is not replicated");
   expect(await b.cli("site remove other")).toContain("no other site");
 }, 30_000);

@@ -5,6 +5,7 @@
  */
 import { checkLifecycleRules, type LifecycleRule } from "../bucket-rules/lifecycle.js";
 import { checkNotificationRules, type NotificationRule } from "../bucket-rules/notifications.js";
+import { checkSnapshotSchedule, type SnapshotSchedule } from "../bucket-rules/snapshot-schedule.js";
 import { checkWebsite, type WebsiteSettings } from "../bucket-rules/website.js";
 import { QuorumError } from "../errors.js";
 import { type Action, actionNeeds } from "../policy/actions.js";
@@ -87,6 +88,8 @@ export interface BucketSettings {
   readonly leadingSlash?: "drop";
   /** Gateways with `--website-port` or `--website-domain` serve the bucket's public files to browsers. */
   readonly website?: WebsiteSettings;
+  /** Removing it deletes no snapshot. It rests while the bucket is a read-only copy from another site. */
+  readonly snapshotSchedule?: SnapshotSchedule;
 }
 
 /** Each document that is named is replaced as a whole; `null` removes it. */
@@ -213,6 +216,12 @@ const rows = {
     group: "requests",
     actions: { read: "s3:GetBucketWebsite", change: "s3:PutBucketWebsite", remove: "s3:DeleteBucketWebsite" },
     check: checkWebsite,
+  },
+  snapshotSchedule: {
+    title: "snapshot schedule",
+    group: "rules",
+    actions: { read: "s3:GetBucketLocation", change: "quorumfs:ConfigureBucket" },
+    check: checkSnapshotSchedule,
   },
 } satisfies Record<SettingKind, SettingRow>;
 

@@ -337,3 +337,13 @@ export function checkEvents({ errors }: Facts): readonly CheckResult[] {
     ),
   ];
 }
+
+/** Says nothing while no snapshot schedule fails. */
+export function checkSchedules({ status: { failingSchedules = [] } }: Facts): readonly CheckResult[] {
+  return failingSchedules.map(({ bucket, problem }) =>
+    warning(
+      `the snapshot schedule of bucket ${bucket} fails: ${problem}`,
+      "fix that; it tries again within five minutes",
+    ),
+  );
+}

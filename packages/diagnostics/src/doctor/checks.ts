@@ -8,6 +8,7 @@ import {
   checkQuorums,
   checkSpace,
   checkZones,
+  checkSchedules,
 } from "./check-files.js";
 import {
   checkFileDescriptors,
@@ -41,6 +42,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   damage: checkDamage,
   quarantine: checkQuarantine,
   sites: checkSites,
+  snapshots: checkSchedules,
   space: checkSpace,
   machines: checkMachines,
   zones: checkZones,

@@ -266,6 +266,7 @@ function initialSettings(text: string, bucket: string): BucketSettings {
   // Creating a bucket needs only the `admin` right, so refuse the settings that need further rights.
   if (rightsToChange(change).length > 1)
     throw invalidArgument("set public access, lifecycle and notifications after creating the bucket");
+  if (change.snapshotSchedule) throw invalidArgument("set the snapshot schedule after creating the bucket");
   if (change.objectLock && change.versioning === "suspended") throw invalidArgument("Object Lock needs versioning on");
   return changeSettings({}, { ...(change.objectLock && { versioning: "enabled" }), ...change }, bucket);
 }

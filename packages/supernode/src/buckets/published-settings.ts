@@ -16,8 +16,9 @@ export function withSettings(
   { versioning, objectLock, quotaBytes, ...documents }: BucketSettings,
   wallMs: number,
 ): { readonly buckets: readonly [Bucket]; readonly settings: StoredBucketSettings } {
-  if (versioning && before.durability === Durability.DURABILITY_MEMORY) {
-    throw invalidArgument(`bucket ${before.name} cannot have versions: with durability memory, a crash can lose them`);
+  if ((versioning || documents.snapshotSchedule) && before.durability === Durability.DURABILITY_MEMORY) {
+    const what = versioning ? "versions" : "snapshots";
+    throw invalidArgument(`bucket ${before.name} cannot have ${what}: with durability memory, a crash can lose them`);
   }
   // The revision is based on the time, so that a rebuilt or restored store never reuses a revision for different
   // settings.

@@ -34,7 +34,7 @@ import {
   type StoredBucketSettings,
 } from "@quorumfs/proto";
 import { checkCallersCluster, describeCaller } from "../caller.js";
-import { envelopesFormat, minioFormat, policiesFormat } from "../cluster/identity.js";
+import { envelopesFormat, minioFormat, policiesFormat, snapshotsFormat } from "../cluster/identity.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import { parseSettings, requireChangeable } from "./buckets.js";
 import type { NotificationTargets } from "./notification-targets.js";
@@ -173,6 +173,15 @@ export async function setSettings(
   if (change.versioning || change.objectLock || limitsWrites || (touchesPolicy && options.hasTls)) {
     await awaitDataNodes(name, options);
   }
+  // A reseed asks most machines. If none of them knew of this change, an earlier schedule would delete snapshots again.
+  if (change.snapshotSchedule !== undefined) {
+    const { revision } = state;
+    await awaitDataNodes(name, options);
+    if (!state.isKnownToMost(revision)) {
+      const message = `the snapshot schedule of bucket ${name} is changed, but too few DataNodes are up to confirm that`;
+      throw new QuorumError({ code: "unknown_outcome", message });
+    }
+  }
   return settings;
 }
 
@@ -194,7 +203,11 @@ async function preparePolicy(policy: string, bucket: string, options: SettingsOp
 }
 
 /** The store format that keeps out the releases that would get this change wrong. */
-function formatFor({ encryption, lifecycle }: BucketSettingsChange): { format?: number; refusal?: string } {
+function formatFor({ encryption, lifecycle, snapshotSchedule }: BucketSettingsChange): {
+  format?: number;
+  refusal?: string;
+} {
+  if (snapshotSchedule) return { format: snapshotsFormat, refusal: "buckets cannot have snapshots" };
   if (encryption && encryption !== "AES256")
     return { format: envelopesFormat, refusal: "buckets cannot have named keys" };
   return lifecycle?.some(removesAllVersions)

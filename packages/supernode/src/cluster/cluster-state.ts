@@ -224,6 +224,11 @@ export class ClusterState {
     return this.#wasConfirmed && !this.isOutdated;
   }
 
+  /** Whether the DataNodes of most machines have confirmed this revision of the view. */
+  isKnownToMost(revision: number): boolean {
+    return mostMachines(this.#holders, ({ id }) => this.confirmedRevisionOf(id) >= revision);
+  }
+
   /** The current view, with the highest revision that a leader can have published without storing another change. */
   get storedView(): Cluster {
     return { ...this.cluster, revision: (this.#store.durableChanges + 1) * revisionsPerChange - 1 };

@@ -160,7 +160,7 @@ function bucketWarnings({ buckets }: Seed, memories: readonly NodeMemory[], stor
     if (renamed) warnings.push(`two buckets were named ${renamed.name}; one of them is now ${name}`);
     if (settingsRevision !== stored.buckets.find((bucket) => bucket.id === id)?.settingsRevision) {
       warnings.push(
-        `bucket ${name} has lost its policy and its lifecycle, CORS and notification rules; set them again` +
+        `bucket ${name} has lost its policy and its lifecycle, CORS, snapshot and notification rules; set them again` +
           (policy?.denies ? ". The policy had a Deny, so the bucket refuses every request until then" : ""),
       );
     }

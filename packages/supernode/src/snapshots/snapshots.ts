@@ -120,8 +120,11 @@ export class Snapshots {
     });
   }
 
-  /** @throws QuorumError `not_found`; `permission_denied` if it is locked */
-  delete(request: DeleteSnapshotRequest, by: string): Promise<void> {
+  /**
+   * @param isWanted asked at the last moment, while nothing else can change
+   * @throws QuorumError `not_found`; `permission_denied` if it is locked
+   */
+  delete(request: DeleteSnapshotRequest, by: string, isWanted = () => true): Promise<void> {
     const { state, requests, clock } = this.#options;
     const { bucket, name, requestId } = request;
     return this.#inTurn(bucket, async (list) => {
@@ -132,6 +135,7 @@ export class Snapshots {
         throw unavailable("no lock ends while the cluster is not sure of the time; run `quorumfs doctor`");
       }
       await list.change((before) => {
+        if (!isWanted()) throw refused(`snapshot ${name} of bucket ${bucket} is no longer due to be deleted`);
         const role = state.bucket(bucket)?.site?.role;
         if (role !== "copy" || !snapshot.kept) this.#requireWriter(bucket);
         const after = without(before, ({ epoch }) => epoch === snapshot.epoch);

@@ -215,3 +215,13 @@ test("a bucket gets a named key as its default only once all DataNodes are upgra
   await Promise.all([setDefault(), fixture.clock.advance(5000)]);
   await expect(joinAs(fixture.node(2), 6)).rejects.toThrow("does not know encrypted objects");
 });
+
+test("a bucket gets a snapshot schedule only once all DataNodes are upgraded, and then keeps earlier ones out", async () => {
+  const documents = '{"snapshotSchedule":{"every":"1h","keep":1}}';
+  const schedule = () => call(AdminServiceService.setBucketSettings, { name: "files", documents });
+  for (const id of [1, 3]) await joinAs(fixture.node(id), 8);
+  await expect(schedule()).rejects.toThrow("cannot have snapshots yet: upgrade DataNode 2");
+  await joinAs(fixture.node(2), 8);
+  await Promise.all([schedule(), fixture.clock.advance(5000)]);
+  await expect(joinAs(fixture.node(2), 7)).rejects.toThrow("does not know snapshots");
+});

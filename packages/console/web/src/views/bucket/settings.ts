@@ -26,7 +26,10 @@ const auditTexts = {
 } as const;
 
 /** Every setting that has no panel of its own needs a row. */
-const settingRows: Record<Exclude<keyof BucketDetails["settings"], "policy" | RuleSetting>, SettingRow> = {
+const settingRows: Record<
+  Exclude<keyof BucketDetails["settings"], "policy" | "snapshotSchedule" | RuleSetting>,
+  SettingRow
+> = {
   versioning: {
     title: "Versioning",
     text: versioningText,

@@ -419,7 +419,22 @@ export interface GetStatusResponse {
     | CallerKey
     | undefined;
   /** Set while the SuperNode's store is known to be an old copy; see SuperNodeService.Reseed. */
-  outdated?: boolean | undefined;
+  outdated?:
+    | boolean
+    | undefined;
+  /** Absent if there are none. */
+  failingSchedules?: FailingSchedules | undefined;
+}
+
+/** The snapshot schedules whose last attempt has failed. */
+export interface FailingSchedules {
+  /** The reason, by the bucket's name. */
+  problems: Map<string, string>;
+}
+
+export interface FailingSchedules_ProblemsEntry {
+  key: string;
+  value: string;
 }
 
 export interface CallerKey {
@@ -4275,6 +4290,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     schemes: undefined,
     caller: undefined,
     outdated: undefined,
+    failingSchedules: undefined,
   };
 }
 
@@ -4312,6 +4328,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.outdated !== undefined) {
       writer.uint32(320).bool(message.outdated);
+    }
+    if (message.failingSchedules !== undefined) {
+      FailingSchedules.encode(message.failingSchedules, writer.uint32(330).fork()).join();
     }
     return writer;
   },
@@ -4417,6 +4436,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.outdated = reader.bool();
             continue;
           }
+          case 41: {
+            if (tag !== 330) {
+              break;
+            }
+
+            message.failingSchedules = FailingSchedules.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4455,6 +4482,144 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
       ? CallerKey.fromPartial(object.caller)
       : undefined;
     message.outdated = object.outdated ?? undefined;
+    message.failingSchedules = (object.failingSchedules !== undefined && object.failingSchedules !== null)
+      ? FailingSchedules.fromPartial(object.failingSchedules)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseFailingSchedules(): FailingSchedules {
+  return { problems: new Map() };
+}
+
+export const FailingSchedules: MessageFns<FailingSchedules> = {
+  encode(message: FailingSchedules, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    message.problems.forEach((value, key) => {
+      FailingSchedules_ProblemsEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FailingSchedules {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFailingSchedules();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = FailingSchedules_ProblemsEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.problems.set(entry1.key, entry1.value);
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FailingSchedules>, I>>(base?: I): FailingSchedules {
+    return FailingSchedules.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FailingSchedules>, I>>(object: I): FailingSchedules {
+    const message = createBaseFailingSchedules();
+    message.problems = (() => {
+      const m = new Map();
+      (object.problems as Map<string, string> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.String(value));
+        }
+      });
+      return m;
+    })();
+    return message;
+  },
+};
+
+function createBaseFailingSchedules_ProblemsEntry(): FailingSchedules_ProblemsEntry {
+  return { key: "", value: "" };
+}
+
+export const FailingSchedules_ProblemsEntry: MessageFns<FailingSchedules_ProblemsEntry> = {
+  encode(message: FailingSchedules_ProblemsEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FailingSchedules_ProblemsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFailingSchedules_ProblemsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FailingSchedules_ProblemsEntry>, I>>(base?: I): FailingSchedules_ProblemsEntry {
+    return FailingSchedules_ProblemsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FailingSchedules_ProblemsEntry>, I>>(
+    object: I,
+  ): FailingSchedules_ProblemsEntry {
+    const message = createBaseFailingSchedules_ProblemsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };

@@ -1,0 +1,152 @@
+/**
+ * Takes the snapshots of buckets that have a schedule. It stores nothing: the next leader sees from the newest one when
+ * another is due. Old ones go by count, and only after a new one is ready, so an outage deletes none.
+ */
+import {
+  type BucketSettings,
+  dayMs,
+  expiryTimeMs,
+  isReadOnlyHere,
+  parseDuration,
+  pause,
+  QuorumError,
+  Semaphore,
+  type SnapshotSchedule,
+} from "@quorumfs/core";
+import type { Bucket, Snapshot } from "@quorumfs/proto";
+import { snapshotsFormat } from "../cluster/identity.js";
+import type { Snapshots, SnapshotsOptions } from "./snapshots.js";
+
+interface SchedulerOptions extends SnapshotsOptions {
+  readonly snapshots: Snapshots;
+  /** Call only while holding the `changes` lock. */
+  readonly settingsOf: (bucket: Bucket) => BucketSettings;
+}
+
+/** The work for one revision of a bucket's settings. */
+interface Task {
+  readonly bucket: Bucket;
+  readonly stop: AbortController;
+  ended?: Promise<void> | undefined;
+  problem?: string | undefined;
+}
+
+const by = "its schedule";
+const retryMsMin = 5000;
+const retryMsMax = 5 * 60_000;
+
+export class SnapshotScheduler {
+  readonly #options: SchedulerOptions;
+  /** By bucket id. */
+  readonly #tasks = new Map<number, Task>();
+  /** Many at once would wait for each other while their buckets' writes are paused. */
+  readonly #slots = new Semaphore({ unitsMax: 2 });
+
+  constructor(options: SchedulerOptions) {
+    this.#options = options;
+  }
+
+  /** The buckets whose last attempt has failed. */
+  get failing(): readonly { readonly bucket: string; readonly problem: string }[] {
+    return [...this.#tasks.values()].flatMap(({ bucket, problem }) =>
+      problem ? { bucket: bucket.name, problem } : [],
+    );
+  }
+
+  /** Runs until the leader stops. */
+  async run(): Promise<void> {
+    const { state, changes, clock, stopping } = this.#options;
+    while (!stopping.aborted) {
+      const changed = (state.isConfirmed ? state.changed : state.heartbeatReceived).next(stopping);
+      try {
+        if (state.isConfirmed && state.storeFormat >= snapshotsFormat) await changes.run(async () => this.#update());
+        await changed;
+      } catch {
+        // The lock's queue is full.
+        await pause(clock, retryMsMin, stopping);
+      }
+    }
+    for (const { stop } of this.#tasks.values()) stop.abort();
+  }
+
+  #update(): void {
+    const { state, settingsOf } = this.#options;
+    const outdated = new Map([...this.#tasks].filter(([, { bucket }]) => !this.#applies(bucket)));
+    for (const [id, { stop }] of outdated) {
+      stop.abort();
+      this.#tasks.delete(id);
+    }
+    for (const bucket of state.buckets) {
+      if (bucket.settingsRevision === undefined || this.#tasks.has(bucket.id) || !this.#applies(bucket)) continue;
+      const { snapshotSchedule: schedule } = settingsOf(bucket);
+      const task: Task = { bucket, stop: new AbortController(), ended: outdated.get(bucket.id)?.ended };
+      if (schedule) task.ended = Promise.resolve(task.ended).then(() => this.#follow(task, schedule));
+      this.#tasks.set(bucket.id, task);
+    }
+  }
+
+  /** Whether the settings that the bucket had then are in force. */
+  #applies({ id, name, settingsRevision }: Bucket): boolean {
+    const now = this.#options.state.bucket(name);
+    return now?.id === id && now.settingsRevision === settingsRevision && !now.deleting && !isReadOnlyHere(now);
+  }
+
+  async #follow(task: Task, { every, keep, lock }: SnapshotSchedule): Promise<void> {
+    const { snapshots, clock } = this.#options;
+    const { bucket } = task;
+    const { signal } = task.stop;
+    const everyMs = parseDuration(every);
+    // The clock may have been set back. From here on only the monotonic one counts, so a jump brings no extra snapshot.
+    const ageMs = Math.abs(clock.wallMs() - (this.#scheduledOf(bucket).at(-1)?.createdAtMs ?? -Infinity));
+    let dueMs = clock.nowMs() + everyMs - ageMs;
+    while (!signal.aborted) {
+      if (clock.nowMs() < dueMs) {
+        // A timer cannot last for a month.
+        await pause(clock, Math.min(Math.ceil(dueMs - clock.nowMs()), dayMs), signal);
+        continue;
+      }
+      const earlier = this.#scheduledOf(bucket).at(-1)?.epoch ?? -1;
+      await this.#untilDone(task, async () => {
+        // An attempt with an unknown outcome may have taken it. More of them would push out the older ones.
+        if ((this.#scheduledOf(bucket).at(-1)?.epoch ?? -1) > earlier) return;
+        dueMs = clock.nowMs() + everyMs;
+        const lockedUntilMs = lock === undefined ? 0 : Math.ceil(clock.wallMs() + parseDuration(lock));
+        await snapshots.create({ bucket: bucket.name, name: "", lockedUntilMs, scheduled: true }, by);
+      });
+      await this.#untilDone(task, () => this.#deleteSurplus(bucket, keep));
+    }
+  }
+
+  async #deleteSurplus(bucket: Bucket, keep: number): Promise<void> {
+    const { snapshots, clock } = this.#options;
+    const surplus = () =>
+      (this.#applies(bucket) ? this.#scheduledOf(bucket).slice(0, -keep) : []).filter(
+        ({ lockedUntilMs }) => lockedUntilMs <= Math.max(0, expiryTimeMs(clock)),
+      );
+    for (const { name } of surplus()) {
+      await snapshots.delete({ bucket: bucket.name, name }, by, () => surplus().some((one) => one.name === name));
+    }
+  }
+
+  async #untilDone(task: Task, work: () => Promise<void>): Promise<void> {
+    const { clock, log } = this.#options;
+    const { signal } = task.stop;
+    for (let retryMs = retryMsMin; !signal.aborted; retryMs = Math.min(2 * retryMs, retryMsMax)) {
+      try {
+        await this.#slots.run(async () => (signal.aborted ? undefined : work()));
+        task.problem = undefined;
+        return;
+      } catch (thrown) {
+        task.problem = QuorumError.from(thrown).message;
+        if (!signal.aborted) log.warn("snapshot.schedule-failed", { bucket: task.bucket.name, reason: task.problem });
+        await pause(clock, retryMs, signal);
+      }
+    }
+  }
+
+  /** Oldest first. One that was kept although the other site lacks it is for the operator to delete. */
+  #scheduledOf({ name }: Bucket): readonly Snapshot[] {
+    const list = this.#options.state.bucket(name)?.snapshots?.list ?? [];
+    return list.filter(({ scheduled, ready, kept }) => scheduled && ready && !kept);
+  }
+}
