@@ -21,6 +21,7 @@ import { metricsHandlers } from "./routes/metrics.js";
 import { selectionRoutes } from "./routes/selection.js";
 import { openRoutes, sessionRoutes } from "./routes/session.js";
 import { signOnRoutes } from "./routes/sign-on.js";
+import { snapshotRoutes } from "./routes/snapshots.js";
 import { streamRoutes } from "./routes/stream.js";
 import { workloadRoutes } from "./routes/workload.js";
 import type { Authentication } from "./server/authentication.js";
@@ -122,6 +123,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...clusterRoutes,
       ...clientRoutes({ hasAuthority: security !== undefined, linkKey }),
       ...bucketRoutes,
+      ...snapshotRoutes,
       ...bucketPageRoutes,
       ...keyRoutes,
       ...accessRoutes,

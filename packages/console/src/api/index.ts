@@ -26,5 +26,6 @@ export type * from "./jobs.js";
 export type * from "./keys.js";
 export type * from "./layout.js";
 export type * from "./session.js";
+export type * from "./snapshots.js";
 export type * from "./stream.js";
 export type * from "./workload.js";

@@ -563,6 +563,47 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     expect(await labels()).not.toContain("Add a lifecycle rule");
   });
 
+  test("takes, browses, compares, restores, locks, schedules and deletes snapshots", async () => {
+    if (isSoak) await logIn(cluster.adminKey);
+    const name = `notes-${screen.width}`;
+    await admin.buckets.create(name);
+    await admin.put(`${name}/plan.txt`, "first draft");
+    await open(`buckets/${name}`);
+    await press("Take a snapshot");
+    await field("Name").fill("monday");
+    await submit("Take it");
+    await admin.put(`${name}/plan.txt`, "ruined");
+
+    await follow("monday");
+    await pressOnRow("plan.txt", "Enter");
+    await see("first draft");
+    expect(await page.getByRole("button", { name: /^(Delete|Rename|Edit)/ }).count()).toBe(0);
+    await look("snapshot-file");
+    await follow(name);
+    await see("11 B", row("monday"));
+    await press("Compare monday");
+    await see("0 added, 1 changed, 0 deleted");
+    await look("snapshot-changes");
+    await submit("Close");
+    await press("Restore monday");
+    await see("This brings back 1 file, and deletes 0 newer files.");
+    await submit("Restore");
+    expect(await contentOf(`${name}/plan.txt`)).toBe("first draft");
+
+    await press("Lock monday");
+    await submit("Lock");
+    await page.getByLabel("Delete monday").waitFor({ state: "detached" });
+    await press("Schedule");
+    await look("snapshot-schedule");
+    await submit("Save");
+    await see("every 1d, keeping 7");
+    await press("Delete undo1-monday");
+    await submit("Delete");
+    await row("undo1-monday").waitFor({ state: "detached" });
+    await see("by schedule");
+    await look("snapshots");
+  });
+
   test("turns Object Lock on only after a confirmation, and shows the retention of new files", async () => {
     if (isSoak) await logIn(cluster.adminKey);
     await open(`buckets/${bucket}`);

@@ -57,6 +57,11 @@ import type {
   SignOnRequest,
   SignOnRoles,
   SignOnStart,
+  SnapshotDiff,
+  SnapshotList,
+  SnapshotRestoreView,
+  SnapshotSpace,
+  SnapshotView,
   StoredView,
   StorePlanView,
   StoreRequest,
@@ -99,6 +104,8 @@ export function isTransient(error: unknown): boolean {
   return error instanceof RequestError && [0, 429, 502, 503, 504].includes(error.status);
 }
 
+export type SnapshotName = Readonly<Record<"bucket" | "name", string>>;
+
 type Query = Readonly<Record<string, string | number | undefined>>;
 
 export function apiUrl(path: string, query: Query = {}): string {
@@ -135,6 +142,18 @@ export const api = {
   planStore: (bucket: string, request: StoreRequest, signal: AbortSignal) =>
     send<StorePlanView>("POST", "bucket/store-plan", { bucket }, request, signal),
   changeStore: (bucket: string, request: StoreRequest) => send<undefined>("POST", "bucket/store", { bucket }, request),
+  snapshots: (bucket: string, signal: AbortSignal) => get<SnapshotList>("snapshots", { bucket }, signal),
+  snapshotSpace: (bucket: string, signal: AbortSignal) =>
+    get<readonly SnapshotSpace[]>("snapshots/space", { bucket }, signal),
+  snapshotDiff: (query: SnapshotName & { prefix?: string; to?: string }, signal: AbortSignal) =>
+    get<SnapshotDiff>("snapshots/diff", query, signal),
+  takeSnapshot: (bucket: string, name: string | undefined) =>
+    send<SnapshotView>("POST", "snapshots", { bucket }, { name }),
+  lockSnapshot: (snapshot: SnapshotName, untilMs: number) =>
+    send<SnapshotView>("POST", "snapshots/lock", snapshot, { untilMs }),
+  restoreSnapshot: (snapshot: SnapshotName, prefix: string) =>
+    send<SnapshotRestoreView>("POST", "snapshots/restore", snapshot, { prefix }),
+  deleteSnapshot: (snapshot: SnapshotName) => send<undefined>("DELETE", "snapshots", snapshot),
   keys: (signal: AbortSignal) => get<KeyList>("keys", {}, signal),
   createKey: (request: KeyRequest) => send<KeySecret>("POST", "keys", {}, request),
   changeKey: (request: KeyRequest) => send<undefined>("POST", "keys/change", {}, request),

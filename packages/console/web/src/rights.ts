@@ -11,9 +11,14 @@ export type Right = AccessRule["rights"][number];
 /** The rights that `all` stands for. */
 export const bucketRights = ["read", "write", "delete", "list", "admin", "purge"] as const satisfies readonly Right[];
 
+/** The real bucket of each snapshot that has been opened, by the name that the snapshot is read as. */
+export const snapshotSources = new Map<string, string>();
+
 /** @param place omit `path` to ask about the whole bucket */
 export function may(rights: Right | readonly Right[], place: { bucket: string; path?: string }): boolean {
-  const { bucket, path = "" } = place;
+  const source = snapshotSources.get(place.bucket);
+  if (source && [rights].flat().some((right) => right !== "read" && right !== "list")) return false;
+  const [bucket, path] = [source ?? place.bucket, place.path ?? ""];
   const rules = ownKey()?.rules.filter((rule) => [bucket, "*"].includes(rule.bucket) && path.startsWith(rule.prefix));
   return [rights].flat().every((right) => rules?.some((rule) => rule.rights.includes(right)) ?? true);
 }
@@ -35,11 +40,11 @@ export function mayCreateBuckets(): boolean {
 }
 
 /** The folder to open for a bucket: the deepest one that contains everything that the key may list there. */
-export function homeFolder(bucket: string): string {
+export function homeFolder(bucket: string, readAs = bucket): string {
   const rules = ownKey()?.rules.filter((rule) => [bucket, "*"].includes(rule.bucket) && rule.rights.includes("list"));
   const folders = (rules?.[0]?.prefix ?? "").split("/").slice(0, -1);
   while (folders.length > 0 && !rules?.every(({ prefix }) => prefix.startsWith(`${folders.join("/")}/`))) folders.pop();
-  return linkTo("files", bucket, ...folders, "");
+  return linkTo("files", readAs, ...folders, "");
 }
 
 /** The first page after logging in: the overview, or for a key that has only rights to files, those files. */

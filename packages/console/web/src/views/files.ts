@@ -9,6 +9,7 @@ import { h } from "../ui/h.js";
 import { bucketChoice } from "./files/bucket-choice.js";
 import { filePage } from "./files/file-page.js";
 import { folderPage } from "./files/folder.js";
+import { withSnapshotNote } from "./files/in-snapshot.js";
 
 export function filesView(): HTMLElement {
   return h(
@@ -20,9 +21,11 @@ export function filesView(): HTMLElement {
         if (view !== "files") return undefined;
         const [bucket, ...path] = segments;
         if (bucket === undefined || bucket === "") return bucketChoice();
-        return path.length === 0 || (path.at(-1) === "" && !isFile)
-          ? folderPage({ bucket, prefix: path.join("/"), past })
-          : filePage({ bucket, path: path.join("/") });
+        return withSnapshotNote(bucket, () =>
+          path.length === 0 || (path.at(-1) === "" && !isFile)
+            ? folderPage({ bucket, prefix: path.join("/"), past })
+            : filePage({ bucket, path: path.join("/") }),
+        );
       },
     ),
   );

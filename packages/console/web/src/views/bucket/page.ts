@@ -20,6 +20,7 @@ import { lifecyclePanel } from "./lifecycle.js";
 import { notificationPanel } from "./notifications.js";
 import { replicationPanel } from "./replication.js";
 import { settingsPanel } from "./settings.js";
+import { snapshotPanel } from "./snapshots.js";
 import { folderPanel, usagePanels } from "./usage.js";
 
 export function bucketPage(name: string): HTMLElement {
@@ -75,6 +76,7 @@ function panels(bucket: EditedBucket): HTMLElement {
     "div",
     { class: "stack page" },
     usagePanels(bucket),
+    bucket.details().bucket.durability === "fsync" && snapshotPanel(bucket),
     h(
       "div",
       { class: "columns" },
@@ -94,7 +96,7 @@ function panels(bucket: EditedBucket): HTMLElement {
 async function deleteBucket(name: string): Promise<void> {
   const text = [
     h("code", {}, name),
-    " must have no files and no versions; “Empty” deletes those. Every DataNode must be up.",
+    " must have no snapshots, files or versions; “Empty” deletes the last two. Every DataNode must be up.",
   ];
   if (!(await confirm({ title: "Delete this bucket?", text, action: "Delete" }))) return;
   const messages = { what: `delete bucket ${name}`, done: `Deleted bucket ${name}` };

@@ -2,7 +2,7 @@
 import { signal } from "alien-signals";
 import type { FileStat } from "../../../../src/api/index.js";
 import { api, type FileName, RequestError } from "../../api.js";
-import { may } from "../../rights.js";
+import { may, snapshotSources } from "../../rights.js";
 import { linkToFile, linkToFolder } from "../../router.js";
 import { button } from "../../ui/button.js";
 import { keyed } from "../../ui/dynamic.js";
@@ -84,7 +84,7 @@ function panels(file: FileName, versioning: () => Versioning, reload: () => void
         ifExists((fileStat) => metadataPanel(fileStat, reload)),
       ),
     ),
-    may("read", file) && explainPanel(file),
+    may("read", file) && !snapshotSources.has(file.bucket) && explainPanel(file),
   );
 }
 
