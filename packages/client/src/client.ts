@@ -229,7 +229,7 @@ export class Client implements QuorumFs {
       clock,
       random,
     });
-    this.snapshots = snapshotsOf({ fs: this, control: this.#control, versions: this.#versions });
+    this.snapshots = snapshotsOf({ fs: this, calls: this.#calls, control: this.#control, versions: this.#versions });
     this.lifecycle = lifecycleOf({ fs: this, control: this.#control, clock });
     this.notificationTargets = notificationTargetsOf(this.#control);
     this.sites = sitesOf(this.#control, options.clock);

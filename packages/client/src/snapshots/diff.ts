@@ -1,7 +1,9 @@
-import { comparePaths, QuorumError, s3EnvelopeAttribute } from "@quorumfs/core";
+import { isDeepStrictEqual } from "node:util";
+import { comparePaths, inlineBytesMax, QuorumError } from "@quorumfs/core";
+import type { FileCalls } from "../files/file-calls.js";
 import type { FileInfo } from "../model/file.js";
 import type { DiffSnapshotOptions, SnapshotDifference } from "../model/snapshot.js";
-import type { ListOptions } from "../options.js";
+import type { ListOptions, OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
 
 /** The files of a snapshot in `where`, which is `bucket`, `bucket/directory` or `bucket/file`. */
@@ -10,9 +12,14 @@ export interface SnapshotPart {
   readonly name: string;
 }
 
+export interface DiffDeps {
+  readonly fs: QuorumFs;
+  readonly calls: FileCalls;
+}
+
 /** Walks two listings side by side. */
 export async function* diffSnapshot(
-  fs: QuorumFs,
+  { fs, calls }: DiffDeps,
   { where, name }: SnapshotPart,
   { to, ...call }: DiffSnapshotOptions,
 ): AsyncGenerator<SnapshotDifference, void, undefined> {
@@ -32,7 +39,7 @@ export async function* diffSnapshot(
     for (; after && comparePaths(after.path, path) < 0; after = (await newer.next()).value)
       yield { kind: "added", path: after.path, after };
     if (after?.path === path) {
-      if (!areEqual(before, after)) yield { kind: "changed", path, before, after };
+      if (!(await areEqual(calls, [before, after], call))) yield { kind: "changed", path, before, after };
       after = (await newer.next()).value;
     } else yield { kind: "deleted", path, before };
   }
@@ -47,11 +54,17 @@ async function* filesOf(fs: QuorumFs, bucket: string, options: ListOptions): Asy
     if (entry.kind === "file" && (entry.path === prefix || entry.path.startsWith(directory))) yield entry;
 }
 
-/** A rewrapped data key is no difference: a restore would make the file depend on the retired key again. */
-function areEqual(a: FileInfo, b: FileInfo): boolean {
-  const names = Object.keys(a.attributes);
-  if (a.etag !== b.etag || a.size !== b.size || names.length !== Object.keys(b.attributes).length) return false;
-  return names.every((name) =>
-    name === s3EnvelopeAttribute ? name in b.attributes : a.attributes[name] === b.attributes[name],
-  );
+/** The hash of a large file is only what its writer claims. A stolen key could hide garbage behind the old one. */
+async function areEqual(calls: FileCalls, [a, b]: [FileInfo, FileInfo], call: OperationOptions): Promise<boolean> {
+  if (a.etag !== b.etag || a.size !== b.size || !isDeepStrictEqual({ ...a.attributes }, { ...b.attributes }))
+    return false;
+  if (a.version === b.version || a.size <= inlineBytesMax) return true;
+  const read = ({ name }: FileInfo) => calls.get(name, { ...call, ciphertext: true });
+  try {
+    const [one, other] = await Promise.all([read(a), read(b)]);
+    return "manifest" in one && "manifest" in other && isDeepStrictEqual(one.manifest, other.manifest);
+  } catch (thrown) {
+    if (["not_found", "permission_denied", "corrupt"].includes(QuorumError.from(thrown).code)) return false;
+    throw thrown;
+  }
 }

@@ -10,10 +10,9 @@ import { toHex } from "../model/hex.js";
 import type { RestoreSnapshotOptions, SnapshotDifference, SnapshotRestore } from "../model/snapshot.js";
 import type { OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
-import { diffSnapshot, type SnapshotPart } from "./diff.js";
+import { type DiffDeps, diffSnapshot, type SnapshotPart } from "./diff.js";
 
-export interface RestoreDeps {
-  readonly fs: QuorumFs;
+export interface RestoreDeps extends DiffDeps {
   readonly versions: Versions;
 }
 
@@ -29,14 +28,14 @@ export async function restoreSnapshot(
   const { fs } = deps;
   const [bucket = ""] = part.where.split("/", 1);
   const counts = { restored: 0, deleted: 0, skipped: 0 };
-  const { done: isEqual } = await diffSnapshot(fs, part, call).next();
+  const { done: isEqual } = await diffSnapshot(deps, part, call).next();
   const { earlierUndos, nextName } = await undosOf(fs, { bucket, name: part.name }, call);
   if (isEqual) return { earlierUndos, ...counts };
   const undo = await fs.snapshots.create(bucket, { ...call, name: undoName ?? nextName });
   await onUndo?.(undo, earlierUndos);
 
   // The loops share this generator. One that fails closes it, which ends the others.
-  const differences = diffSnapshot(fs, part, { ...call, to: undo.name });
+  const differences = diffSnapshot(deps, part, { ...call, to: undo.name });
   const loops = Array.from({ length: changesAtOnce }, async () => {
     for await (const difference of differences) {
       const outcome = await revert(deps, difference, { bucket, snapshot: part.name, call });

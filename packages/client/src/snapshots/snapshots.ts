@@ -54,7 +54,7 @@ export function snapshotsOf(deps: RestoreDeps & { readonly control: ControlPlane
       const call = { title: `snapshot delete ${bucket} ${name}`, ...toCallOptions(options) };
       await control.commandWithId(SnapshotServiceService.deleteSnapshot, { bucket, name }, call);
     },
-    diff: (where, name, options = {}) => diffSnapshot(fs, { where, name }, options),
+    diff: (where, name, options = {}) => diffSnapshot(deps, { where, name }, options),
     restore: (where, name, options = {}) => restoreSnapshot(deps, { where, name }, options),
   };
 }

@@ -55,6 +55,8 @@ type CreateRequest = CreateSnapshotRequest & {
 export const snapshotsPerBucketMax = 256;
 /** Every process gets them all with each view: about 400 KB. */
 const snapshotsMax = 10_000;
+/** Of both limits. A stolen key could otherwise lock all the room, which a restore needs for its undo. */
+const lockedShareMax = 0.9;
 const waitingPerBucketMax = 64;
 /** The pause before each attempt. A node that was absent has usually settled its votes by the last one. */
 const attemptPausesMs = [0, 200, 1000];
@@ -109,7 +111,7 @@ export class Snapshots {
     const { bucket, name, lockedUntilMs } = request;
     return this.#inTurn(bucket, async (list) => {
       const snapshot = find(list, request);
-      this.#checkLockEnd(lockedUntilMs);
+      this.#checkLock(lockedUntilMs, { list: list.current.list, snapshot });
       if (lockedUntilMs < snapshot.lockedUntilMs) throw lockedError(bucket, snapshot);
       await list.change((before) => {
         this.#requireWriter(bucket);
@@ -248,7 +250,7 @@ export class Snapshots {
       throw invalidArgument(
         `bucket ${bucket.name} cannot have snapshots: with durability memory, a crash can change them`,
       );
-    if (lockedUntilMs !== 0) this.#checkLockEnd(lockedUntilMs);
+    if (lockedUntilMs !== 0) this.#checkLock(lockedUntilMs, { list });
 
     const createdAtMs = Math.trunc(clock.wallMs());
     const isTaken = (name: string) => list.some((other) => other.name === name);
@@ -269,10 +271,22 @@ export class Snapshots {
     return { name, epoch, createdAtMs, lockedUntilMs, ready: false, absent: [], scheduled, ...hidden };
   }
 
-  #checkLockEnd(untilMs: number): void {
-    const wallMs = this.#options.clock.wallMs();
+  #checkLock(untilMs: number, { list, snapshot }: { list: readonly Snapshot[]; snapshot?: Snapshot }): void {
+    const { state, clock } = this.#options;
+    const wallMs = clock.wallMs();
     if (untilMs <= wallMs) throw invalidArgument("a lock must end in the future");
     checkRetentionEnd(untilMs, wallMs);
+    const isLocked = ({ lockedUntilMs }: Snapshot) => lockedUntilMs > wallMs;
+    if (snapshot && isLocked(snapshot)) return;
+    const all = state.buckets.flatMap(({ snapshots }) => snapshots?.list ?? []);
+    for (const [what, snapshots, max] of [
+      ["bucket", list, snapshotsPerBucketMax],
+      ["cluster", all, snapshotsMax],
+    ] as const) {
+      const lockedMax = Math.floor(max * lockedShareMax);
+      if (snapshots.filter(isLocked).length >= lockedMax)
+        throw refused(`a ${what} can have ${lockedMax} locked snapshots`);
+    }
   }
 
   record(what: "created" | "locked" | "deleted", fields: Record<"bucket" | "snapshot" | "by", string>): void {

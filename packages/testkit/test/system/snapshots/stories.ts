@@ -325,6 +325,22 @@ export const stories = {
 
   "a deleted snapshot cannot be listed": () => play(three, (it) => readDeleted(it, (node) => node.list())),
 
+  "a restore goes by the chunks of a large file, and not by the hash that its writer claims": () =>
+    play(single, async (it) => {
+      await it.fs.put("files/a", large("same"));
+      await take(it);
+      await it.fs.put("files/a", large("same"));
+      for (const count of [1, 0]) assert.equal((await it.fs.snapshots.restore("files", "s")).restored, count);
+    }),
+
+  "locks leave room for a restore": () =>
+    play(single, async (it) => {
+      let count = 0;
+      while ((await codeOf(take(it, `s${count}`, { lockedUntil: inHours(it, 1) }))) === "done") count += 1;
+      await it.fs.put("files/a", "added");
+      assert.deepEqual([count, (await it.fs.snapshots.restore("files", "s0")).deleted], [230, 1]);
+    }),
+
   "a lock holds": () =>
     play(three, async (it) => {
       const { snapshots, buckets } = it.fs;
