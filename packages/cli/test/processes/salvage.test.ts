@@ -107,6 +107,19 @@ test("all files arrive with their times, odd names stay inside the output, and t
   expect(stateOf(source)).toBe(before);
 });
 
+test("a file that only a snapshot has counts as an older version", async () => {
+  const dataDir = join(root, "snapshot");
+  {
+    await using cluster = await startCluster({ nodes: 1, dataDir });
+    await using client = await connect({ endpoints: cluster.endpoints });
+    await client.put("files/gone", big);
+    await client.snapshots.create("files");
+    await client.delete("files/gone");
+  }
+  const { written } = await salvaged([dataDir], newOutput(), "--versions");
+  expect(written["_versions/files/gone@snapshot-2"]).toBe(hashOf(big));
+});
+
 test("an encrypted object is kept apart with its envelope, and put --salvaged brings it back", async () => {
   const [dataDir, output] = [join(root, "encrypted"), newOutput()];
   const attributes = { "s3:envelope": '{"kind":"customer","wrapped":"a"}', "s3:sealed": "{}", note: "two\nlines" };

@@ -67,7 +67,8 @@ export class SnapshotList {
       const bucket = requireChangeable(state, name);
       if (bucket.id !== id) throw new QuorumError({ code: "not_found", message: `bucket ${name} was deleted` });
       const before = this.current;
-      const snapshots = { ...edit(before), revision: before.revision + 1 };
+      // After a reseed, this is above the revision of a DataNode that was not asked.
+      const snapshots = { ...edit(before), revision: Math.max(before.revision, state.revision) + 1 };
       await requests.apply({ buckets: [{ ...bucket, snapshots }], format: snapshotsFormat }, requestId);
       return snapshots;
     });

@@ -129,6 +129,24 @@ const mutants = [
     "old rule is back",
   ],
   [
+    "a DataNode refuses a view with older snapshots",
+    [{ file: "core/src/layout/lineage.ts", find: "hasOlderSnapshots || ", replace: "" }],
+    "saw snapshots go",
+    "unnoticed",
+  ],
+  [
+    "a reseed takes the later snapshots",
+    [{ file: "supernode/src/reseed/merge.ts", find: "? other.snapshots :", replace: "? bucket.snapshots :" }],
+    "saw snapshots go",
+    "are back",
+  ],
+  [
+    "snapshots after a reseed count as later",
+    [{ file: "supernode/src/snapshots/snapshot-list.ts", find: "state.revision", replace: "0" }],
+    "a snapshot is taken",
+    "is forgotten",
+  ],
+  [
     "a reseed waits for the node that knows more",
     [{ file: "supernode/src/reseed/reseeder.ts", find: "silent.length > 0", replace: "false" }],
     "two machines",

@@ -21,6 +21,19 @@ async function expectVault({ client }: Bed): Promise<void> {
   assert(large.equals((await client.get("vault/large")).content));
 }
 
+/** @returns the only DataNode that has seen the snapshots go, which is down */
+async function reseedWithoutDeletions(bed: Bed) {
+  const [superNode, first, second, third] = await bed.start();
+  const restore = bed.snapshot(superNode);
+  for (const name of "abcde") await bed.client.snapshots.create("files", { name });
+  for (const node of [first, second]) node.kill("killed");
+  for (const name of "abcde") await bed.client.snapshots.delete("files", name);
+  await restore();
+  await bed.boot(first, second);
+  await bed.mend();
+  return third;
+}
+
 export const stories = {
   async "a restored machine boots first"(bed: Bed) {
     const [superNode, first, ...others] = await bed.start({ witnessWaitMs: 60_000, deadAfterMs: 60_000 });
@@ -167,6 +180,21 @@ export const stories = {
     await bed.world.sleep(5000);
     await bed.client.lifecycle.run("files");
     await bed.client.get("files/a");
+  },
+
+  async "the only DataNode that saw snapshots go returns after the reseed"(bed: Bed) {
+    await bed.boot(await reseedWithoutDeletions(bed));
+    await bed.mend();
+    assert.deepEqual(await bed.client.snapshots.list("files"), [], "they are back");
+  },
+
+  async "a snapshot is taken before that DataNode returns"(bed: Bed) {
+    const third = await reseedWithoutDeletions(bed);
+    await bed.client.snapshots.create("files", { name: "new" });
+    await bed.boot(third);
+    await (await bed.operator()).superNodes.reseed();
+    await bed.world.sleep(6000);
+    assert.equal((await bed.client.snapshots.list("files")).at(-1)?.name, "new", "the new one is forgotten");
   },
 
   async "two machines of three are restored, and the third leaves again"(bed: Bed) {
