@@ -17,7 +17,8 @@ import {
   QuorumError,
   standInName,
 } from "@quorumfs/core";
-import { type Destination, isSame, type Item, type Ledger } from "./ledger.js";
+import type { Destination } from "../stored-json.js";
+import { isSame, type Item, type Ledger } from "./ledger.js";
 import type { MinioAccounts, MinioServiceAccount, MinioUser } from "./minio-accounts.js";
 import { accountPolicyOf, policyRefusingAll } from "./policies.js";
 import { reasonOf, type Remark, type Say, sayTo } from "./remark.js";

@@ -16,7 +16,8 @@ import {
 } from "@quorumfs/core";
 import { denialsOf } from "../backup/restore-policy.js";
 import { unlessMissing } from "../unless-missing.js";
-import { type Destination, isSame, type Item, type Ledger } from "./ledger.js";
+import type { Destination } from "../stored-json.js";
+import { isSame, type Item, type Ledger } from "./ledger.js";
 import { policyAdmittingOnly } from "./policies.js";
 import type { Say } from "./remark.js";
 import type { SourceSettings } from "./source-settings.js";

@@ -15,7 +15,7 @@ import { ContentCheck } from "./content-check.js";
 import { fateOf, isLoss, type Losses } from "./losses.js";
 import { clientKeyMessage, conflictMessage, diskKeysRemark, passedMessage, unencryptedRemark } from "./messages.js";
 import { needsClientKey, withObject } from "./source-object.js";
-import { type Addition, describedAttributes, type Expected } from "./target-bucket.js";
+import { type Addition, describedAttributes, type Expected, expectedOf } from "./target-bucket.js";
 import {
   type Copy,
   findById,
@@ -174,9 +174,8 @@ async function reportingRefusal(pass: CopyPass, copy: Copy, what: string, change
 }
 
 async function addNew(pass: CopyPass, histories: Histories): Promise<void> {
-  const { newest } = histories.copies;
-  let expected: Expected = newest && !newest.isMarker ? { ifVersion: newest.revision } : { ifAbsent: true };
-  const reservedIds = newest ? undefined : reservedIdsOf(histories.source.newest);
+  let expected = expectedOf(histories.copies);
+  const reservedIds = histories.copies.newest ? undefined : reservedIdsOf(histories.source.newest);
   const hasMarkers = histories.source.inMemory?.some(({ isMarker }) => isMarker) ?? true;
   for await (const match of matchesOf(histories)) {
     if (match.kind === "both" || match.kind === "extra") continue;

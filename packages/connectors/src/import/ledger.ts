@@ -6,9 +6,8 @@
  * It holds digests, and no secrets.
  */
 import { hash } from "node:crypto";
-import type { QuorumFs } from "@quorumfs/client";
 import { isRecord, QuorumError } from "@quorumfs/core";
-import { unlessMissing } from "../unless-missing.js";
+import { type Destination, StoredJson } from "../stored-json.js";
 import type { Evidence } from "./continuity.js";
 
 export const importsBucket = ".imports";
@@ -18,11 +17,7 @@ const saveAttemptsMax = 100;
 const sourceEntry = "source";
 
 type Digests = Map<string, readonly string[]>;
-
-export interface Destination {
-  readonly cluster: QuorumFs;
-  readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
-}
+type Rows = readonly (readonly [string, readonly string[]])[];
 
 /** One setting or account. Its states are JSON values; undefined stands for its absence. */
 export interface Item {
@@ -49,7 +44,7 @@ export class Ledger {
 
   static async open(destination: Destination, source: URL): Promise<Ledger> {
     const name = `${importsBucket}/settings/${encodeURIComponent(source.host)}.json`;
-    return new Ledger(destination, name, (await read(destination, name)).digestsById);
+    return new Ledger(destination, name, new Map(await new StoredJson<Rows>(destination, name).read()));
   }
 
   /** Whether an import has written it, even if somebody has changed it since. */
@@ -106,20 +101,19 @@ export class Ledger {
 
   /** Saves only what this import has changed, since imports of other buckets share the file. */
   async #save(): Promise<void> {
-    const { cluster, call } = this.#destination;
     const ids = new Set([...this.#saved.keys(), ...this.#digestsById.keys()]);
     const changed = [...ids].filter((id) => this.#saved.get(id)?.join() !== this.#digestsById.get(id)?.join());
     if (changed.length === 0) return;
-    await requireImportsBucket(this.#destination);
+    const file = new StoredJson<Rows>(this.#destination, this.#name);
     for (let attempt = 1; ; attempt += 1) {
-      const { digestsById, expected } = await read(this.#destination, this.#name);
+      const digestsById = new Map(await file.read());
       for (const id of changed) {
         const digests = this.#digestsById.get(id);
         if (digests) digestsById.set(id, digests);
         else digestsById.delete(id);
       }
       try {
-        await cluster.put(this.#name, Buffer.from(JSON.stringify([...digestsById])), { ...call, ...expected });
+        await file.write([...digestsById]);
         this.#saved = new Map(this.#digestsById);
         return;
       } catch (thrown) {
@@ -129,27 +123,12 @@ export class Ledger {
   }
 }
 
-export async function requireImportsBucket({ cluster, call }: Destination): Promise<void> {
-  if (await unlessMissing(cluster.buckets.info(importsBucket, call))) return;
-  await cluster.buckets.create(importsBucket, call).catch((thrown: unknown) => {
-    // Another import has just created it.
-    if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
-  });
-}
-
-async function read({ cluster, call }: Destination, name: string) {
-  const stored = await unlessMissing(cluster.get(name, call));
-  const text = stored ? Buffer.from(stored.content).toString() : "[]";
-  const digestsById: Digests = new Map(JSON.parse(text) as [string, string[]][]);
-  return { digestsById, expected: stored ? { ifVersion: stored.file.version } : { ifAbsent: true } };
-}
-
 /** Ignores the order of fields, and those that are undefined. */
 export function isSame(a: unknown, b: unknown): boolean {
   return digestOf(a) === digestOf(b);
 }
 
-function digestOf(state: unknown): string {
+export function digestOf(state: unknown): string {
   const sorted = (_: string, value: unknown): unknown =>
     isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
   return hash("sha256", JSON.stringify(state ?? null, sorted), "base64url").slice(0, 22);

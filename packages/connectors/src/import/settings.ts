@@ -29,7 +29,8 @@ import {
   writeSettings,
 } from "./bucket-settings.js";
 import { type Consent, isProven, requireContinuity, type Tally } from "./continuity.js";
-import { type Destination, isSame, type Item, Ledger } from "./ledger.js";
+import type { Destination } from "../stored-json.js";
+import { isSame, type Item, Ledger } from "./ledger.js";
 import { readMinioAccounts } from "./minio-accounts.js";
 import { reasonOf, type Remark, sayTo } from "./remark.js";
 import { SettingsStore, type StoreOptions } from "./settings-store.js";

@@ -53,6 +53,10 @@ export interface TargetOptions {
 /** The state in which a write expects the file, so that it cannot undo what another writer has done since. */
 export type Expected = { readonly ifVersion: number } | { readonly ifAbsent: true };
 
+export function expectedOf({ newest }: History<Copy>): Expected {
+  return newest && !newest.isMarker ? { ifVersion: newest.revision } : { ifAbsent: true };
+}
+
 export interface Addition {
   readonly version: SourceVersion;
   readonly expected: Expected;

@@ -8,7 +8,8 @@
  */
 import { QuorumError, type Random } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
-import { type Destination, importsBucket, requireImportsBucket } from "./ledger.js";
+import { type Destination, ensureBucket } from "../stored-json.js";
+import { importsBucket } from "./ledger.js";
 
 export class Turns {
   readonly #destination: Destination;
@@ -38,7 +39,7 @@ export class Turns {
       else if (!again) await this.#refuseIfEnded(bucket);
     }
     for (const bucket of buckets.filter((name) => !this.#taken.has(name))) {
-      if (this.#taken.size === 0) await requireImportsBucket(this.#destination);
+      if (this.#taken.size === 0) await ensureBucket(this.#destination, importsBucket);
       await cluster.put(nameOf(bucket), Buffer.from(this.#id), call);
       this.#taken.add(bucket);
     }

@@ -24,9 +24,9 @@ import { ClusterBucket } from "../replicate/cluster-bucket.js";
 import { clusterTarget } from "../replicate/cluster-target.js";
 import { Replicator } from "../replicate/replicator.js";
 import { Retries } from "../replicate/retries.js";
+import { StoredJson } from "../stored-json.js";
 import { SiteHistories } from "./histories.js";
-import { ProgressFile } from "./progress-file.js";
-import { SiteBucket } from "./site-bucket.js";
+import { progressBucket, SiteBucket } from "./site-bucket.js";
 import { SnapshotCopy } from "./snapshots.js";
 
 export interface BucketCopyOptions {
@@ -80,7 +80,7 @@ class CheckedSource extends ClusterBucket {
 export class BucketCopy {
   readonly #options: BucketCopyOptions;
   readonly #call: { readonly timeoutMs: number; readonly signal: AbortSignal };
-  readonly #file: ProgressFile<Progress>;
+  readonly #file: StoredJson<Progress>;
   readonly #target: ClusterBucket;
   #turn: number | undefined;
   #ownCursor = "";
@@ -96,7 +96,7 @@ export class BucketCopy {
     setMaxListeners(0, signal);
     this.#options = options;
     this.#call = { timeoutMs, signal };
-    this.#file = new ProgressFile(here, `buckets/${bucket.id}`, this.#call);
+    this.#file = new StoredJson({ cluster: here, call: this.#call }, `${progressBucket}/buckets/${bucket.id}`);
     this.#target = new ClusterBucket(here, { bucket: bucket.name, prefix: "" }, this.#call);
   }
 
@@ -294,11 +294,9 @@ export class BucketCopy {
     if (revisions === this.#equalSettings) return;
     const { settings: wanted } = await there.buckets.settings(name, this.#call);
     const { settings: present } = await here.buckets.settings(name, this.#call);
-    const further = site?.withSettings
-      ? ([...settingKindsIn("requests"), "lifecycle", "snapshotSchedule"] as const)
-      : [];
+    const further = site?.withSettings ? [...settingKindsIn("requests"), ...settingKindsIn("rules")] : [];
     const kinds = (["versioning", "objectLock", ...further] as const).filter(
-      (kind) => !isDeepStrictEqual(wanted[kind], present[kind]),
+      (kind) => kind !== "notifications" && !isDeepStrictEqual(wanted[kind], present[kind]),
     );
     const set = (change: object) => link.setSettings(name, JSON.stringify(change));
     if (kinds.length > 0) {

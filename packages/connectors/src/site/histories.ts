@@ -2,7 +2,7 @@
 import { canKeepVersionId, type Clock, numberOfVersionId, QuorumError } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
 import { historiesOf, type History } from "../import/history.js";
-import type { Expected } from "../import/target-bucket.js";
+import { type Expected, expectedOf } from "../import/target-bucket.js";
 import { type Copy, findById, type Histories, isCopyOf, isSameLock, type Match, matchesOf } from "../import/version.js";
 import type { ComparedPath } from "../replicate/compared-paths.js";
 import type { Outcome } from "../replicate/reconcile.js";
@@ -115,8 +115,7 @@ export class SiteHistories implements HistoryCopier {
 
   /** @returns whether it has written a null version, which replaces the last one */
   async #addNew(key: Key): Promise<boolean> {
-    const { newest } = key.copies;
-    let expected: Expected = newest && !newest.isMarker ? { ifVersion: newest.revision } : { ifAbsent: true };
+    let expected = expectedOf(key.copies);
     let [reservedIds, hasNewNull] = [0, false];
     for await (const { id } of key.source.oldestFirst())
       if (canKeepVersionId(id)) reservedIds = Math.max(reservedIds, numberOfVersionId(id) ?? 0);

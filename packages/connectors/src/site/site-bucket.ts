@@ -1,7 +1,7 @@
 /** A bucket at either site, version by version. Content and attributes travel as they are stored, also if encrypted. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { FileInfo, QuorumFs, ReadResult } from "@quorumfs/client";
+import type { FileInfo, ReadResult } from "@quorumfs/client";
 import {
   canKeepVersionId,
   isContentHash,
@@ -20,12 +20,14 @@ import { dateOf } from "../backup/adapters/host.js";
 import { History, historyOf } from "../import/history.js";
 import { type Expected, lockAndClassOf, TargetBucket, type TargetOptions } from "../import/target-bucket.js";
 import { type Copy, isSameLock, type SourceVersion } from "../import/version.js";
+import { ensureBucket } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
 
 export type SiteVersion = Copy & SourceVersion;
 
 /** Internal, so that only operators can read it. */
 const keptBucket = ".site-kept";
+export const progressBucket = ".site-progress";
 /** Leaves room for the bucket's name and a suffix. */
 const keptPathBytesMax = 900;
 /** Ends the id of a copy whose number could not be kept. */
@@ -142,11 +144,7 @@ export class SiteBucket {
 
   /** Saves a version for the operator, under a name that no other version has. A marker becomes an empty file. */
   async setAside(copy: Copy): Promise<void> {
-    const {
-      cluster,
-      name,
-      call: { timeoutMs, signal },
-    } = this.#options;
+    const { cluster, name, call } = this.#options;
     const { key, id, hash, attributes, isMarker } = copy;
     const modifiedAt = dateOf(copy.modifiedMs);
     const digest = createHash("sha256")
@@ -160,20 +158,13 @@ export class SiteBucket {
             .join("")
         : key;
     const kept = `${keptBucket}/${name}/${path}~${modifiedAt.toISOString().replaceAll(/[-:]/g, "")}-${digest}${isMarker ? ".deleted" : ""}`;
-    const options = { timeoutMs, signal, origin: { modifiedAt } };
-    await ensureBucket(cluster, keptBucket, options);
+    const options = { ...call, siteTurn: undefined, origin: { modifiedAt } };
+    await ensureBucket(this.#options, keptBucket);
     if (await unlessMissing(cluster.stat(kept, options))) return;
     if (isMarker) return void (await cluster.put(kept, "", options));
     const { body } = await this.read(copy);
     await consuming(body, () => cluster.put(kept, body, { ...options, ...storedAs(copy) }));
   }
-}
-
-export async function ensureBucket(cluster: QuorumFs, name: string, call: TargetOptions["call"]): Promise<void> {
-  if (cluster.buckets.known().some((bucket) => bucket.name === name)) return;
-  await cluster.buckets.create(name, call).catch((thrown: unknown) => {
-    if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
-  });
 }
 
 export function hasSameAttributes(a: Copy, b: Copy): boolean {

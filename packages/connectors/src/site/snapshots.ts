@@ -40,8 +40,9 @@ export class SnapshotCopy {
   }
 
   get status(): { readonly pendingSnapshots: number; readonly problems: readonly string[] } {
+    const { own, unchecked } = this.#options;
     return {
-      pendingSnapshots: this.#wanted.filter((one) => !this.#options.own.has(one)).length,
+      pendingSnapshots: this.#wanted.filter((one) => !own.has(one) || unchecked.has(one.name)).length,
       problems: [...this.#attempts.values()].flatMap(({ problem }) => problem ?? []),
     };
   }

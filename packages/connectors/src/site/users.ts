@@ -2,13 +2,14 @@
  * Copies another site's policies, groups and keys. A ledger names what the two sites share, and nothing else is changed
  * or deleted. The keys of operators, gateways and sites belong to one cluster.
  */
-import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { AccessKeyInfo, ExportedAccessKey, QuorumFs } from "@quorumfs/client";
 import { parseAccessRule, QuorumError, Semaphore, type SiteLink } from "@quorumfs/core";
+import { digestOf } from "../import/ledger.js";
 import type { TargetOptions } from "../import/target-bucket.js";
+import { StoredJson } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
-import { ProgressFile } from "./progress-file.js";
+import { progressBucket } from "./site-bucket.js";
 
 interface UserCopyOptions {
   readonly here: QuorumFs;
@@ -58,10 +59,10 @@ export class UserCopy {
         return;
       throw refusal("both sites have a source with --users; turn it off at one with --no-users");
     }
-    const file = new ProgressFile<Ledger>(here, `users/${link.peer.clusterId}`, call);
+    const file = new StoredJson<Ledger>({ cluster: here, call }, `${progressBucket}/users/${link.peer.clusterId}`);
     const stored = (await file.read()) ?? {};
     // What this site has once given to the other may have been deleted there since.
-    const given = await new ProgressFile<Ledger>(there, `users/${clusterId}`, call).read();
+    const given = await new StoredJson<Ledger>({ cluster: there, call }, `${progressBucket}/users/${clusterId}`).read();
     const ledger = { ...stored };
     const [wanted, present] = await Promise.all([this.#itemsOf(there), this.#itemsOf(here)]);
     const isShared = ({ title, isLocal }: Item) => !isLocal && Boolean(stored[title] ?? given?.[title]);
@@ -106,15 +107,15 @@ export class UserCopy {
     const items: Item[] = [
       ...policies.map(({ name, policy }) => ({
         title: `policy ${name}`,
-        hash: hashOf(policy),
+        hash: digestOf(policy),
         identity: policy,
         copyTo: (to: QuorumFs) => to.access.setPolicy(name, policy, call),
         delete: () => access.deletePolicy(name, call),
       })),
       ...groups.map((group) => ({
         title: `group ${group.name}`,
-        hash: hashOf(group),
-        identity: hashOf([group.allow, group.policies]),
+        hash: digestOf(group),
+        identity: digestOf([group.allow, group.policies]),
         copyTo: (to: QuorumFs) => to.access.setGroup(group.name, { ...group, disabled: group.disabled ?? false }, call),
         delete: () => access.deleteGroup(group.name, call),
       })),
@@ -122,7 +123,7 @@ export class UserCopy {
         .toSorted((a, b) => Number(!b.parent) - Number(!a.parent))
         .map((key) => ({
           title: `key ${key.name}`,
-          hash: hashOf({ ...key, lastUsedAt: undefined }),
+          hash: digestOf({ ...key, lastUsedAt: undefined }),
           identity: key.createdAt.getTime(),
           isLocal: local.has(key.parent ?? key.name),
           async copyTo(to: QuorumFs) {
@@ -142,10 +143,6 @@ function isLocalKey({ name, allow, isGateway }: AccessKeyInfo): boolean {
     (/^(site|gateway)-[\da-f]{16}$/.test(name) ||
       allow.some((rule) => parseAccessRule(rule).rights.includes("operate")))
   );
-}
-
-function hashOf(value: unknown): string {
-  return createHash("sha256").update(JSON.stringify(value)).digest("base64url").slice(0, 22);
 }
 
 function refusal(reason: string): QuorumError {

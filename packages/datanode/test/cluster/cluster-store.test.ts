@@ -51,6 +51,13 @@ describe("cluster store", () => {
     expect(store.view.revision).toBe(4);
   });
 
+  it("keeps earlier releases from a store that knows a second site", async () => {
+    const disk = new MemoryDisk();
+    const bucket = Bucket.fromPartial({ id: 1, name: "docs", readQuorum: 2, writeQuorum: 2, site: { role: "copy" } });
+    await open(disk).install({ ...cluster(4), buckets: [bucket] });
+    expect([...new SealedTable(disk.table("holdings")).entries()[0].value]).toEqual([5]);
+  });
+
   it("applies a revision only once it is durable; a second install waits for the same commit", async () => {
     const disk = new MemoryDisk();
     const store = open(disk);

@@ -33,6 +33,8 @@ export function siteBucketText({
     pending > 0 && `${pending} pending`,
     failing > 0 && `${failing} failing`,
     pendingSnapshots > 0 && `${countText(pendingSnapshots, "snapshot")} on the way`,
+    site.withSettings && "with settings",
+    site.withUsers && "with users",
   ];
   return `${siteRoleText(name, site)}: ${facts.filter(Boolean).join(", ")}${problem && `; ${problem}`}`;
 }

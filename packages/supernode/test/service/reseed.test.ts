@@ -61,6 +61,17 @@ describe("the SuperNode's store is lost", () => {
     expect(seedFrom(memories, { members: [], formers: [], leftAtMs: 0 })?.identity.format).toBe(8);
   });
 
+  test("reseeding takes a bucket's latest role between sites, and keeps earlier releases out", async () => {
+    const view = await fixture.cluster();
+    const memories = fixture.nodes.map(({ id, storeId }) => {
+      const site = id === 2 ? { role: "demoted", turn: 2 } : { role: "source", turn: 1 };
+      const cluster = { ...view, buckets: view.buckets.map((bucket) => ({ ...bucket, site })) };
+      return { node: id, storeId, incarnation: 1, cluster };
+    });
+    const seed = seedFrom(memories, { members: [], formers: [], leftAtMs: 0 });
+    expect([seed?.identity.format, seed?.buckets[0].site.role]).toEqual([9, "demoted"]);
+  });
+
   test("without reseeding, the DataNodes are refused as belonging to another cluster", async () => {
     fixture.replaceDisk();
     await fixture.restart();

@@ -16,7 +16,7 @@ const routes = "supernode/src/snapshots/snapshot-routes.ts";
 /** The rules that each story needs: the rule, its file, its text, and what replaces that. */
 const rules = {
   "snapshots of files from before the rule arrive, and can be restored": [
-    ["a graft keeps its chunks", "core/src/snapshots/graft.ts", "...span, hasChunks,", "...span,"],
+    ["a graft keeps its chunks", "core/src/snapshots/graft.ts", "> inlineBytesMax", "< 0"],
   ],
   "users cannot change the snapshots of a copy": [
     ["only the replicator changes the list", snapshots, "if (refusal)", "if (false)"],
@@ -34,6 +34,9 @@ const rules = {
   "a snapshot stays unless it was deleted under the rule": [
     ["a deletion needs proof", list, "deleted.includes(idOf(own))", "true"],
     ["only a source gives proof", snapshots, 'role === "source"', "true"],
+  ],
+  "a snapshot that has lost files at the copy is made again": [
+    ["a resync compares snapshots", copy, "confirm, unchecked,", "confirm, unchecked: new Set(),"],
   ],
   "a deletion waits for the lock at the copy": [["no deletion breaks a lock", list, " && !isLocked", ""]],
   "a source whose SuperNode went back costs the copy no user or setting": [

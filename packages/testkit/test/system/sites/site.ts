@@ -93,7 +93,7 @@ class Site extends Disaster {
 }
 
 /** The story begins when `b` has a copy of the bucket at `a`, with the file `old`. It fails by throwing. */
-export function story({ nodes = 1, bucket = {}, rule = {}, before = async (_a, _b) => {} }, tell) {
+export function story({ nodes = 1, dataNode = {}, bucket = {}, rule = {}, before = async (_a, _b) => {} }, tell) {
   return (seed = 1) => {
     const world = new World({ seed });
     const network = new SimulatedNetwork(world);
@@ -115,9 +115,7 @@ export function story({ nodes = 1, bucket = {}, rule = {}, before = async (_a, _
     const superNode = { replicas: nodes, partitions: 4, initialNodes: nodes };
     const [a, b] = ["a", "b"].map(
       (name) =>
-        new Site(
-          new SimulatedCluster({ world, nodes: 0, superNode, dataNode: {}, site: { name, network, runnerFor } }),
-        ),
+        new Site(new SimulatedCluster({ world, nodes: 0, superNode, dataNode, site: { name, network, runnerFor } })),
     );
     const play = async () => {
       await Promise.all([a.start(nodes), b.start(nodes)]);

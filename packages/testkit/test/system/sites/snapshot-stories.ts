@@ -4,6 +4,7 @@ import { large } from "../recovery/disaster.js";
 import { story } from "./site.js";
 
 const denied = { code: "permission_denied" };
+const dataNode = { retireAfterMs: 0, uploadLeaseMs: 5000 };
 const inMs = (site, ms) => new Date(site.cluster.superNode.machine.wallMs() + ms);
 
 /** Leaves two snapshots, whose files have been changed, deleted or purged since. */
@@ -22,7 +23,7 @@ async function takeOver(a, b, world): Promise<void> {
   await a.fs.snapshots.delete("box", "two");
   await a.write({ big: "small", same: null });
   await b.equals(a);
-  await world.sleep(3000);
+  await world.sleep(20_000);
   await b.fs.sites.promote("box", { force: true });
   await b.fs.snapshots.restore("box", "one");
   assert.deepEqual(await b.files(), await a.files("box--one"));
@@ -52,9 +53,9 @@ function hidden({ fs }) {
 }
 
 export const snapshotStories = {
-  "snapshots of files from before the rule arrive, and can be restored": story({ before: takeTwo }, takeOver),
+  "snapshots of files from before the rule arrive, and can be restored": story({ before: takeTwo, dataNode }, takeOver),
   "snapshots of versions from before the rule arrive, and can be restored": story(
-    { before: takeTwo, bucket: { versioning: "enabled" } },
+    { before: takeTwo, dataNode, bucket: { versioning: "enabled" } },
     takeOver,
   ),
 
@@ -126,6 +127,22 @@ export const snapshotStories = {
     assert.deepEqual(await b.files("box--kept1"), { old: "old" });
     for (const name of ["stopped", "kept1"]) await b.fs.snapshots.delete("box", name);
     await b.equals(a);
+  }),
+
+  "a snapshot that has lost files at the copy is made again": story({ nodes: 3 }, async (a, b) => {
+    await b.kill(3);
+    await a.write({ lost: "lost" });
+    await a.snapshot("one");
+    await b.equals(a);
+    await b.kill(1, 2);
+    await b.restart(3);
+    await b.add(2);
+    await b.recover(1, 2);
+    await b.untilLayoutSettled();
+    await b.report();
+    await b.fs.recovery.finish();
+    await b.caughtUp();
+    assert.deepEqual(await b.files("box--one"), await a.files("box--one"));
   }),
 
   "a deletion waits for the lock at the copy": story({ before: (a) => a.snapshot("one") }, async (a, b, world) => {

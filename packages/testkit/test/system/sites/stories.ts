@@ -215,7 +215,7 @@ export const stories = {
   }),
 
   "a source whose SuperNode went back costs the copy no user or setting": story(
-    { rule: { withSettings: true, withUsers: true } },
+    { nodes: 3, rule: { withSettings: true, withUsers: true } },
     async (a, b, world) => {
       const restore = a.image([a.cluster.superNode]);
       await a.fs.keys.create("ada", { allow: ["read:box"] });
@@ -282,7 +282,7 @@ export const stories = {
       for (const name of ["ada", "bob"]) await a.fs.keys.create(name, { groups: ["staff"] });
       await a.fs.keys.create("account", { parent: "ada" });
       await b.fs.keys.create("local", { allow: ["read:box"] });
-      await a.fs.buckets.setSettings("box", { tags: { team: "blue" } });
+      await a.fs.buckets.setSettings("box", { tags: { team: "blue" }, lifecycle: [{ id: "old", expireDays: 1 }] });
       await handOver(a, b);
       assert.deepEqual(await accessOf(b), await accessOf(a));
       assert((await b.fs.keys.list()).some(({ name }) => name === "local"));

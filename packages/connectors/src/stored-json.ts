@@ -1,0 +1,43 @@
+import { parseFileName, QuorumError, Semaphore } from "@quorumfs/core";
+import type { TargetOptions } from "./import/target-bucket.js";
+import { unlessMissing } from "./unless-missing.js";
+
+export type Destination = Pick<TargetOptions, "cluster" | "call">;
+
+/** State that lies in an internal bucket beside the copies, and so goes back only together with them. */
+export class StoredJson<State> {
+  readonly #destination: Destination;
+  readonly #name: string;
+  readonly #writes = new Semaphore({ unitsMax: 1 });
+  #version: number | undefined;
+
+  constructor(destination: Destination, name: string) {
+    this.#destination = destination;
+    this.#name = name;
+  }
+
+  async read(): Promise<State | undefined> {
+    const found = await unlessMissing(this.#destination.cluster.get(this.#name, this.#destination.call));
+    this.#version = found?.file.version;
+    return found && (JSON.parse(Buffer.from(found.content).toString()) as State);
+  }
+
+  /** @throws QuorumError `precondition_failed` if another process has written since this one has read */
+  write(state: State): Promise<void> {
+    const { cluster, call } = this.#destination;
+    const text = JSON.stringify(state);
+    return this.#writes.run(async () => {
+      if (this.#version === undefined) await ensureBucket(this.#destination, parseFileName(this.#name).bucket);
+      const expected = this.#version === undefined ? { ifAbsent: true } : { ifVersion: this.#version };
+      this.#version = (await cluster.put(this.#name, text, { ...call, ...expected })).file.version;
+    });
+  }
+}
+
+export async function ensureBucket({ cluster, call }: Destination, name: string): Promise<void> {
+  if (await unlessMissing(cluster.buckets.info(name, call))) return;
+  await cluster.buckets.create(name, call).catch((thrown: unknown) => {
+    // Another process has just created it.
+    if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
+  });
+}
