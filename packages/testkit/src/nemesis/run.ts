@@ -21,6 +21,7 @@ import { ControlLoad } from "./load/control-load.js";
 import { ClientPool } from "./load/client-pool.js";
 import type { FileSet, Target } from "./load/messages.js";
 import { Samples } from "./load/samples.js";
+import { snapshotBucket, SnapshotLoad } from "./load/snapshot-load.js";
 import { versionedBucket, VersionLoad, type VersionsReport } from "./load/version-load.js";
 import { accidentNames, type FaultName, loopFaultNames, type NemesisConfig } from "./options.js";
 import { Progress } from "./progress.js";
@@ -171,6 +172,7 @@ class Run {
   #clientPool: ClientPool | undefined;
   #control: ControlLoad | undefined;
   #versionLoad: VersionLoad | undefined;
+  #snapshotLoad: SnapshotLoad | undefined;
   #claimProbes: ClaimProbes | undefined;
   #archive: Archive | undefined;
   #versions: VersionsReport | undefined;
@@ -227,6 +229,7 @@ class Run {
     await health.untilServing();
     await admin.buckets.create(narrowBucket, { readQuorum: 1, writeQuorum: config.replicas });
     await admin.buckets.create(copiesBucket);
+    await admin.buckets.create(snapshotBucket);
     await admin.buckets.create(versionedBucket, { versioning: "enabled" });
     if (accidentNames.some((name) => config.faults.includes(name))) {
       this.#archive = new Archive(new Prng(config.seed));
@@ -252,6 +255,8 @@ class Run {
     clientPool.start();
     const { operationsPerSecond, seed } = config;
     this.#versionLoad = new VersionLoad({ client: admin, operationsPerSecond, seed, clock: this.#clock });
+    const onViolation = (what: string) => this.#addViolation("snapshot", what, undefined);
+    this.#snapshotLoad = new SnapshotLoad({ client: admin, clock: this.#clock, onViolation });
     const { endpoints, login } = bed;
     const changeEveryMs = config.leaderKills > 0 ? busyControlMs : calmControlMs;
     // The control load checks that the SuperNodes never go back, which is just what `restore` makes them do.
@@ -313,7 +318,11 @@ class Run {
     const stopSignal = this.#stop.signal;
     printLine(`${this.#elapsed()}  all faults are over; stopping the load`);
     await progress.waitUntil("the clients have ended", () =>
-      Promise.all([stopSignal.aborted ? clientPool.killAll() : clientPool.stop(), this.#versionLoad?.stop()]),
+      Promise.all([
+        stopSignal.aborted ? clientPool.killAll() : clientPool.stop(),
+        this.#versionLoad?.stop(),
+        this.#snapshotLoad?.stop(),
+      ]),
     );
     this.#endedAt = this.#clock.nowMs();
     await progress.waitUntil("the bucket changes have ended", async () => this.#control?.stop());
@@ -347,6 +356,9 @@ class Run {
       this.#copies = await compareReplicas({ client: admin, health });
     });
     await this.#auditVersions();
+    await this.#recordFailureAs("lost", () =>
+      progress.waitUntil("all snapshots are read", async () => this.#snapshotLoad?.audit()),
+    );
     if (config.minutes >= leakCheckMinutesMin && !stopSignal.aborted) {
       const versionChunks = (this.#versions?.chunks ?? 0) * config.replicas;
       await this.#recordFailureAs("leaked", () =>
@@ -393,6 +405,7 @@ class Run {
       answeredByS3: this.#samples.answered("s3"),
       copies: this.#copies,
       versions: this.#versions,
+      snapshots: this.#snapshotLoad?.report,
       failures: Object.fromEntries(this.#samples.failures),
       control: this.#control?.report,
       evidence: undefined,
@@ -403,7 +416,12 @@ class Run {
   async close(keepData: boolean): Promise<void> {
     this.#stop.abort();
     await this.#clientPool?.killAll();
-    await Promise.all([this.#control?.stop(), this.#versionLoad?.stop(), this.#claimProbes?.stop()]);
+    await Promise.all([
+      this.#control?.stop(),
+      this.#versionLoad?.stop(),
+      this.#snapshotLoad?.stop(),
+      this.#claimProbes?.stop(),
+    ]);
     await this.#admin?.close();
     await this.#bed?.close({ keepData });
     this.progress.close();

@@ -19,6 +19,7 @@ test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (
   expect(Object.keys(report.answeredByS3)).toEqual(expect.arrayContaining(["get", "put", "list", "put in parts"]));
   expect(report.control?.layouts).toBeGreaterThan(0);
   expect(report.versions?.operations).toBeGreaterThan(0);
+  expect(report.snapshots?.reads).toBeGreaterThan(0);
   expect(report.copies?.shards).toBeGreaterThan(0);
   expect(report.copies?.chunks).toBeGreaterThan(report.copies?.shards);
   expect(reportAsMarkdown(report)).toContain(

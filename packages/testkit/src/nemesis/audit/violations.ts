@@ -13,6 +13,8 @@ export const violationKinds = [
   "resurrected",
   // A versioned bucket shows a version twice, out of order, or without a request that made it.
   "doubled",
+  // A snapshot is not one moment, or has changed.
+  "snapshot",
   "not-linearizable",
   "not-recovered",
   // Chunks remain that no file needs.

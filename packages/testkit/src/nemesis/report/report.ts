@@ -3,6 +3,7 @@ import type { Copies } from "../audit/final-state.js";
 import { type Violation, type ViolationKind } from "../audit/violations.js";
 import type { ControlReport } from "../load/control-load.js";
 import type { ClientImpact, Failures, Samples, Window } from "../load/samples.js";
+import type { SnapshotsReport } from "../load/snapshot-load.js";
 import type { VersionsReport } from "../load/version-load.js";
 import { faultNames, type FaultName, type NemesisConfig } from "../options.js";
 import type { FaultRecord, Note } from "../timeline.js";
@@ -57,6 +58,7 @@ export interface NemesisReport {
   readonly copies: Copies | undefined;
   /** The versioned bucket's operations and final contents; undefined if it could not be read. */
   readonly versions: VersionsReport | undefined;
+  readonly snapshots: SnapshotsReport | undefined;
   readonly failures: Readonly<Record<string, Failures>>;
   /** Undefined if there was only one SuperNode. */
   readonly control: ControlReport | undefined;
@@ -109,6 +111,7 @@ function rowOf(options: {
       "double-winner": countOf("double-winner"),
       resurrected: countOf("resurrected"),
       doubled: countOf("doubled"),
+      snapshot: countOf("snapshot"),
       "not-linearizable": countOf("not-linearizable"),
       "not-recovered": countOf("not-recovered"),
       leaked: countOf("leaked"),

@@ -39,6 +39,7 @@ export function reportAsTable(report: NemesisReport): string {
       `${verification.files} files, ${integerFormat.format(verification.unknown)} of unknown outcome, checked in ${formatDuration(verification.tookMs)})`,
     ...copiesLines(report),
     ...versionsLines(report),
+    ...snapshotLines(report),
     ...controlLines(report),
     ...skipped.map(({ name, why }) => `skipped: ${name}: ${why}`),
     ...troubleLines(report),
@@ -117,6 +118,12 @@ function versionsLines({ versions: versionsReport }: NemesisReport): readonly st
   return [
     `versions: ${integerFormat.format(operations)} operations; ${versions} versions with ${chunks} chunks are left, all readable`,
   ];
+}
+
+function snapshotLines({ snapshots }: NemesisReport): readonly string[] {
+  return snapshots
+    ? [`snapshots: ${snapshots.taken} taken, ${snapshots.failed} failed; ${snapshots.reads} reads checked`]
+    : [];
 }
 
 function controlLines({ control }: NemesisReport): readonly string[] {
