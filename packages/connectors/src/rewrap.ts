@@ -35,7 +35,7 @@ export interface KeyVersionUse {
   readonly key: string;
   readonly version: string;
   readonly isCurrent: boolean;
-  /** The versions of objects and the open uploads that cannot be read without it. */
+  /** The versions of objects, their copies in snapshots and the open uploads that cannot be read without it. */
   neededBy: number;
   /** Those that were rewrapped under a lock, and that it can still open. */
   alsoOpens: number;
@@ -75,7 +75,7 @@ export async function rewrapObjects(options: RewrapOptions): Promise<readonly Ke
   }
   // Counting apart from the work also finds what was copied or completed with an old envelope meanwhile.
   const uses = new Map<string, KeyVersionUse>();
-  for await (const { envelope, keyName: key } of wrappedObjects(options)) {
+  for await (const { envelope, keyName: key } of wrappedObjects(options, { withSnapshots: true })) {
     const current = await currentOf(key);
     for (const [index, version] of [envelope.wrapped, ...(envelope.former ?? [])].map(keyVersionOf).entries()) {
       const id = `${key} ${version}`;
@@ -87,13 +87,20 @@ export async function rewrapObjects(options: RewrapOptions): Promise<readonly Ke
   return [...uses.values()].sort((a, b) => a.key.localeCompare(b.key) || Number(b.isCurrent) - Number(a.isCurrent));
 }
 
-async function* wrappedObjects({ cluster, buckets, call, progress }: RewrapOptions): AsyncGenerator<Wrapped> {
+/** Snapshots never change, so their objects can only be counted. */
+async function* wrappedObjects(
+  { cluster, buckets, call, progress }: RewrapOptions,
+  { withSnapshots = false } = {},
+): AsyncGenerator<Wrapped> {
   const all = await cluster.buckets.list({ ...call, internal: true });
   const isUploads = ({ name }: { readonly name: string }) => name === s3UploadRecords.bucket;
   const named = await Promise.all([...new Set(buckets)].map((name) => cluster.buckets.info(name, call)));
   const chosen = (named.length > 0 ? named : all).filter((bucket) => !isUploads(bucket));
+  const snapshots = chosen.flatMap((bucket) =>
+    (bucket.snapshots ?? []).map(({ readAs }) => ({ ...bucket, name: readAs })),
+  );
   // Uploads come first: one that is completed meanwhile then shows up as an object.
-  for (const bucket of [...all.filter(isUploads), ...chosen]) {
+  for (const bucket of [...all.filter(isUploads), ...chosen, ...(withSnapshots ? snapshots : [])]) {
     const prefix = isUploads(bucket) ? s3UploadRecords.uploadsFolder : "";
     for await (const file of cluster.versions(bucket.name, { ...call, prefix })) {
       progress.listed += 1;

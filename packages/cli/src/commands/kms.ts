@@ -49,7 +49,8 @@ const rewrap = command({
     const lines = [...(keys.length > 0 ? [keyTable(keys)] : []), `${rewrapped} rewrapped; ${verdict}`];
     await printer.one({ rewrapped, failed, left, keys }, lines.join("\n"));
     if (left + failed === 0 || dryRun) return;
-    const message = "keep the old keys; check that all gateways have the same keys as this command, and run it again";
+    const message =
+      "keep the old keys; check that all gateways have the same keys as this command and that no snapshot is older than the rewrap, and run it again";
     throw new QuorumError({ code: "precondition_failed", message });
   },
 });

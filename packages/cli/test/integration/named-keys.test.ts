@@ -261,6 +261,16 @@ test.each(["current", "older"])(
   },
 );
 
+test("a rewrap fails for as long as a snapshot needs the old key", async () => {
+  await s3.createBucket({ Bucket: "kept" });
+  await s3.putObject({ Bucket: "kept", Key: "a", Body: "a", ...kms });
+  await fs.snapshots.create("kept", { name: "then" });
+  const line = `kms rewrap kept --kms-key-file ${keyFile(newMain, main)}`;
+  expect(await run(line)).toMatchObject({ code: 4, out: expect.stringContaining("1 rewrapped; 1 left") });
+  await fs.snapshots.delete("kept", "then");
+  expect(await run(line)).toMatchObject({ code: 0 });
+});
+
 test("recover cat asks for ciphertext only with --encrypted", async () => {
   for (const flags of [[], ["--encrypted"]]) {
     const client = await cluster.client();
