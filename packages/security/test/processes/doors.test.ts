@@ -19,7 +19,7 @@ import {
 import { AssumeRoleCommand } from "@aws-sdk/client-sts";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
-import { ringSizeMax, s3TagsAttribute, silentLog } from "@quorumfs/core";
+import { publicAccessBlock, ringSizeMax, s3AclAttribute, s3TagsAttribute, silentLog } from "@quorumfs/core";
 import { commandScript } from "@quorumfs/platform";
 import {
   AdminServiceService,
@@ -32,6 +32,7 @@ import {
 import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
 import { isInstalled, startSecureCluster, waitUntil } from "@quorumfs/test-support";
+import { allow, arn, deny } from "@quorumfs/test-support/policies";
 import { s3At, sessionOf, startOtherStore, stsAt, urlOf } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
@@ -419,5 +420,99 @@ describe.each([
 
   test.each(minioDifferences)("unlike the gateway, it $minio", async ({ example, explains }) => {
     expect((await compare(example)).map(explains)).toEqual([true]);
+  });
+});
+
+describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versioning) => {
+  const [current, older] = [
+    ["s3:GetObject", "s3:ListBucket"],
+    ["s3:GetObjectVersion", "s3:ListBucketVersions"],
+  ];
+  const [everything, ofBucket] = [allow("s3:*", "*"), [arn("BUCKET"), arn("BUCKET/*")]];
+  const toAll = { Principal: "*" };
+  const path = "a.bin";
+
+  /** Only the snapshot has the large file, with a public ACL and the tag `level=open`. */
+  async function prepare(own, shared, settings = {}) {
+    const user = [...own, allow("s3:PutObject", arn("files/*"))];
+    const policies = { user, group: user, session: user, bucket: shared };
+    const { admin } = cluster;
+    const { bucket, key } = await install(
+      { policies, requests: [] },
+      { versioning, publicAccessBlock: publicAccessBlock(false), ...settings },
+    );
+    const attributes = (level) => ({ [s3TagsAttribute]: `level=${level}`, [s3AclAttribute]: "public-read" });
+    await admin.put(`${bucket}/${path}`, contentOf(path), { attributes: attributes("open") });
+    const { readAs } = await admin.snapshots.create(bucket, { name: "then" });
+    await admin.put(`${bucket}/${path}`, "new", { attributes: attributes("secret") });
+    return { bucket, key, target: { bucket: readAs, folder: "", path } };
+  }
+
+  test.each([
+    ["both kinds of actions", [allow([...current, ...older], ofBucket)], [], true, true],
+    ["the bucket's policy", [], [allow([...current, ...older], ofBucket, toAll)], true, true],
+    ["actions on current files", [allow(current, "*")], [], false, false],
+    ["actions on versions", [allow(older, "*")], [], Boolean(versioning), true],
+    ["its own name", [allow("s3:*", arn("BUCKET--then*"))], [], false, false],
+    ["the user's Deny", [everything, deny(older, ofBucket)], [], false, false],
+    ["the bucket's Deny", [everything], [deny(older, ofBucket, toAll)], false, false],
+    ["a Deny of current files", [everything], [deny("s3:GetObject", ofBucket, toAll)], Boolean(versioning), true],
+    ["an Allow by its tags", [ifLevel("Allow", "open", "s3:*")], [], true, false],
+    ["a Deny by its tags", [everything, ifLevel("Deny", "open", "s3:*")], [], false, true],
+  ])("is read like older versions: %s", async (_, own, shared, reads, lists) => {
+    const { key, target } = await prepare(own, shared);
+    await using fs = await open(key);
+    const s3 = s3At(url, key);
+    const copy = { Bucket: "files", Key: "copy", CopySource: `${target.bucket}/${path}`, TaggingDirective: "REPLACE" };
+    // To a key without any right in the bucket, the SDK shows no snapshot.
+    const hidden = (error) => (error.code === "not_found" && !reads && !lists ? false : error);
+    expect({
+      S3: [await s3Door(s3).get(target), await s3Door(s3).list(target), await s3Door(s3).put(target)],
+      SDK: [await sdkDoor(fs).get(target).catch(hidden), await sdkDoor(fs).list(target).catch(hidden)],
+      head: await otherS3Door(s3).get(target),
+      copy: await s3.send(new CopyObjectCommand(copy)).then(
+        () => "copied",
+        ({ name }) => name,
+      ),
+    }).toEqual({
+      S3: [reads, lists, false],
+      SDK: [reads, lists],
+      head: reads,
+      copy: reads ? "copied" : "AccessDenied",
+    });
+  });
+
+  test("does not open the chunks of a current file whose tags have since hidden it", async () => {
+    const { bucket, key } = await prepare([everything, ifLevel("Deny", "secret", "s3:GetObject")], []);
+    await using fs = await open(key);
+    await cluster.admin.put(`${bucket}/${path}`, contentOf(path));
+    const handle = await fs.open(`${bucket}/${path}`);
+    await cluster.admin.setAttributes(`${bucket}/${path}`, tagged("level=secret").attributes);
+    const outcome = await handle.read({ offset: 0, length: 10 }).then(
+      () => "read",
+      ({ code }) => code,
+    );
+    handle.close();
+    expect(outcome).toBe(versioning ? "read" : "permission_denied");
+  });
+
+  test("is closed to the public, and open to a key as far as its rules go", async () => {
+    const { bucket, target } = await prepare([], [allow(current, ofBucket, toAll)], { acl: "public-read" });
+    const { keys } = cluster.admin;
+    await keys.create("anonymous", { allow: [`read,list:${bucket}`] });
+    for (const prefix of ["a", "b"]) {
+      const key = await keys.create(`${bucket}-${prefix}`, { allow: [`read,write,delete:${bucket}/${prefix}`] });
+      await using fs = await open(key);
+      for (const door of [sdkDoor(fs), s3Door(s3At(url, key))]) {
+        await waitUntil("the key has arrived", () => door.put({ bucket, path: prefix }));
+        expect([await door.get(target), await door.list(target)]).toEqual([prefix === "a", false]);
+      }
+      await expect(fs.snapshots.delete(bucket, "then")).rejects.toMatchObject({ code: "permission_denied" });
+    }
+    const statusOf = async (name) => (await fetch(`${url}/${name}`, { headers: { connection: "close" } })).status;
+    expect(await statusOf(`${bucket}/${path}`)).toBe(200);
+    for (const rest of [path, `${path}?versionId=null`, `${path}?tagging`, "missing", "", "?versions"])
+      expect([rest, await statusOf(`${target.bucket}/${rest}`)]).toEqual([rest, 403]);
+    await keys.delete("anonymous");
   });
 });

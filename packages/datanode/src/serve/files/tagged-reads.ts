@@ -87,13 +87,17 @@ export class TaggedReads {
         );
       const readsVersions =
         hasTwin(file.bucket) && may(principal, { action: "s3:GetObjectVersion", bucket, path, existing: "later" });
-      const readsHead = allows("s3:GetObject", head) || (readsVersions && allows("s3:GetObjectVersion", head));
+      // As for the record: without versioning, a policy about the file also holds in its snapshots.
+      const allowsVersion = (version: Value) =>
+        allows("s3:GetObjectVersion", version) &&
+        (file.bucket.versioning !== undefined || allows("s3:GetObject", version));
+      const readsHead = allows("s3:GetObject", head) || (readsVersions && allowsVersion(head));
       if (readsHead && (await hasChunk(head))) return true;
       const older = readsVersions
         ? history.largeEntries(file, head, { deadlineMs: () => file.deadlineMs, signal })
         : [];
       for await (const version of older) {
-        if (allows("s3:GetObjectVersion", version) && (await hasChunk(version))) return true;
+        if (allowsVersion(version) && (await hasChunk(version))) return true;
       }
       if (!readsHead) return false;
       throw new QuorumError({ code: "not_found", message: "no version that the caller may read has the chunk" });
