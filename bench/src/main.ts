@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import`:
+ * `npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import`:
  * measures the performance and resource use of a cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
@@ -19,6 +19,7 @@ import { benchPolicies } from "./s3/policies.js";
 import { benchSlow } from "./s3/slow.js";
 import { benchScale } from "./scale/scale.js";
 import { benchSmall } from "./small.js";
+import { benchSnapshots } from "./snapshots.js";
 import { benchState } from "./state.js";
 import { benchTls } from "./tls/tls.js";
 import { benchVersions } from "./versions.js";
@@ -73,6 +74,9 @@ switch (what) {
   case "versions":
     await benchVersions(args);
     break;
+  case "snapshots":
+    await benchSnapshots(args);
+    break;
   case "mount":
     await benchMount(args);
     break;
@@ -88,7 +92,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|mount|coding|scale|import [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }
