@@ -266,6 +266,16 @@ async function versionsOf(prefix) {
     expect(output).toBe("untouched");
   });
 
+  test("a snapshot is mounted read-only", async () => {
+    await client.put("saves/kept/large", Buffer.alloc(300_000));
+    await client.snapshots.create("saves", { name: "then" });
+    await client.delete("saves/kept/large");
+    const output = await shell(`
+      mkdir old; quorumfs mount saves--then old --daemon
+      ls old/kept; cat old/kept/large | wc -c; touch old/new 2>&1 || umount old`);
+    expect(output).toMatch(/^large\n300000\n.*Read-only file system$/);
+  });
+
   test("mount(8) can mount read-only, and a new mount cleans up a dead one", async () => {
     const output = await shell(`
       ${process.execPath} ${commandScript("quorumfs")} mount files c 2>/dev/null & until mountpoint -q c; do sleep 0.1; done

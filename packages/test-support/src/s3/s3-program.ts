@@ -40,7 +40,7 @@ export class S3Program {
    * @param environment added to the cluster's address and key; the machine's own settings are ignored
    */
   constructor(
-    cluster: S3Cluster,
+    cluster: Pick<S3Cluster, "directory" | "key">,
     name: string,
     { args = [], environment = {} }: { args?: readonly string[]; environment?: Readonly<Record<string, string>> } = {},
   ) {
