@@ -5,6 +5,7 @@ import { withSourceLines } from "../../log/adapters/source-lines.js";
 import { type ParseOptions, parseSettings } from "../../settings/adapters/parse-settings.js";
 import { type Settings, settingsFromEnvironment } from "../../settings/settings.js";
 import { Cleanup } from "../cleanup.js";
+import { shrinkWhenIdle } from "./idle-memory.js";
 import { followParent, hasParent } from "./parent.js";
 import { collectPromptly } from "./prompt-collection.js";
 
@@ -61,6 +62,7 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     if (error instanceof Error && error.stack) Reflect.set(error, "stack", withSourceLines(error.stack));
   });
   if (isMemoryScarce) collectPromptly();
+  shrinkWhenIdle(processClock());
   try {
     const parent = followParent();
     const given = { args: process.argv.slice(2), environment: process.env };
