@@ -37,11 +37,9 @@ export async function parseSettings<S extends Settings>(
   if (exposed) throw invalidArgument(`others can see a command line; set ${environmentName(exposed)} instead`);
   const fromFile = typeof values.config === "string" ? readConfigFile(values.config, settings) : {};
   // yargs uses these only for settings without a flag, so explicit flags take precedence.
-  const parser = parserFor(options, environment).config({
-    ...fromFile,
-    ...settingsFromEnvironment(settings, environment),
-  });
-  const merged = await parse(parser, settings, args);
+  const others = { ...fromFile, ...settingsFromEnvironment(settings, environment) };
+  const hasOthers = Object.keys(others).length > 0;
+  const merged = hasOthers ? await parse(parserFor(options, environment).config(others), settings, args) : { values };
   // The cast is safe: yargs has validated the values against the settings from which the type is inferred.
   const typedValues = merged.values as InferredOptionTypes<S>;
   return { kind: "settings", values: typedValues, printConfig: merged.values["print-config"] === true };
