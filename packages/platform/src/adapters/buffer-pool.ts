@@ -8,7 +8,8 @@ export const pageBytes = 4096;
 const capacities = [64, 256, 1024, 2048].map((kib) => kib * 1024 + 2 * pageBytes);
 /** Smaller buffers are cheap to allocate, and would waste most of a pooled one. */
 const pooledBytesMin = 16 * 1024;
-const idleBytesMax = withinMemoryLimit(32 * 1024 * 1024);
+/** As much as a client reads ahead. With less, concurrent downloads keep dropping buffers and allocating new ones. */
+const idleBytesMax = withinMemoryLimit(64 * 1024 * 1024);
 /** Buffers that were not needed for this long are left to the garbage collector. */
 const trimEveryMs = 5000;
 

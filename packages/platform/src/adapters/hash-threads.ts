@@ -30,6 +30,8 @@ const threadsMax = isMemoryScarce || availableParallelism() === 1 ? 0 : Math.min
 const slots = 32;
 /** The most that a socket delivers at once. */
 const slotBytes = 64 * 1024;
+/** Waking a thread for each slot would cost more than the copy. It sleeps until so many wait, or a hash is complete. */
+const wakeAtSlots = slots / 4;
 const idleMs = 10_000;
 /** Counted in short waits, so that a pause of the whole process is not taken for the death of a thread. */
 const stalled = { waitMs: 100, waitsMax: 100 };
@@ -161,7 +163,8 @@ class HashThread {
     if (bytes) this.#memory.fill(bytes, slot * slotBytes, slot * slotBytes + bytes.length);
     words.set([id, algorithms.indexOf(algorithm), bytes?.length ?? end], slotsAt + 3 * slot);
     Atomics.store(words, filledAt, (this.#filled = (this.#filled + 1) | 0));
-    Atomics.notify(words, filledAt);
+    const waiting = (this.#filled - Atomics.load(words, hashedAt)) | 0;
+    if (!bytes || waiting >= wakeAtSlots) Atomics.notify(words, filledAt);
   }
 
   #fail(cause: unknown): void {
