@@ -71,6 +71,8 @@ export class LocalPartitions implements ViewCompanion {
   #view: ClusterView | undefined;
   /** Cached; undefined when it must be recomputed. */
   #holdsAll: boolean | undefined;
+  /** Cached too, since every heartbeat asks for it. */
+  #dropping: readonly PartitionId[] | undefined;
 
   /** @throws QuorumError `corrupt` */
   constructor(options: LocalPartitionsOptions) {
@@ -93,7 +95,9 @@ export class LocalPartitions implements ViewCompanion {
 
   /** Partitions that may still have obsolete data here. */
   get dropping(): readonly PartitionId[] {
-    return [...this.#durable].filter(([, { state }]) => state === "dropping").map(([partition]) => partition);
+    return (this.#dropping ??= [...this.#durable]
+      .filter(([, { state }]) => state === "dropping")
+      .map(([partition]) => partition));
   }
 
   /** Whether all data that this joint layout requires is durable here. */
@@ -230,6 +234,7 @@ export class LocalPartitions implements ViewCompanion {
   }
 
   #setDurable(partition: PartitionId, entry: LocalPartition | undefined): void {
+    this.#dropping = undefined;
     if (entry) this.#durable.set(partition, entry);
     else this.#durable.delete(partition);
     this.#held[partition] = entry?.state === "held";
