@@ -2,13 +2,13 @@
 import { execFileSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
 import { chmod, mkdtemp, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { connect, logIn } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { isMemoryScarce, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
 
@@ -30,6 +30,7 @@ function start(): void {
     QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
     QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
     QUORUMFS_BUCKETS: "uploads",
+    NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} --require "${clone}packages/server/test/support/fast-paths.cjs"`,
   });
 }
 
@@ -65,7 +66,7 @@ test("the first request after the gateway's health check succeeds", async () => 
 }, 180_000);
 
 /** Stores and reads objects of several sizes at once. The first round still uses gRPC, and hashes on the main thread. */
-async function transferObjects(): Promise<void> {
+async function transferObjects(rounds = 3): Promise<void> {
   const endpoint = `http://127.0.0.1:${port + 181}`;
   const client = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials });
   const transfer = async (size: number) => {
@@ -75,7 +76,7 @@ async function transferObjects(): Promise<void> {
     const { Body } = await client.send(new GetObjectCommand(object));
     expect(content.equals(await Body.transformToByteArray())).toBe(true);
   };
-  for (let round = 0; round < 3; round += 1) await Promise.all([140_000, 300_000, 5e6, 9e6].map(transfer));
+  for (let round = 0; round < rounds; round += 1) await Promise.all([140_000, 300_000, 5e6, 9e6].map(transfer));
   client.destroy();
 }
 
@@ -92,6 +93,23 @@ test("it is one process, whose gateway transfers chunks without a socket", async
   if (process.platform !== "linux") return;
   expect(await children()).toEqual([]);
   expect(await localConnections()).toBe(0);
+});
+
+test("the gateway sends chunks from the memory into which the DataNode has read them", async () => {
+  await waitUntil("one is handed over", async () => {
+    await transferObjects(1);
+    return server.stdout.includes("sent from the DataNode's memory: /uploads/large-9000000");
+  });
+});
+
+// A single core, or a small memory limit, gets no threads.
+const testThreads = availableParallelism() > 1 && !isMemoryScarce ? test : test.skip;
+
+testThreads("the gateway computes the MD5 and the SHA-256 of large objects on other threads", async () => {
+  await waitUntil("threads have returned both", async () => {
+    await transferObjects(1);
+    return [32, 64].every((digits) => new RegExp(`^hashed on a thread: \\w{${digits}}$`, "m").test(server.stdout));
+  });
 });
 
 test("a new secret file is private, and the server warns of one that is not", async () => {
