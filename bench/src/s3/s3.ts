@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { checkRoom } from "../disk-room.js";
+import { sleep } from "../load.js";
 import { describeMachine } from "../machine.js";
 import { versionOf } from "../peer-processes.js";
 import { proportionalMemoryBytes } from "../proc.js";
@@ -35,7 +36,8 @@ The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (mi
 
   --rounds N         how often each store is started and measured (default 3)
   --seconds N        measured time of each row (default 5)
-  --warm-up N        seconds of load before each row; three times that for the first small and large size (default 5)
+  --warm-up N        seconds of load before each row; three times that for our first small and large size (default 5)
+  --settle N         seconds of rest after the start, before the idle memory is measured (default 0)
   --loads KIBxN,...  object sizes in KiB, each with its requests in flight (default ${defaultLoads})
   --rows A,B,...     some of ${allOperations} (default: all); only sizes up to 4 KiB are listed and deleted
   --stores A,B,...   some of ${allStores} (default: all)
@@ -51,6 +53,7 @@ The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (mi
 
 interface Options extends Plan, StartOptions {
   readonly rounds: number;
+  readonly settleMs: number;
   readonly loads: readonly Load[];
   readonly stores: readonly StoreName[];
   readonly name: string;
@@ -77,6 +80,7 @@ function parseOptions(args: readonly string[]): Options | string {
       rounds: { type: "string", default: "3" },
       seconds: { type: "string", default: "5" },
       "warm-up": { type: "string", default: "5" },
+      settle: { type: "string", default: "0" },
       loads: { type: "string", default: defaultLoads },
       rows: { type: "string", default: allOperations },
       stores: { type: "string" },
@@ -93,6 +97,8 @@ function parseOptions(args: readonly string[]): Options | string {
   if (!Number.isInteger(rounds) || rounds < 1) return "--rounds must be a whole number above 0";
   const [measureMs, warmUpMs] = [Number(values.seconds) * 1000, Number(values["warm-up"]) * 1000];
   if (!(measureMs > 0 && warmUpMs >= 0)) return "--seconds must be above 0, and --warm-up at least 0";
+  const settleMs = Number(values.settle) * 1000;
+  if (!(settleMs >= 0)) return "--settle must be at least 0";
   const loads = [...new Set(values.loads.split(","))].map((load) => {
     const [, kib, inFlight] = /^(\d+)x(\d+)$/.exec(load) ?? [];
     return { kib: Number(kib), inFlight: Number(inFlight) };
@@ -111,7 +117,8 @@ function parseOptions(args: readonly string[]): Options | string {
       ? available.filter((store) => store !== "QuorumFS-KMS")
       : chosen(available, values.stores);
   if (!stores) return `--stores must be some of ${allStores}; baseline needs --baseline`;
-  return { rounds, measureMs, warmUpMs, loads, operations: rows, stores, gateways, baseline, directory, profile, name };
+  const plan = { rounds, measureMs, warmUpMs, settleMs, loads, operations: rows };
+  return { ...plan, stores, gateways, baseline, directory, profile, name };
 }
 
 /** Returns undefined if the comma-separated list has an unknown name. */
@@ -133,7 +140,7 @@ async function temporaryDirectory({ directory: parent, loads }: Options): Promis
 }
 
 async function measureRounds(options: Options): Promise<readonly Turn[]> {
-  const { rounds, measureMs, warmUpMs } = options;
+  const { rounds, measureMs, warmUpMs, settleMs } = options;
   const startedAt = new Date().toISOString();
   const machine = describeMachine();
   print(`${machine.cores} cores of ${machine.cpu}, ${machine.system}, Node ${machine.node}`);
@@ -147,7 +154,16 @@ async function measureRounds(options: Options): Promise<readonly Turn[]> {
     }
     // After every round, so that an interrupted run has results too.
     print(`\nMedians after ${round} of ${rounds} rounds:\n\n${reportOf(turns)}`);
-    await writeResults(options.name, { benchmark: "s3", startedAt, machine, versions, measureMs, warmUpMs, turns });
+    await writeResults(options.name, {
+      benchmark: "s3",
+      startedAt,
+      machine,
+      versions,
+      measureMs,
+      warmUpMs,
+      settleMs,
+      turns,
+    });
   }
   return turns;
 }
@@ -169,9 +185,10 @@ async function measureTurn(name: StoreName, options: Options): Promise<Turn> {
   // Completes the removal of the previous store's data.
   spawnSync("sync", ["--file-system", options.directory]);
   await using store = await startStore(name, options);
+  await sleep(options.settleMs);
   const measurements: Measurement[] = [];
   const turn = { store: name, idleMemoryBytes: proportionalMemoryBytes(store.pids), measurements };
-  for await (const row of measureStore(store, options.loads, options)) {
+  for await (const row of measureStore(store, options.loads, { ...options, isPrecompiled: isPeer(name) })) {
     measurements.push(row);
     print(`  ${labelOf(row).padEnd(28)}${cellOf([turn], name, row)}${row.failed > 0 ? `, ${row.failed} failed` : ""}`);
   }

@@ -16,6 +16,8 @@ export interface Plan {
   readonly operations: readonly Measurement["operation"][];
   readonly measureMs: number;
   readonly warmUpMs: number;
+  /** Whether the store needs no time to compile its code. */
+  readonly isPrecompiled?: boolean;
 }
 
 export interface Measurement extends Load {
@@ -31,8 +33,8 @@ export interface Measurement extends Load {
   readonly firstError: string | undefined;
 }
 
-/** The most that one load stores, a third of it during the warm-up. */
-export const loadBytesMax = 1.5 * 2 ** 30;
+/** The most that one load stores, half of it during the warm-up. */
+export const loadBytesMax = 2 * 2 ** 30;
 export const objectKibMax = 128 * 1024;
 const listingsInFlightMax = 4;
 /** V8 needs longer than one warm-up to compile the code for small objects, and again the code for large ones. */
@@ -49,8 +51,8 @@ export function isSmall({ kib }: Load): boolean {
 
 export async function* measureStore(store: Store, loads: readonly Load[], plan: Plan): AsyncGenerator<Measurement> {
   for (const load of loads) {
-    const isFirst = load === loads.find((other) => isSmall(other) === isSmall(load));
-    yield* measureObjects(store, load, { ...plan, warmUpMs: plan.warmUpMs * (isFirst ? firstWarmUpFactor : 1) });
+    const isCold = !plan.isPrecompiled && load === loads.find((other) => isSmall(other) === isSmall(load));
+    yield* measureObjects(store, load, { ...plan, warmUpMs: plan.warmUpMs * (isCold ? firstWarmUpFactor : 1) });
   }
 }
 
@@ -69,9 +71,9 @@ async function* measureObjects(store: Store, load: Load, plan: Plan): AsyncGener
     await client.put(keyOf(object), contentOf(object));
     stored.push(object);
   };
-  const objectsMax = Math.floor(loadBytesMax / size / 3);
+  const objectsMax = Math.floor(loadBytesMax / size / 2);
   await run(store, put, { ...load, durationMs: warmUpMs, requestsMax: objectsMax });
-  const written = await run(store, put, { ...load, durationMs: measureMs, requestsMax: 2 * objectsMax });
+  const written = await run(store, put, { ...load, durationMs: measureMs, requestsMax: objectsMax });
   if (wanted.includes("PUT")) yield { operation: "PUT", ...written };
 
   const get: Operation = (client) => {
