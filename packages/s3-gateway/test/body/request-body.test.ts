@@ -4,6 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "@jest/globals";
 import { systemClock } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import type { Authentication } from "../../src/auth/authenticate.js";
 import type { PayloadSignature } from "../../src/auth/payload-signature.js";
@@ -191,27 +192,19 @@ describe.each(["whole", "pieces"] as const)("a body, read as %s", (way) => {
     const { open, request, socket } = await send({ ...hello, body: "hel", options: { clock } });
     let ended: unknown = "not yet";
     const reading = read(open(), way).catch((thrown: unknown) => (ended = thrown));
-    await until("it waits for the client", () => clock.timers === 1);
+    await waitUntil("it waits for the client", () => clock.timers === 1);
     clock.advanceSync(59_000);
     const before = request.socket.bytesRead;
     socket.write("l");
-    await until("another byte has come", () => request.socket.bytesRead > before);
+    await waitUntil("another byte has come", () => request.socket.bytesRead > before);
     clock.advanceSync(59_999);
-    await until("it waits for the rest", () => clock.timers === 1);
+    await waitUntil("it waits for the rest", () => clock.timers === 1);
     expect(ended).toBe("not yet");
     clock.advanceSync(1);
     await reading;
     expect(ended).toMatchObject({ code: "RequestTimeout" });
   });
 });
-
-async function until(what: string, isSo: () => boolean): Promise<void> {
-  for (let turn = 0; turn < 1_000_000; turn += 1) {
-    await new Promise((resolve) => setImmediate(resolve));
-    if (isSo()) return;
-  }
-  throw new Error(`not so yet: ${what}`);
-}
 
 describe("a body", () => {
   it("of CompleteMultipartUpload is not checked against the checksum header, which describes the object", async () => {
@@ -269,9 +262,9 @@ describe("a body", () => {
     let [release, outcome] = [() => {}, "not yet"];
     const reading = open().writeTo(() => new Promise((resolve) => (release = resolve)));
     void reading.then(() => (outcome = "ended"));
-    await until("all of it has come", () => request.complete && request.isPaused());
+    await waitUntil("all of it has come", () => request.complete && request.isPaused());
     clock.advanceSync(120_000);
-    await until("the loop has turned", () => true);
+    await new Promise((resolve) => setImmediate(resolve));
     expect(outcome).toBe("not yet");
     release();
     await reading;

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type AccessKeySet, type Log, type LogFields, parseAccessRule, QuorumError } from "@quorumfs/core";
+import { waitUntil } from "@quorumfs/test-support";
 import { settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { CachedAccessKeys, privateFile } from "../../src/access/index.js";
 
@@ -80,15 +81,6 @@ async function open(source: Source): Promise<CachedAccessKeys> {
   return keys;
 }
 
-/** Polls for a condition, because file I/O takes real time. */
-async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  for (let turn = 0; turn < 1000; turn += 1) {
-    if (await condition()) return;
-    await settle();
-  }
-  throw new Error(`timed out waiting for: ${what}\n${logged.join("\n")}`);
-}
-
 const stored = async (text: string): Promise<boolean> => (await readFile(path, "utf8").catch(() => "")).includes(text);
 
 /** Simulates an earlier run of the service that cached these keys. */
@@ -97,7 +89,7 @@ async function cacheFromEarlierRun(set: AccessKeySet): Promise<void> {
   source.publish(set);
   const keys = await open(source);
   await keys.ready;
-  await until("the keys are stored", () => stored(`"revision":${set.revision}`));
+  await waitUntil("the keys are stored", () => stored(`"revision":${set.revision}`));
   await keys.close();
 }
 
@@ -109,9 +101,9 @@ test("tracks key changes, and starts from its cache file while no SuperNode answ
   expect(first.find("A")?.rules).toEqual([parseAccessRule("read,list:builds/ci/")]);
   expect(first.find("B")).toBeUndefined();
   source.publish(setOf(2, ["B", "OLD"]));
-  await until("the new keys are there", () => first.find("B") !== undefined);
+  await waitUntil("the new keys are there", () => first.find("B") !== undefined);
   expect(first.find("A")).toBeUndefined();
-  await until("the new keys are stored", () => stored('"revision":2'));
+  await waitUntil("the new keys are stored", () => stored('"revision":2'));
   await first.close();
   expect((await stat(path)).mode & 0o777).toBe(0o600);
 
@@ -131,7 +123,7 @@ test("without a cache file, becomes ready on the SuperNode's first answer", asyn
   const keys = await open(source);
   let isReady = false;
   void keys.ready.then(() => (isReady = true));
-  await until("an attempt has failed", () => logged.length > 0);
+  await waitUntil("an attempt has failed", () => logged.length > 0);
   expect(isReady).toBe(false);
   source.publish(setOf(1, ["A"]));
   await clock.advance(10_000);
@@ -143,13 +135,13 @@ test("without a cache file, becomes ready on the SuperNode's first answer", asyn
 test("reconnects at once on reconnectNow(), however long the SuperNode was down", async () => {
   const source = new Source();
   const keys = await open(source);
-  await until("an attempt has failed", () => logged.length > 0);
+  await waitUntil("an attempt has failed", () => logged.length > 0);
   await clock.advance(60_000);
   source.publish(setOf(1, ["A"]));
   await settle();
   expect(keys.find("A")).toBeUndefined();
   keys.reconnectNow();
-  await until("the keys are there", () => keys.find("A") !== undefined);
+  await waitUntil("the keys are there", () => keys.find("A") !== undefined);
 });
 
 test("reports for how long the SuperNode has not confirmed the cached keys", async () => {
@@ -157,16 +149,16 @@ test("reports for how long the SuperNode has not confirmed the cached keys", asy
   const source = new Source();
   const keys = await open(source);
   await keys.ready;
-  await until("an attempt has failed", () => logged.some((line) => line.startsWith("access.not-followed")));
+  await waitUntil("an attempt has failed", () => logged.some((line) => line.startsWith("access.not-followed")));
   await clock.advance(60_000);
   expect(keys.unconfirmedMs).toBe(60_000);
   source.publish(setOf(1, ["A"]));
   await clock.advance(10_000);
-  await until("it follows again", () => logged.at(-1)?.startsWith("access.followed") === true);
+  await waitUntil("it follows again", () => logged.at(-1)?.startsWith("access.followed") === true);
   await clock.advance(60_000);
   expect(keys.unconfirmedMs).toBe(0);
   source.publish(undefined);
-  await until("the SuperNode is gone", () => logged.at(-1)?.startsWith("access.not-followed") === true);
+  await waitUntil("the SuperNode is gone", () => logged.at(-1)?.startsWith("access.not-followed") === true);
   await clock.advance(5_000);
   expect(keys.unconfirmedMs).toBe(5_000);
 });
@@ -176,12 +168,12 @@ test("ignores and rewrites a damaged cache file", async () => {
   await writeFile(path, (await readFile(path, "utf8")).replace("builds/ci", "builds/cj"));
   const source = new Source();
   const keys = await open(source);
-  await until("an attempt has failed", () => logged.some((line) => line.startsWith("access.not-followed")));
+  await waitUntil("an attempt has failed", () => logged.some((line) => line.startsWith("access.not-followed")));
   expect(logged.some((line) => line.startsWith("access.cache-damaged"))).toBe(true);
   expect(keys.find("A")).toBeUndefined();
   source.publish(setOf(1, ["A"]));
   await clock.advance(10_000);
-  await until("the file is right again", () => stored("builds/ci"));
+  await waitUntil("the file is right again", () => stored("builds/ci"));
   expect(keys.find("A")).toBeDefined();
 });
 
@@ -190,7 +182,7 @@ test("keys of another cluster are refused", async () => {
   const source = new Source();
   source.publish(setOf(5, ["B"], { clusterId: "c2" }));
   const keys = await open(source);
-  await until("the problem is logged", () => logged.some((line) => line.startsWith("access.foreign-cluster")));
+  await waitUntil("the problem is logged", () => logged.some((line) => line.startsWith("access.foreign-cluster")));
   expect(logged.at(-1)).toContain(`delete ${path}`);
   expect(keys.find("B")).toBeUndefined();
   expect(keys.find("A")).toBeDefined();
@@ -204,10 +196,10 @@ test.each([0, 8])(
     const source = new Source();
     source.publish(setOf(old, [], { anonymousRules: [] }));
     const keys = await open(source);
-    await until("the problem is logged", () => logged.some((line) => line.startsWith("access.keys-kept")));
+    await waitUntil("the problem is logged", () => logged.some((line) => line.startsWith("access.keys-kept")));
     expect(keys.find("A")).toBeDefined();
     source.publish(setOf(10, []));
-    await until("the key is gone", () => keys.find("A") === undefined);
+    await waitUntil("the key is gone", () => keys.find("A") === undefined);
   },
 );
 
@@ -216,7 +208,7 @@ test.each([8, 9])("after an earlier release was given no keys, takes those of re
   const source = new Source();
   source.publish(setOf(revision, ["A"]));
   const keys = await open(source);
-  await until("the key is there", () => keys.find("A") !== undefined);
+  await waitUntil("the key is there", () => keys.find("A") !== undefined);
   expect(keys.revision).toBe(revision);
 });
 

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
-import { createLog, type LogLevel } from "../../src/log/adapters/process-log.js";
+import { createLog } from "../../src/log/adapters/process-log.js";
+import type { LogLevel } from "../../src/log/log-flags.js";
 
 describe("process log", () => {
   let directory: TemporaryDirectory;

@@ -3,7 +3,7 @@ import { closeSync, openSync, readFileSync, readSync, writeSync } from "node:fs"
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { QuorumError, type Table } from "@quorumfs/core";
-import { openLmdbDisk } from "../../../storage/src/adapters/lmdb-disk.js";
+import { openLmdbDisk } from "@quorumfs/storage";
 import { StoreReader } from "../../../storage/src/lmdb/store-reader.js";
 import { newestCommit, type PageFile, tablesOf } from "../../../storage/src/lmdb/tree-check.js";
 import { compareBytes, TreePage } from "../../../storage/src/lmdb/tree-page.js";

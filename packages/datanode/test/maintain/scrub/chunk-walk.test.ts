@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { bucketId } from "@quorumfs/core";
 import type { ChunkKey } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkEntry } from "../../../src/store/chunks/chunk.js";
-import { chunkWalk } from "../../../src/maintain/scrub/walks.js";
+import { chunkWalk, type ScrubWalk } from "../../../src/maintain/scrub/walks.js";
 
 const mebibyte = 1024 * 1024;
 const owner = { bucket: bucketId(1), path: "a" };
@@ -30,10 +30,10 @@ function subject(sizes: readonly (number | undefined)[]) {
   return { walk, verified, onVerify: (action: () => void) => (onVerify = action) };
 }
 
-async function stepsOf(walk: ChunkWalk, signal = new AbortController().signal): Promise<readonly number[]> {
+async function stepsOf(walk: ScrubWalk, signal = new AbortController().signal): Promise<readonly number[]> {
   const steps: number[] = [];
   for (let after: Uint8Array | undefined = new Uint8Array(0); after && !signal.aborted;) {
-    const step: Awaited<ReturnType<ChunkWalk["step"]>> = await walk.step(after, signal);
+    const step: Awaited<ReturnType<ScrubWalk["step"]>> = await walk.step(after, signal);
     steps.push(step.chunks);
     after = step.after;
   }

@@ -1,6 +1,6 @@
 /** Scenarios for PROTOCOL.md, "A DataNode that went back". Each fails by throwing. */
 import assert from "node:assert/strict";
-import { lostCommitsWrite } from "../../../../storage/src/journal/lost-commits.js";
+import { lostCommitsWrite } from "@quorumfs/storage";
 import { SimulatedDisk } from "../../../src/system/storage/simulated-disk.js";
 import { all, large, play } from "../recovery/disaster.js";
 
