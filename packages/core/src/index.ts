@@ -143,3 +143,4 @@ export * from "./versions/entry.js";
 export * from "./versions/origin.js";
 export * from "./versions/twin.js";
 export * from "./versions/version-listing.js";
+export { groupBy } from "./group-by.js";

@@ -38,7 +38,7 @@ export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/
 export { volumeSpace, type VolumeSpace, watchRoomForLogs } from "./adapters/volume-space.js";
 export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
-export { objectKeyBytes } from "./encryption/aead.js";
+export { decrypt as decryptGcm, encrypt as encryptGcm, objectKeyBytes } from "./encryption/aead.js";
 export {
   keyedEtagOf,
   openChecksums,

@@ -7,6 +7,7 @@
  * advertise the same address, unless a machine name overrides that (`host.ts`). If there is only one host, each of its
  * machines counts as a host here.
  */
+import { groupBy } from "../group-by.js";
 import type { NodeId } from "../ids.js";
 import { type Scheme, widthOf } from "../coding/scheme.js";
 import { byMachine } from "./machine.js";
@@ -56,7 +57,7 @@ export function shardSpread(nodes: readonly PlacementNode[], scheme: Scheme, rep
     zone: host[0][0].zone,
     ...hostDomain(host, hostBounds[index] ?? zeroBounds, perNode),
   }));
-  const zones = groupBy(domains, ({ zone }) => zone);
+  const zones = [...groupBy(domains, ({ zone }) => [zone]).values()];
   const zoneBounds = divide(width, zones.map(sumOf));
   const children = zones.map((children, index) => ({ ...(zoneBounds[index] ?? zeroBounds), children }));
   return { root: { min: width, max: width, children }, crowded: isCrowded(perNode), sharesNodes: perNode > 1 };
@@ -89,7 +90,7 @@ const zeroBounds: Bounds = { min: 0, max: 0 };
 /** If all nodes are on one host, its machines take the place of hosts. */
 function byHost(nodes: readonly PlacementNode[]): readonly Host[] {
   const machines = byMachine(nodes);
-  const hosts = groupBy(machines, ([{ host }]) => host);
+  const hosts = [...groupBy(machines, ([{ host }]) => [host]).values()];
   return hosts.length > 1 ? hosts : machines.map((machine) => [machine]);
 }
 
@@ -127,14 +128,4 @@ function sumOf(all: readonly Bounds[]): Bounds {
 
 function clamp(value: number, { min, max }: Bounds): number {
   return Math.min(max, Math.max(min, value));
-}
-
-function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): (readonly [Item, ...Item[]])[] {
-  const groups = new Map<unknown, [Item, ...Item[]]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group) group.push(item);
-    else groups.set(keyOf(item), [item]);
-  }
-  return [...groups.values()];
 }

@@ -31,7 +31,7 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertificate } from "@quorumfs/security";
 import { type BinaryConfig, binaryConfigOf, configFor, flags } from "../config.js";
 import { type DataNode, startDataNode } from "../datanode.js";
-import { spareStore, store } from "../machine/adapters/machine-directory.js";
+import { mainStore, spareStore } from "../machine/adapters/machine-directory.js";
 import { locateStore } from "../machine/adapters/metadata-directory.js";
 import type { Slot } from "../machine/adapters/node-process.js";
 import { startMachine } from "../machine/adapters/start-machine.js";
@@ -94,17 +94,17 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot, host: Hos
   const { dataDirectory, metadataDirectory } = config;
   // With `--disks`, the main process has already refused a disk that may only be unmounted.
   const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
-  if (isShared && isMarkedDamaged(join(storesDirectory, store))) {
+  if (isShared && isMarkedDamaged(join(storesDirectory, mainStore))) {
     const message = "the check of its damaged store would block the other roles, so it needs a process of its own";
     throw new QuorumError({ code: "unavailable", message });
   }
   releaseBallastIfFull(storesDirectory);
-  const releaseDirectory = ownDirectory(dataDirectory, { stores: [join(storesDirectory, store)] });
+  const releaseDirectory = ownDirectory(dataDirectory, { stores: [join(storesDirectory, mainStore)] });
   if (isShared) cleanup.defer(releaseDirectory);
   // One for each volume with a store. A parent keeps that of the data directory.
   if (disk || (number === 1 && (metadataDirectory || !(hasParent() || isShared))))
     void keepBallast(storesDirectory, log);
-  const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, store, log });
+  const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, store: mainStore, log });
   cleanup.defer(() => keyRing?.close());
   // Where the certificate is renewed: at the configured SuperNodes, and once the node runs, at those that it knows.
   let superNodes = (): readonly string[] => [config.node.supernode];
@@ -129,10 +129,10 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot, host: Hos
     setAside: () => {
       // First, or the next run would restore the refused store from it.
       if (existsSync(join(dataDirectory, spareStore))) setStoreAside({ dataDirectory, store: spareStore });
-      return setStoreAside({ dataDirectory: storesDirectory, store }).directory;
+      return setStoreAside({ dataDirectory: storesDirectory, store: mainStore }).directory;
     },
     rebuild: (cause) =>
-      rebuildDamagedStore({ directory: join(storesDirectory, store), keys: keyRing?.keys, cause, log }),
+      rebuildDamagedStore({ directory: join(storesDirectory, mainStore), keys: keyRing?.keys, cause, log }),
     log,
   });
   cleanup.defer(() => node.close());
@@ -186,7 +186,14 @@ async function startRun(
   const storeMeter = new StoreMeter();
   let endRun: (runEnd: RunEnd) => void = noop;
   const ended = new Promise<RunEnd>((resolve) => (endRun = resolve));
-  const spare = { dataDirectory: config.dataDirectory, spareStore, storesDirectory, store, keys: keyRing?.keys, log };
+  const spare = {
+    dataDirectory: config.dataDirectory,
+    spareStore,
+    storesDirectory,
+    store: mainStore,
+    keys: keyRing?.keys,
+    log,
+  };
   const restored = await restoreIfLost(spare);
   let node: DataNode | undefined;
   const disk = openLmdbDisk({
@@ -195,7 +202,7 @@ async function startRun(
     mayBlock: config.blockingJournal && !host.isShared,
     isSuspect: (): boolean => volumes.records.isWriting,
     directIo: config.directIo,
-    directory: join(storesDirectory, store),
+    directory: join(storesDirectory, mainStore),
     log,
     rowChecks: voteRowChecks,
     onDamage: (error) => endRun({ kind: "failed", error }),
@@ -212,7 +219,7 @@ async function startRun(
     keys: keyRing?.keys,
   });
   const volumes = {
-    records: openVolumeProbe(join(storesDirectory, store)),
+    records: openVolumeProbe(join(storesDirectory, mainStore)),
     chunks: openVolumeProbe(join(config.dataDirectory, "chunks")),
   };
   const probe = processProbe();
@@ -261,7 +268,7 @@ async function startRun(
       onLeft: () => endRun({ kind: "left" }),
     });
     node = started;
-    await saveIdentityCopy({ disk, directory: join(storesDirectory, store), log });
+    await saveIdentityCopy({ disk, directory: join(storesDirectory, mainStore), log });
     onStarted(started);
     page.requiresTls = () => started.tlsMode === "required";
     let closing: Promise<void> | undefined;

@@ -24,6 +24,7 @@ import {
   type TableWrite,
 } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
+import { partitionKey } from "../store/records/floors.js";
 import type { ViewCompanion } from "./cluster-store.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { LocalNode } from "./local-node.js";
@@ -47,7 +48,6 @@ export interface PartitionVersion {
   readonly layout: number;
 }
 
-const keyBytes = 4;
 const offsets = { state: 0, joined: 1, synced: 9, end: 17 } as const;
 const states = ["held", "dropping"] as const;
 
@@ -218,7 +218,7 @@ export class LocalPartitions implements ViewCompanion {
     return [...changes].map(([partition, entry]) => {
       if (entry) this.#written.set(partition, entry);
       else this.#written.delete(partition);
-      return this.#table.write(keyOf(partition), entry && encode(entry));
+      return this.#table.write(partitionKey(partition), entry && encode(entry));
     });
   }
 
@@ -239,12 +239,6 @@ export class LocalPartitions implements ViewCompanion {
     else this.#durable.delete(partition);
     this.#held[partition] = entry?.state === "held";
   }
-}
-
-function keyOf(partition: PartitionId): Buffer {
-  const key = Buffer.allocUnsafe(keyBytes);
-  key.writeUInt32BE(partition, 0);
-  return key;
 }
 
 function partitionOfKey(key: Uint8Array): PartitionId {

@@ -1,5 +1,5 @@
 /** Every supported S3 operation, with the action that it requires. Only operations in this table can run. */
-import { type Action, actionNeeds } from "@quorumfs/core";
+import { type Action, actionNeeds, groupBy } from "@quorumfs/core";
 import type { GuardedOperation, Permission } from "../auth/authorize.js";
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from "../buckets/acl-operations.js";
 import {
@@ -295,20 +295,14 @@ interface Choice {
 const choices = indexOperations();
 
 function indexOperations(): ReadonlyMap<string, readonly Choice[]> {
-  const byMethodAndLevel = new Map<string, Choice[]>();
-  for (const level of ["service", "bucket", "object"] as const) {
-    for (const [method, selector, name, permission, run] of tables[level]) {
-      const key = `${method} ${level}`;
-      const choice = {
-        selector,
-        operation: { name, parameter: selector.parameter, permission, isPartial: isPartial(name, permission), run },
-      };
-      const others = byMethodAndLevel.get(key);
-      if (others) others.push(choice);
-      else byMethodAndLevel.set(key, [choice]);
-    }
-  }
-  return byMethodAndLevel;
+  const choices = (["service", "bucket", "object"] as const).flatMap((level) =>
+    tables[level].map(([method, selector, name, permission, run]) => ({
+      key: `${method} ${level}`,
+      selector,
+      operation: { name, parameter: selector.parameter, permission, isPartial: isPartial(name, permission), run },
+    })),
+  );
+  return groupBy(choices, ({ key }) => [key]);
 }
 
 /** @returns undefined if no row of the table matches. An `unsupported` row matches, and throws when it is run */

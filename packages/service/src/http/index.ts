@@ -1,5 +1,6 @@
 export { askGateway, type GatewayFault } from "./adapters/ask-gateway.js";
 export {
+  closeServer,
   type HttpLimits,
   httpLimitsDefault,
   type HttpServing,

@@ -13,14 +13,14 @@ import type { RosterEntry } from "../disks.js";
 import { processesMax } from "../process-count.js";
 
 /** Directory of a node's store, relative to its data directory. */
-export const store = "records";
+export const mainStore = "records";
 
 /** Directory of a node's spare records, which is always beside its chunks. */
 export const spareStore = "spare-records";
 
 /** Whether a node has its store here, or can restore it. */
 export function hasStore(directory: string): boolean {
-  return existsSync(join(directory, store)) || existsSync(join(directory, spareStore));
+  return existsSync(join(directory, mainStore)) || existsSync(join(directory, spareStore));
 }
 
 /** @param number the process's number, starting at 1 */

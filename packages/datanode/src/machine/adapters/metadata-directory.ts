@@ -24,7 +24,7 @@ import { formatBytes, invalidArgument, type Log, QuorumError } from "@quorumfs/c
 import { privateFile, volumeSpace } from "@quorumfs/platform";
 import { lockDirectory, syncDirectory } from "@quorumfs/storage";
 import { contains } from "../disks.js";
-import { spareStore, store } from "./machine-directory.js";
+import { mainStore, spareStore } from "./machine-directory.js";
 
 const idPattern = /^[0-9a-f]{32}$/;
 
@@ -75,7 +75,7 @@ async function pair(directories: Directories): Promise<string> {
     const message = `--metadata-dir ${metadataDirectory} does not exist; mount its volume or, at the first start, create it`;
     throw new QuorumError({ code: "unavailable", message });
   }
-  if (!existsSync(join(dataDirectory, store)) && !linkOf(dataDirectory)) requireNoEarlierStore(directories);
+  if (!existsSync(join(dataDirectory, mainStore)) && !linkOf(dataDirectory)) requireNoEarlierStore(directories);
   const unlock = lockDirectory(dataDirectory);
   try {
     if (contains(realpathSync(dataDirectory), realpathSync(metadataDirectory))) {
@@ -100,7 +100,7 @@ function requireNoEarlierStore(directories: Directories): void {
   const message =
     `${earlier} holds the records of ${dataDirectory}, which is empty or another directory now; mount its disk or, ` +
     `if that is lost, move ${earlier} out of --metadata-dir to join as a new node. If only the file ` +
-    `${join(dataDirectory, store)} is gone, create it with the lines "id ${basename(earlier)}" and "in ${metadataDirectory}"`;
+    `${join(dataDirectory, mainStore)} is gone, create it with the lines "id ${basename(earlier)}" and "in ${metadataDirectory}"`;
   throw new QuorumError({ code: "unavailable", message });
 }
 
@@ -139,7 +139,7 @@ async function begin({ dataDirectory, metadataDirectory, log }: Directories): Pr
     await privateFile(draft).write(linkText(link));
     try {
       await mkdir(copy, { mode: 0o700 });
-      if (hasRecords) await copyStore({ from: records, to: join(copy, store), log });
+      if (hasRecords) await copyStore({ from: records, to: join(copy, mainStore), log });
       for (const directory of [copy, metadataDirectory]) syncDirectory(directory);
     } catch (error) {
       await discardCopy(link);
@@ -159,7 +159,7 @@ async function complete(id: string, { dataDirectory, metadataDirectory, log }: D
   const home = join(metadataDirectory, id);
   if (!existsSync(home) && !existsSync(`${home}.new`)) {
     const ifLost = existsSync(moved)
-      ? `rename ${moved} to ${store}`
+      ? `rename ${moved} to ${mainStore}`
       : existsSync(join(dataDirectory, spareStore))
         ? `run "rm ${records}", and the next start restores the large files`
         : `delete the file ${records}, and any tls/ beside it, to join as a new node`;
@@ -173,7 +173,7 @@ async function complete(id: string, { dataDirectory, metadataDirectory, log }: D
   if (dataDirectoryOf(home) !== dataDirectory) await privateFile(join(home, "data-dir")).write(`${dataDirectory}\n`);
   if (existsSync(moved)) {
     await rm(moved, { recursive: true });
-    log.info("metadata.moved", { from: records, to: join(home, store) });
+    log.info("metadata.moved", { from: records, to: join(home, mainStore) });
   }
   return home;
 }
@@ -222,7 +222,7 @@ function readLink(path: string): Link {
 }
 
 function pathsIn(dataDirectory: string) {
-  const records = join(dataDirectory, store);
+  const records = join(dataDirectory, mainStore);
   return { records, draft: `${records}.link`, moved: `${records}.moved` };
 }
 

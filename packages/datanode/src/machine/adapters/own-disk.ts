@@ -4,7 +4,7 @@ import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Clock, pause, QuorumError } from "@quorumfs/core";
 import { type DiskFacts, joinFile } from "../disks.js";
-import { hasStore, store } from "./machine-directory.js";
+import { hasStore, mainStore } from "./machine-directory.js";
 
 const probeEveryMs = 10_000;
 
@@ -35,7 +35,7 @@ export async function probeDisk(
 ): Promise<string | undefined> {
   try {
     if (String((await stat(path, { bigint: true })).dev) !== volume) return "it is no longer mounted";
-    if (hadStore && !(await readdir(path)).includes(store)) return "it has been emptied";
+    if (hadStore && !(await readdir(path)).includes(mainStore)) return "it has been emptied";
     return await tryWrite(path);
   } catch (thrown) {
     return reasonOf(thrown);

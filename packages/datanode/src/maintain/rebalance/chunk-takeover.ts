@@ -3,13 +3,12 @@
  * each old replica is enough. An upload may add chunks after the listing; the node that gives up the partition hands
  * those over before it deletes them.
  */
-import { assignmentAt, type Clock, type NodeId, type PartitionId, QuorumError } from "@quorumfs/core";
+import { assignmentAt, type Clock, groupBy, type NodeId, type PartitionId, QuorumError } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { groupBy } from "../reconcile/grouping.js";
 import { bulkChannelTo } from "../resync/scan-stream.js";
 import { oweListedChunks } from "./pull-chunks.js";
 import type { PassResult } from "./record-takeover.js";

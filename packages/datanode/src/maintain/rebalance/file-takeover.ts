@@ -18,8 +18,8 @@ import {
   type Value,
 } from "@quorumfs/core";
 import type { BucketView } from "../../cluster/cluster-view.js";
+import { contentBytesOf, contentMatches } from "../../store/records/content-match.js";
 import type { ReplicaTarget } from "../../store/records/messages.js";
-import { contentMatches } from "../../vote/coordinator/content-check.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import { noRequestId } from "../../vote/coordinator/operations.js";
 import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
@@ -98,7 +98,7 @@ export class FileTakeover {
     const target = { bucket: bucket.id, path, layout, epoch: bucket.snapshots?.epoch, isMove: !isInOldGroup };
     const request = { kind: "accept", ballot: takeover.ballot, value } as const;
     const reply = await new Promise<ReplicaReply>((resolve) => this.#options.replica.handle(target, request, resolve));
-    if (reply.kind === "ok") return bytesOf(value);
+    if (reply.kind === "ok") return contentBytesOf(value);
     if (reply.kind === "nack" || reply.kind === "corrupt") return this.#transfer(file);
     throw new QuorumError({ code: "unavailable", message: reply.kind === "refused" ? reply.reason : reasonOf(reply) });
   }
@@ -148,15 +148,10 @@ export class FileTakeover {
       coordinator.settle({ bucket, path, deadlineMs, via: "transfer" }, (error, settled) => {
         if (!settled) return reject(QuorumError.from(error));
         if (settled.place.layout !== layout) return reject(layoutChangedError(settled.place.layout));
-        resolve(settled.value ? bytesOf(settled.value) : 0);
+        resolve(settled.value ? contentBytesOf(settled.value) : 0);
       });
     });
   }
-}
-
-/** Size in the record. For a large file, that is the size of its manifest. */
-function bytesOf({ content }: Value): number {
-  return content.kind === "inline" || content.kind === "manifest" ? content.bytes.byteLength : 0;
 }
 
 function layoutChangedError(layout: number): QuorumError {

@@ -9,6 +9,7 @@ import {
   type Clock,
   comparePaths,
   filePartition,
+  groupBy,
   type HeldState,
   type NodeId,
   type PartitionId,
@@ -18,7 +19,6 @@ import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
-import { groupBy } from "../reconcile/grouping.js";
 import { type PulledPage, type PulledRecord, pullRecords } from "../resync/pull-records.js";
 import { bulkChannelTo } from "../resync/scan-stream.js";
 

@@ -15,7 +15,7 @@
  *
  * PROTOCOL.md, "Keeping chunks in place", says why this loses nothing.
  */
-import { includesPiece, type NodeId, QuorumError } from "@quorumfs/core";
+import { groupBy, includesPiece, type NodeId, QuorumError } from "@quorumfs/core";
 import { mayHaveShards } from "../../content/pieces/chunk-targets.js";
 import { findChunksMax } from "../../content/pieces/piece-peers.js";
 import type { Worker } from "../../jobs/worker.js";
@@ -30,7 +30,7 @@ import {
 } from "../../store/chunks/debts/owed-chunks.js";
 import type { Conflicts } from "../../store/records/conflicts.js";
 import { lostRetryMs } from "./file-duties.js";
-import { byFile, groupBy } from "./grouping.js";
+import { byFile } from "./grouping.js";
 import { PieceDelivery, type PieceDeliveryOptions } from "./piece-delivery.js";
 import { type FetchResult, PieceFetch, type PieceFetchOptions } from "./piece-fetch.js";
 import { type Finding, survey } from "./survey.js";

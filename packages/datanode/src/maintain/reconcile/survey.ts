@@ -7,6 +7,7 @@ import {
   chunkBytesMax,
   type Clock,
   type CodingStep,
+  groupBy,
   hasQuorum,
   includesPiece,
   nextCodingStep,
@@ -25,7 +26,6 @@ import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ChunkContent, LocalPiece } from "../../store/chunks/chunk.js";
 import type { ChunkDebt } from "../../store/chunks/debts/owed-chunks.js";
-import { groupBy } from "./grouping.js";
 
 export interface SurveyOptions {
   readonly self: LocalNode;

@@ -23,7 +23,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { asPromise } from "../../content/files/current-file.js";
 import type { Job } from "../../jobs/job.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { contentMatches } from "../../vote/coordinator/content-check.js";
+import { contentMatches } from "../../store/records/content-match.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import { noRequestId, type SettleResult } from "../../vote/coordinator/operations.js";
 import type { Vote, VoteLinks } from "../../vote/coordinator/vote-links.js";

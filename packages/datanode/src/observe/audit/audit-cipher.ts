@@ -2,18 +2,16 @@
  * Encrypts audit entries on nodes that encrypt their data. The log has its own key, stored next to it and wrapped with
  * a data key of the node. Rotating the data key only rewraps this key, so the hash chain is unaffected.
  */
-import { createCipheriv, createDecipheriv } from "node:crypto";
 import { assert } from "@quorumfs/core";
+import { decryptGcm, encryptGcm } from "@quorumfs/platform";
 import type { KeyRing } from "@quorumfs/storage";
 import type { AuditCipher } from "./audit-files.js";
 
 type DataKeys = KeyRing["keys"];
 
-const algorithm = "aes-256-gcm";
 const keyBytes = 32;
 // Nonces are random. At five blocks a second, a collision takes millions of years.
 const nonceBytes = 12;
-const tagBytes = 16;
 const saltBytes = 16;
 const purpose = "audit key";
 
@@ -53,18 +51,10 @@ export function auditCipher(key: Uint8Array, randomBytes: RandomBytes): AuditCip
 
 function encrypt(key: Uint8Array, plain: Uint8Array, randomBytes: RandomBytes): string {
   const nonce = randomBytes(nonceBytes);
-  const cipher = createCipheriv(algorithm, key, nonce);
-  return Buffer.concat([nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()]).toString("base64");
+  return Buffer.concat([nonce, ...encryptGcm(plain, { key, nonce })]).toString("base64");
 }
 
 function decrypt(key: Uint8Array, text: string): Buffer | undefined {
   const bytes = Buffer.from(text, "base64");
-  if (bytes.length < nonceBytes + tagBytes) return undefined;
-  const decipher = createDecipheriv(algorithm, key, bytes.subarray(0, nonceBytes));
-  decipher.setAuthTag(bytes.subarray(-tagBytes));
-  try {
-    return Buffer.concat([decipher.update(bytes.subarray(nonceBytes, -tagBytes)), decipher.final()]);
-  } catch {
-    return undefined;
-  }
+  return decryptGcm(bytes.subarray(nonceBytes), { key, nonce: bytes.subarray(0, nonceBytes) });
 }

@@ -2,8 +2,9 @@
  * Logs failed and slow operations with their request id. Everything fails during an outage, so lines are rate-limited;
  * the next line says how many were dropped.
  */
-import { type Clock, type ErrorCode, type Log, parseEntryPath, type QuorumError } from "@quorumfs/core";
+import { type Clock, type Log, parseEntryPath, type QuorumError } from "@quorumfs/core";
 import { Hex } from "../hex.js";
+import { outcomeOf } from "../operation-meter.js";
 
 /** Operations slower than this are logged. It is far above normal latency. */
 export const slowOperationMs = 1000;
@@ -37,7 +38,7 @@ export class OperationLog {
   failed(operation: LoggedOperation, error: QuorumError, tookMs: number): void {
     const { code, message: reason } = error;
     const fields = { ...operation, requestId: new Hex(operation.requestId), code, reason, tookMs: Math.round(tookMs) };
-    if (isOrdinary(code)) this.#log.debug("file.failed", fields);
+    if (outcomeOf(code) !== "failed") this.#log.debug("file.failed", fields);
     else this.#warn("file.failed", fields);
   }
 
@@ -81,23 +82,4 @@ function fileFields(register: string): { readonly path: string; readonly version
   if (!register.includes("\0")) return { path: register };
   const { path, id } = parseEntryPath(register);
   return { path, versionId: id };
-}
-
-/** Whether the error is due to the file or the request, or to overload, which is reported separately. */
-function isOrdinary(code: ErrorCode): boolean {
-  switch (code) {
-    case "invalid_argument":
-    case "not_found":
-    case "precondition_failed":
-    case "resource_exhausted":
-    case "cancelled":
-    case "permission_denied":
-      return true;
-    case "unavailable":
-    case "quorum_unavailable":
-    case "corrupt":
-    case "unknown_outcome":
-    case "internal":
-      return false;
-  }
 }

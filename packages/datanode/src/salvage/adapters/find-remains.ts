@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "n
 import { basename, dirname, join } from "node:path";
 import { invalidArgument } from "@quorumfs/core";
 import { localError } from "@quorumfs/platform";
-import { spareStore, store } from "../../machine/adapters/machine-directory.js";
+import { mainStore, spareStore } from "../../machine/adapters/machine-directory.js";
 import type { Finding } from "../finding.js";
 import type { FoundStore } from "../found-records.js";
 
@@ -83,7 +83,8 @@ class Search {
     this.#seen.set(directory, false);
     const names = this.#namesIn(directory);
     let hasData = this.#addStores(directory, directory) || isDirectory(join(directory, "chunks"));
-    if (names.includes(store) && !isDirectory(join(directory, store))) hasData = this.#followLink(directory) || hasData;
+    if (names.includes(mainStore) && !isDirectory(join(directory, mainStore)))
+      hasData = this.#followLink(directory) || hasData;
     if (hasData) this.#homes.add(directory);
     if (existsSync(join(directory, "control", "data.mdb"))) this.#controlStores.add(join(directory, "control"));
     if (names.includes("disk-roster")) {
@@ -108,7 +109,7 @@ class Search {
     for (const name of this.#namesIn(directory)) {
       const path = join(directory, name);
       const isOld = /^(set-aside-\d+|records\.moved)$/.test(name);
-      const kind = name === store ? "current" : name === spareStore ? "spare" : isOld ? "set aside" : undefined;
+      const kind = name === mainStore ? "current" : name === spareStore ? "spare" : isOld ? "set aside" : undefined;
       if (!kind || !isDirectory(path) || this.#namesIn(path).length === 0) continue;
       hasStores = true;
       // The link of a node says more about a store in a metadata directory than the place where it was found.
@@ -122,7 +123,7 @@ class Search {
 
   /** See `metadata-directory.ts`. */
   #followLink(home: string): boolean {
-    const [, id, noted = ""] = /^id ([0-9a-f]{32})\nin (.+)$/m.exec(textOf(join(home, store))) ?? [];
+    const [, id, noted = ""] = /^id ([0-9a-f]{32})\nin (.+)$/m.exec(textOf(join(home, mainStore))) ?? [];
     const candidates = [...this.#metadataDirectories, noted].filter((directory) => isDirectory(directory));
     // If the link is damaged, the store's own note of its node is left.
     const isOwn = (path: string) =>

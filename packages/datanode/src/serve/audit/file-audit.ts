@@ -4,6 +4,7 @@ import type { ChangeVersionRequest, FileInfo, OmittedRefusals, RecordRefusalsReq
 import { type OnRefused, RefusalLimit } from "@quorumfs/security";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { AuditLog } from "../../observe/audit/audit-log.js";
+import { asBuffer } from "../../store/records/as-buffer.js";
 import type { FileOperationMessage, FileResult } from "../files/call.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 
@@ -156,7 +157,7 @@ export class FileAudit {
     return (
       `{"at":${this.#options.clock.wallMs()},${caller.text(actsFor)}"op":"${nameOf(operation)}","bucket":"${value.bucket}",` +
       `"path":${JSON.stringify(path)},"outcome":"${result ? "ok" : QuorumError.from(error).code}"` +
-      `${result ? versionTextOf(result) : ""}${id.length === 0 ? "" : `,"request":"${hex(id)}"`}}`
+      `${result ? versionTextOf(result) : ""}${id.length === 0 ? "" : `,"request":"${asBuffer(id).toString("hex")}"`}}`
     );
   }
 }
@@ -247,10 +248,6 @@ function versionTextOf(result: FileResult): string {
 
 function fileText(file: FileInfo | undefined): string {
   return file ? `,"version":${file.version},"size":${file.size}` : "";
-}
-
-function hex(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("hex");
 }
 
 /** Logs changes of audit mode. Otherwise a period without auditing would look like one without activity. */

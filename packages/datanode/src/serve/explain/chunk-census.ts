@@ -6,6 +6,7 @@ import {
   type Clock,
   type Extent,
   extentsBytes,
+  groupBy,
   type Manifest,
   type NodeId,
   QuorumError,
@@ -52,12 +53,6 @@ export interface CensusFile {
   readonly unreachableNodes: ReadonlyMap<NodeId, string>;
 }
 
-/** The chunks of one node in one batch. */
-interface NodeChunks {
-  readonly ranges: { upload: Uint8Array; first: number; count: number }[];
-  readonly checksums: number[];
-}
-
 /**
  * Asks the nodes which of the file's chunks they have. Does not renew leases, so a census never extends a chunk's
  * lifetime.
@@ -78,12 +73,7 @@ export async function takeChunkCensus(options: CensusOptions, file: CensusFile, 
   for (const batch of batchesOf(allExtents)) {
     chunks += batch.length;
     if (pieceCensus) await pieceCensus.count(batch);
-    else
-      await countOnNodes(
-        options,
-        { owner, chunksByNode: groupByNode(file, batch), heldChunks, unreachableNodes },
-        signal,
-      );
+    else await countOnNodes(options, { file, batch, heldChunks }, signal);
     await new Promise<void>((resolve) => options.clock.endOfTurn(resolve));
   }
   return { chunks, heldChunks, ...(pieceCensus && { protection: pieceCensus.protection }) };
@@ -99,39 +89,26 @@ function* batchesOf(extents: readonly Extent[]): Generator<readonly ChunkPiece[]
   if (batch.length > 0) yield batch;
 }
 
-function groupByNode({ view, bucket }: CensusFile, batch: readonly ChunkPiece[]): ReadonlyMap<NodeId, NodeChunks> {
-  const chunksByNode = new Map<NodeId, NodeChunks>();
-  for (const chunk of batch)
-    for (const node of chunkVoters(view, bucket, chunk).members) addTo(chunksByNode, node, chunk);
-  return chunksByNode;
-}
-
-function addTo(
-  chunksByNode: Map<NodeId, NodeChunks>,
-  node: NodeId,
-  chunk: { readonly upload: Uint8Array; readonly index: number; readonly checksum: number },
-): void {
-  let nodeChunks = chunksByNode.get(node);
-  if (!nodeChunks) chunksByNode.set(node, (nodeChunks = { ranges: [], checksums: [] }));
-  const last = nodeChunks.ranges.at(-1);
-  if (last?.upload === chunk.upload && last.first + last.count === chunk.index) last.count += 1;
-  else nodeChunks.ranges.push({ upload: chunk.upload, first: chunk.index, count: 1 });
-  nodeChunks.checksums.push(chunk.checksum);
+function rangesOf(chunks: readonly ChunkPiece[]) {
+  const ranges: { upload: Uint8Array; first: number; count: number }[] = [];
+  for (const { upload, index } of chunks) {
+    const last = ranges.at(-1);
+    if (last?.upload === upload && last.first + last.count === index) last.count += 1;
+    else ranges.push({ upload, first: index, count: 1 });
+  }
+  return ranges;
 }
 
 async function countOnNodes(
   { pieces }: CensusOptions,
-  batch: {
-    readonly owner: { readonly bucket: BucketView["id"]; readonly path: string };
-    readonly chunksByNode: ReadonlyMap<NodeId, NodeChunks>;
-    readonly heldChunks: Map<NodeId, HeldChunks>;
-    readonly unreachableNodes: ReadonlyMap<NodeId, string>;
-  },
+  { file, batch, heldChunks }: { file: CensusFile; batch: readonly ChunkPiece[]; heldChunks: Map<NodeId, HeldChunks> },
   signal: CancelSignal,
 ): Promise<void> {
-  const { owner, chunksByNode, heldChunks, unreachableNodes } = batch;
+  const { view, bucket, path, unreachableNodes } = file;
+  const owner = { bucket: bucket.id, path };
+  const chunksByNode = groupBy(batch, (chunk) => chunkVoters(view, bucket, chunk).members);
   await Promise.all(
-    [...chunksByNode].map(async ([node, { ranges, checksums }]) => {
+    [...chunksByNode].map(async ([node, chunks]) => {
       const counts = heldChunks.get(node) ?? {
         wanted: 0,
         held: 0,
@@ -139,12 +116,12 @@ async function countOnNodes(
         shardsHeld: 0,
         failure: unreachableNodes.get(node),
       };
-      const wanted = counts.wanted + checksums.length;
+      const wanted = counts.wanted + chunks.length;
       // Do not wait again for a node that has failed once.
       if (counts.failure !== undefined) return void heldChunks.set(node, { ...counts, wanted });
       try {
-        const storedChunks = await pieces.stat(node, owner, ranges, { renew: false, signal });
-        const held = storedChunks.filter((chunk, index) => chunk?.checksum === checksums[index]).length;
+        const storedChunks = await pieces.stat(node, owner, rangesOf(chunks), { renew: false, signal });
+        const held = storedChunks.filter((chunk, index) => chunk?.checksum === chunks[index]?.checksum).length;
         heldChunks.set(node, { ...counts, wanted, held: counts.held + held });
       } catch (thrown) {
         heldChunks.set(node, { ...counts, wanted, failure: QuorumError.from(thrown).message });

@@ -1,5 +1,5 @@
 /** Converts the findings about a file into an `ExplainResponse`. */
-import { isZeroBallot, type Judgement, type NodeId } from "@quorumfs/core";
+import { countText, isZeroBallot, type Judgement, type NodeId } from "@quorumfs/core";
 import { type ExplainedVersion, type Node, type ReplicaVote, Verdict } from "@quorumfs/proto";
 import type { Census, HeldChunks } from "./chunk-census.js";
 import type { InspectedFile } from "./replica-inspection.js";
@@ -62,14 +62,14 @@ export function censusSentences(census: Census, spareNodes: number | undefined):
   const kinds = shards === 0 ? "copies" : shards === wanted ? "shards" : "copies and shards";
   const schemes = [...(protection?.schemes ?? [])];
   const schemesText = shards === 0 ? "" : `, stored as ${schemes.join(" and ")}`;
-  const countText = held === wanted ? `all ${wanted}` : `${held} of ${wanted}`;
-  const placementSentence = `Its content is in ${pluralize(chunks, "chunk")}${schemesText}; ${countText} ${kinds} are where they should be.`;
+  const heldText = held === wanted ? `all ${wanted}` : `${held} of ${wanted}`;
+  const placementSentence = `Its content is in ${countText(chunks, "chunk")}${schemesText}; ${heldText} ${kinds} are where they should be.`;
   if (!protection || spareNodes === undefined) return [placementSentence];
   const { uncodedChunks, sparePieces } = protection;
   return [
     placementSentence,
     ...(uncodedChunks > 0
-      ? [`${pluralize(uncodedChunks, "chunk")} of it ${uncodedChunks === 1 ? "has" : "have"} yet to be coded.`]
+      ? [`${countText(uncodedChunks, "chunk")} of it ${uncodedChunks === 1 ? "has" : "have"} yet to be coded.`]
       : []),
     ...(shards === 0 && schemes.length > 0 ? [`Some of it is stored as ${schemes.join(" and ")} for now.`] : []),
     spareSentence(sparePieces, spareNodes),
@@ -81,12 +81,8 @@ function spareSentence(sparePieces: number, spareNodes: number): string {
     return "The nodes that answered have too little of at least one chunk, so it cannot be read now.";
   const nodesText =
     spareNodes > 0
-      ? `the file stays readable after the loss of any ${pluralize(spareNodes, "more DataNode")}`
+      ? `the file stays readable after the loss of any ${countText(spareNodes, "more DataNode")}`
       : "the loss of one more DataNode can make the file unreadable";
   const pieces = sparePieces === 1 ? "shard or copy" : "shards or copies";
   return `Its least protected chunk can lose ${sparePieces} more ${pieces}. Counting its record too, ${nodesText}.`;
-}
-
-function pluralize(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

@@ -2,6 +2,7 @@
 import {
   type CancelSignal,
   type ChunkPiece,
+  groupBy,
   includesPiece,
   type NodeId,
   type PiecePlace,
@@ -84,16 +85,8 @@ export class PieceCensus {
   }
 
   async #ask(chunks: readonly Chunk[], nodesOf: (chunk: Chunk) => readonly NodeId[]): Promise<void> {
-    const chunksByNode = new Map<NodeId, Chunk[]>();
-    for (const chunk of chunks) {
-      for (const node of nodesOf(chunk)) {
-        if (chunk.askedNodes.has(node)) continue;
-        chunk.askedNodes.add(node);
-        const nodeChunks = chunksByNode.get(node) ?? [];
-        nodeChunks.push(chunk);
-        chunksByNode.set(node, nodeChunks);
-      }
-    }
+    const chunksByNode = groupBy(chunks, (chunk) => nodesOf(chunk).filter((node) => !chunk.askedNodes.has(node)));
+    for (const [node, asked] of chunksByNode) for (const chunk of asked) chunk.askedNodes.add(node);
     await Promise.all([...chunksByNode].map(([node, nodeChunks]) => this.#askNode(node, nodeChunks)));
   }
 

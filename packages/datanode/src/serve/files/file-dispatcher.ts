@@ -109,13 +109,7 @@ export class FileDispatcher {
     const { deadlineMs, tracer } = call;
     checkFile(request);
     call.contentBytes = content.byteLength + request.manifest.byteLength;
-    const subject = {
-      kind: "put",
-      bucket: request.bucket,
-      path,
-      mayHaveRun: request.mutation?.mayHaveRun,
-      siteTurn: request.mutation?.siteTurn,
-    } as const;
+    const subject = mutationSubject("put", request);
     return this.#calls.run(subject, call, done, (bucket, finish) => {
       // A put that may be a repeat is refused later, unless it took effect before the bucket became full. The completion
       // of an upload may be one even without `mayHaveRun`.
@@ -177,13 +171,7 @@ export class FileDispatcher {
     const { path } = request;
     const { deadlineMs, tracer } = call;
     checkFile(request);
-    const subject = {
-      kind: "delete",
-      bucket: request.bucket,
-      path,
-      mayHaveRun: request.mutation?.mayHaveRun,
-      siteTurn: request.mutation?.siteTurn,
-    } as const;
+    const subject = mutationSubject("delete", request);
     return this.#calls.run(subject, call, done, (bucket, finish) => {
       checkFileRules(this.#options.store.view, request);
       const params = parseDelete(request, this.#options.random, bucket);
@@ -301,4 +289,8 @@ export function hasOtherWriter(
   // `promise` is a ballot, or else "none" or "unread".
   if (typeof promise === "object" && !isLocal(nodeId(promise.node))) return true;
   return record !== undefined && record.versionCounter > (write.mutation?.seenVersion ?? 0);
+}
+
+function mutationSubject(kind: "put" | "delete", { bucket, path, mutation }: PutRequest | DeleteRequest) {
+  return { kind, bucket, path, mayHaveRun: mutation?.mayHaveRun, siteTurn: mutation?.siteTurn };
 }

@@ -1,4 +1,4 @@
-import { type Extent, sameBytes } from "@quorumfs/core";
+import { type Extent, groupBy, sameBytes } from "@quorumfs/core";
 import { uploadName } from "../../content/pieces/upload-name.js";
 
 /**
@@ -14,13 +14,7 @@ export function foreignExtentIn(
   options: { readonly own: Uint8Array; readonly current: readonly Extent[] },
 ): Extent | undefined {
   const { own, current } = options;
-  const byUpload = new Map<string, Extent[]>();
-  for (const extent of current) {
-    const name = uploadName(extent.upload);
-    const uploadExtents = byUpload.get(name);
-    if (uploadExtents) uploadExtents.push(extent);
-    else byUpload.set(name, [extent]);
-  }
+  const byUpload = groupBy(current, (extent) => [uploadName(extent.upload)]);
   return extents.find((extent) => {
     if (sameBytes(extent.upload, own)) return false;
     return !(byUpload.get(uploadName(extent.upload)) ?? []).some((whole) => contains(whole, extent));

@@ -7,16 +7,14 @@
  * to either the row or the records.
  */
 import { Buffer } from "node:buffer";
-import { crc32 } from "node:zlib";
 import { ceilingFor, type Disk, type Table, type TableWrite } from "@quorumfs/core";
 import { asBuffer } from "./as-buffer.js";
+import { decodeCounter, encodeCounter } from "./floors.js";
 import { openPromise } from "./promise-row.js";
 import { keySeed, wholeRange } from "./record-key.js";
 import { openRecord } from "./record.js";
 
 const rowKey = Buffer.from("ceiling");
-const counterBytes = 8;
-const rowBytes = counterBytes + 4;
 
 export class Ceiling {
   readonly #table: Table;
@@ -28,14 +26,14 @@ export class Ceiling {
     const { disk, highestFloor } = options;
     this.#table = disk.table("replica");
     const row = this.#table.get(rowKey);
-    const storedCounter = row && decode(asBuffer(row));
+    const storedCounter = row && decodeCounter(asBuffer(row));
     this.#isStored = storedCounter !== undefined;
     this.#counter = storedCounter ?? ceilingOf(highestPromiseIn(disk), highestFloor);
   }
 
   static isStoredIn(disk: Pick<Disk, "table">): boolean {
     const row = disk.table("replica").get(rowKey);
-    return row !== undefined && decode(asBuffer(row)) !== undefined;
+    return row !== undefined && decodeCounter(asBuffer(row)) !== undefined;
   }
 
   /** Undefined if the ceiling is lost and an unreadable record prevents rebuilding it. */
@@ -60,12 +58,12 @@ export class Ceiling {
   }
 
   #write(counter: number): TableWrite {
-    return { table: this.#table, key: rowKey, value: encode(counter) };
+    return { table: this.#table, key: rowKey, value: encodeCounter(counter) };
   }
 }
 
 export function ceilingWrite(disk: Pick<Disk, "table">, counter: number): TableWrite {
-  return { table: disk.table("replica"), key: rowKey, value: encode(counter) };
+  return { table: disk.table("replica"), key: rowKey, value: encodeCounter(counter) };
 }
 
 const noWrites: readonly TableWrite[] = Object.freeze([]);
@@ -90,18 +88,4 @@ function highestPromiseIn(disk: Pick<Disk, "table">): number | undefined {
     highest = Math.max(highest, promised.counter);
   }
   return highest;
-}
-
-/** A row is the counter (f64), followed by its CRC-32 (u32). */
-function encode(counter: number): Buffer {
-  const row = Buffer.allocUnsafe(rowBytes);
-  row.writeDoubleLE(counter, 0);
-  row.writeUInt32LE(crc32(row.subarray(0, counterBytes)), counterBytes);
-  return row;
-}
-
-function decode(row: Buffer): number | undefined {
-  if (row.length !== rowBytes || crc32(row.subarray(0, counterBytes)) !== row.readUInt32LE(counterBytes))
-    return undefined;
-  return row.readDoubleLE(0);
 }

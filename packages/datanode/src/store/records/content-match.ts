@@ -1,4 +1,4 @@
-import { checkManifest, invalidArgument, type Value } from "@quorumfs/core";
+import { checkManifest, invalidArgument, type ReplicaState, type Value } from "@quorumfs/core";
 import { decodeManifest } from "@quorumfs/rpc";
 import { hasEtag } from "./content-etag.js";
 
@@ -35,4 +35,17 @@ function isManifestOf(bytes: Uint8Array, size: number): boolean {
   } catch {
     return false;
   }
+}
+
+/** Size in the record. For a large file, that is the size of its manifest. */
+export function contentBytesOf({ content }: Value): number {
+  return content.kind === "inline" || content.kind === "manifest" ? content.bytes.byteLength : 0;
+}
+
+/**
+ * Whether the content in a reply matches its value's checksum. A mismatch means that the content was damaged in
+ * transit, or in a way that the record's checksum missed.
+ */
+export function contentMatches(reply: ReplicaState): boolean {
+  return reply.value === undefined || isContentIntact(reply.value);
 }

@@ -23,7 +23,7 @@ export class Floors {
     this.#table = disk.table("floors");
     for (const { key, value } of this.#table.range({ start: new Uint8Array(keyBytes) })) {
       const partition = Buffer.from(key).readUInt32BE(0);
-      const floor = decode(partition, Buffer.from(value));
+      const floor = decodeCounter(Buffer.from(value), partition);
       if (floor !== undefined) this.#durableFloors.set(partition, floor);
       else
         for (const damaged of [partition, ...originalPartitionsOf(partition, Buffer.from(value))])
@@ -80,12 +80,12 @@ export class Floors {
   raise(partition: number, floor: number): TableWrite {
     const highest = Math.max(floor, this.#writtenFloors.get(partition) ?? 0);
     this.#writtenFloors.set(partition, highest);
-    return { table: this.#table, key: keyOf(partition), value: encode(partition, highest) };
+    return { table: this.#table, key: partitionKey(partition), value: encodeCounter(highest, partition) };
   }
 
   /** The writes that delete the floors of partitions; call {@link onDropped} afterwards. */
   drop(partitions: Iterable<number>): readonly TableWrite[] {
-    return [...partitions].map((partition) => ({ table: this.#table, key: keyOf(partition), value: undefined }));
+    return [...partitions].map((partition) => ({ table: this.#table, key: partitionKey(partition), value: undefined }));
   }
 
   /** Call once the writes of {@link drop} are durable. */
@@ -108,30 +108,30 @@ export class Floors {
 
 /** Whether a row is the intact floor of the partition that its key names. */
 export function isFloorRow(key: Buffer, row: Buffer): boolean {
-  return key.length === keyBytes && decode(key.readUInt32BE(0), row) !== undefined;
+  return key.length === keyBytes && decodeCounter(row, key.readUInt32BE(0)) !== undefined;
 }
 
 /** Finds the partition that a row belongs to if a bit of its key has flipped. That partition has lost its floor too. */
 function originalPartitionsOf(partition: number, row: Buffer): readonly number[] {
   const candidates = Array.from({ length: keyBytes * 8 }, (_, bit) => (partition ^ (1 << bit)) >>> 0);
-  return candidates.filter((candidate) => decode(candidate, row) !== undefined);
+  return candidates.filter((candidate) => decodeCounter(row, candidate) !== undefined);
 }
 
-function keyOf(partition: number): Buffer {
+export function partitionKey(partition: number): Buffer {
   const key = Buffer.allocUnsafe(keyBytes);
   key.writeUInt32BE(partition, 0);
   return key;
 }
 
-/** A row is the floor (f64), followed by a CRC-32 (u32) that is seeded with the partition's number. */
-function encode(partition: number, floor: number): Buffer {
+/** A floor's or the ceiling's row: the counter (f64), and a CRC-32 (u32) that is seeded with a floor's partition. */
+export function encodeCounter(counter: number, partition = 0): Buffer {
   const row = Buffer.allocUnsafe(rowBytes);
-  row.writeDoubleLE(floor, 0);
+  row.writeDoubleLE(counter, 0);
   row.writeUInt32LE(crc32(row.subarray(0, 8), partition), 8);
   return row;
 }
 
-function decode(partition: number, row: Buffer): number | undefined {
+export function decodeCounter(row: Buffer, partition = 0): number | undefined {
   if (row.length !== rowBytes || crc32(row.subarray(0, 8), partition) !== row.readUInt32LE(8)) return undefined;
   return row.readDoubleLE(0);
 }

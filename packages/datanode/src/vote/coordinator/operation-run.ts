@@ -10,9 +10,9 @@ import {
   unreachable,
   type Value,
 } from "@quorumfs/core";
+import { contentMatches } from "../../store/records/content-match.js";
 import type { ReplicaTarget } from "../../store/records/messages.js";
 import { withRecord } from "../replica/record-wire.js";
-import { contentMatches } from "./content-check.js";
 import type { OperationTracer } from "../../observe/tracing/operation-tracer.js";
 import { type Hedges, LateHint } from "./hedges.js";
 import type { Pauses } from "./pauses.js";

@@ -12,6 +12,7 @@ import {
 import type { ReplicaRequest as RequestMessage } from "@quorumfs/proto";
 import type { LocalNode } from "../../cluster/local-node.js";
 import { endVote } from "../../observe/tracing/vote-span.js";
+import { contentBytesOf } from "../../store/records/content-match.js";
 import type { LocalReplica } from "../replica/local-replica.js";
 import type { ReplicaTarget } from "../../store/records/messages.js";
 import { replyFromWire, requestToWire } from "../replica/wire.js";
@@ -91,7 +92,7 @@ export class VoteLinks {
       return;
     }
     const peer = this.#options.peers.find(node);
-    const contentBytes = contentBytesOf(vote.request);
+    const contentBytes = vote.request.kind === "accept" ? contentBytesOf(vote.request.value) : 0;
     const refusal = refusalOf(peer, node, contentBytes);
     if (!peer || refusal !== undefined) {
       if (peer) peer.hasDroppedVotes = true;
@@ -179,12 +180,6 @@ function refusalOf(peer: Peer | undefined, node: NodeId, contentBytes: number): 
   if (peer.contentBytes + contentBytes > contentBytesPerPeerMax)
     return `too many bytes are already waiting to be sent to DataNode ${node}`;
   return undefined;
-}
-
-function contentBytesOf(request: ReplicaRequest): number {
-  if (request.kind !== "accept") return 0;
-  const { content } = request.value;
-  return content.kind === "inline" || content.kind === "manifest" ? content.bytes.byteLength : 0;
 }
 
 /** Each peer gets a message of its own, into which its lane writes an id. */

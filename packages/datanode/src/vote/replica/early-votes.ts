@@ -1,4 +1,5 @@
-import { type Content, layoutNumberAt, QuorumError, type ReplicaRequest } from "@quorumfs/core";
+import { layoutNumberAt, QuorumError, type ReplicaRequest } from "@quorumfs/core";
+import { contentBytesOf } from "../../store/records/content-match.js";
 import type { ReplicaContext } from "./replica-context.js";
 
 // A layout propagates within milliseconds, in which a node gets a few thousand votes at most. A refused vote counts as
@@ -37,7 +38,7 @@ export class EarlyVotes {
     readonly refuse: (error: QuorumError) => void;
   }): void {
     const { partition, layout, request, decide, refuse } = vote;
-    const bytes = request.kind === "accept" ? bytesOf(request.value.content) : 0;
+    const bytes = request.kind === "accept" ? contentBytesOf(request.value) : 0;
     if (this.#waiting >= waitingMax || this.#bytes + bytes > bytesMax) {
       refuse(overloaded(layout));
       return;
@@ -52,10 +53,6 @@ export class EarlyVotes {
       else refuse(unknownError(vote.hasEpoch?.() === false ? "the bucket's snapshots" : `layout ${layout}`));
     });
   }
-}
-
-function bytesOf(content: Content): number {
-  return content.kind === "inline" || content.kind === "manifest" ? content.bytes.byteLength : 0;
 }
 
 function overloaded(layout: number): QuorumError {

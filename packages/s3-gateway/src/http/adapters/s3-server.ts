@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse, S
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { shareConnections } from "@quorumfs/platform";
-import { type SortedConnections, sortConnections } from "@quorumfs/service/http";
+import { closeServer, sortConnections } from "@quorumfs/service/http";
 import { S3Error } from "../../s3-error.js";
 import { errorDocument } from "../answer.js";
 import { Exchange } from "../exchange.js";
@@ -93,7 +93,7 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
     get traffic() {
       return connections.traffic;
     },
-    close: () => (closing ??= closeServer(server, tlsConnections)),
+    close: () => (closing ??= closeServer(server, tlsConnections, closeGraceMs)),
   };
 }
 
@@ -169,21 +169,5 @@ function listen(
       server.off("error", onError);
       resolve();
     });
-  });
-}
-
-function closeServer(server: Server, tlsConnections: SortedConnections | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const closeAll = (): void => {
-      server.closeAllConnections();
-      tlsConnections?.destroyAll();
-    };
-    const grace = setTimeout(closeAll, closeGraceMs);
-    server.close(() => {
-      clearTimeout(grace);
-      tlsConnections?.close();
-      resolve();
-    });
-    server.closeIdleConnections();
   });
 }

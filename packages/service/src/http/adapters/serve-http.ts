@@ -108,7 +108,7 @@ export async function serveHttp(options: ServeHttpOptions): Promise<HttpServing>
   // From here on, errors come from accepting a connection (too many open files, say), and the next may succeed.
   server.on("error", (error) => log.warn("http.not-accepted", { error: QuorumError.from(error) }));
   let closing: Promise<void> | undefined;
-  const close = () => (closing ??= closeServer(server, tlsDispatch));
+  const close = () => (closing ??= closeServer(server, tlsDispatch, closeGraceMs));
   const address = `${bracketIpv6(host)}:${port}`;
   const reachableHost = connectableHost(host);
   const url = `${tlsDispatch && !isLoopback(reachableHost) ? "https" : "http"}://${reachableHost}:${port}`;
@@ -205,12 +205,16 @@ function listen(server: Server, where: { readonly host: string; readonly port: n
   });
 }
 
-function closeServer(server: Server, tlsDispatch: SortedConnections | undefined): Promise<void> {
+export function closeServer(
+  server: Server,
+  tlsDispatch: SortedConnections | undefined,
+  graceMs: number,
+): Promise<void> {
   return new Promise((resolve) => {
     const grace = setTimeout(() => {
       server.closeAllConnections();
       tlsDispatch?.destroyAll();
-    }, closeGraceMs);
+    }, graceMs);
     server.close(() => {
       clearTimeout(grace);
       tlsDispatch?.close();
