@@ -68,7 +68,7 @@ export function snapshotPanel(edited: EditedBucket): HTMLElement {
     { title: "Locked until", cell: ({ lockedUntilMs }) => (lockedUntilMs ? formatTime(lockedUntilMs) : noValue) },
     { title: "Holds", class: "number", cell: bytes("heldBytes") },
     { title: "Holds alone", class: "number", cell: bytes("exclusiveBytes") },
-    { title: "Actions", class: "actions whole", cell: actions },
+    { title: "Actions", class: "actions whole nowrap", cell: actions },
   ];
   return panel(
     {
@@ -144,7 +144,7 @@ function changeSchedule(bucket: EditedBucket): Promise<void> {
   const fields = () =>
     fieldRow(
       textField({ label: "Every", value: every, hint: "Like 15m, 6h or 1d", input: { required: true } }),
-      countField({ label: "Keep", value: keep, input: { required: true } }),
+      countField({ label: "Keep", value: keep, hint: "1 to 200", input: { required: true } }),
       textField({ label: "Lock each for", value: lock, hint: "Cannot be lifted", input: { placeholder: "no lock" } }),
     );
   return settingsDialog(bucket, {
