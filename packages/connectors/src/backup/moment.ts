@@ -67,7 +67,8 @@ export class Moments {
       .catch((thrown: unknown) => QuorumError.from(thrown));
     try {
       run.call.signal.throwIfAborted();
-      if (taken instanceof QuorumError) return await copyLive(taken.message);
+      if (taken instanceof QuorumError)
+        return await copyLive(taken.code === "permission_denied" ? "a snapshot needs the right admin" : taken.message);
       return await copy(taken.readAs).catch((thrown: unknown) => {
         // A policy can allow a key to take snapshots, but not to read them.
         if (thrown instanceof QuorumError && thrown.code === "permission_denied") return copyLive(thrown.message);
