@@ -56,6 +56,8 @@ export interface ServerConfig extends LogConfig {
   readonly s3Processes: number;
   /** Whether the roles start in the server's own process. */
   readonly isOneProcess: boolean;
+  /** Whether the gateway runs in the server's process, even if the other roles do not. */
+  readonly hostsGateway: boolean;
   /** The number of copies for a new cluster, and the number that `--rebalance` raises it to. */
   readonly replicas: number;
   readonly rebalances: boolean;
@@ -158,6 +160,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     s3Processes: values["s3-processes"],
     // A DataNode reads its records on the main thread. If its disk hangs, a gateway there could not turn to other machines.
     isOneProcess: values["one-process"] ?? (isAlone && !hasSeveralProcesses),
+    hostsGateway: values["one-process"] ?? !hasSeveralProcesses,
     replicas,
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),

@@ -220,6 +220,7 @@ export class Server {
 
   #firstPlaceOf(role: Role): Place {
     const { config, directory } = this.#options;
+    if (role === "s3" && config.hostsGateway) return "this process";
     // Once it has run with --processes, a DataNode starts one for each of its stores.
     return config.isOneProcess && !directory.has(role, "process-2") ? "this process" : "own process";
   }

@@ -351,7 +351,7 @@ describe("without a start", () => testEach(withoutAStart));
       `--data-dir=${at("peer")}`,
     ];
     peer = new Program(script, [...shared, ...own, ...argumentsOf(secondMachine)]);
-    return launch([...sameMachine(), ...argumentsOf(twoMachines)]);
+    return launch([...sameMachine(), ...argumentsOf(twoMachines), "--no-one-process"]);
   });
 
   describeStart("after the loss of that machine and of the SuperNode's store", afterALoss, () => {

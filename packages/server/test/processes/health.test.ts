@@ -87,12 +87,15 @@ class Machine {
     return (await this.#s3.send(new GetObjectCommand({ Bucket: "uploads", Key: key }))).Body?.transformToString();
   }
 
-  /** Stops one of its processes until the result is disposed of. */
-  pause(role: "supernode" | "s3"): Disposable {
+  get children(): readonly string[] {
     const parent = this.program?.pid;
-    const children = readFileSync(`/proc/${parent}/task/${parent}/children`, "utf8").trim().split(" ");
+    return readFileSync(`/proc/${parent}/task/${parent}/children`, "utf8").trim().split(" ");
+  }
+
+  /** Stops one of its processes until the result is disposed of. */
+  pause(role: "supernode" | "datanode" | "s3"): Disposable {
     const pid = Number(
-      children.find((one) => readFileSync(`/proc/${one}/cmdline`, "utf8").includes(`quorumfs-${role}.js`)),
+      this.children.find((one) => readFileSync(`/proc/${one}/cmdline`, "utf8").includes(`quorumfs-${role}.js`)),
     );
     process.kill(pid, "SIGSTOP");
     return { [Symbol.dispose]: () => void process.kill(pid, "SIGCONT") };
@@ -296,6 +299,19 @@ describe("three machines", () => {
     await until("the node is down", async () => (await frozenNode())?.fault !== undefined);
     const keys = Array.from({ length: 30 }, (_, index) => `missed-${index}`);
     for (const key of keys) await second.put(key);
+    {
+      // A frozen volume still answers reads. A disk that does not would stop both processes that have a store.
+      expect(first.children).toHaveLength(2);
+      using _superNode = first.pause("supernode");
+      using _dataNode = first.pause("datanode");
+      await until("its gateway uses the others", () =>
+        first.put("around").then(
+          () => true,
+          () => false,
+        ),
+      );
+      expect(await first.get("around")).toBe("around");
+    }
     await until("its machine is not ready", async () => (await first.ask(90, "/readyz")).startsWith("503"));
     await second.ready();
     expect(await site.quorumfs("doctor", "--no-disk")).toEqual({ code: 1, said: expect.stringContaining("hangs") });
