@@ -3600,6 +3600,8 @@ interface ClusterStatus {
   readonly condition: string;
   /** Present while the SuperNode's store is known to be an old copy. `superNodes.reseed()` mends that. */
   readonly outdated?: true;
+  /** The cluster is from a release without snapshots, and its first one would end the way back to that release. */
+  readonly predatesSnapshots?: true;
   /** The buckets whose snapshot schedule has failed at its last attempt. Absent if there are none. */
   readonly failingSchedules?: readonly {
     readonly bucket: string;

@@ -74,3 +74,10 @@ test("its backup is restored, continued and pruned", async () => {
   await quorumfs(cluster, directory, "backup prune ./backup --keep-last 1");
   expect(await restoredNotes("after")).toBe("fourth");
 });
+
+test("a backup takes its first snapshot only on request, since that ends the way back", async () => {
+  const liveOf = async (flag = "") =>
+    (await quorumfs(cluster, directory, `backup create ./backup history${flag}`)).live;
+  expect(await liveOf()).toMatchObject([{ reason: expect.stringContaining("--no-live") }]);
+  expect([await liveOf(" --no-live"), await liveOf()]).toEqual([[], []]);
+});

@@ -154,6 +154,7 @@ class AdminService {
       process: process(),
       caller: callerKeyOf(principal, state.buckets),
       schemes: this.#schemes(principal),
+      predatesSnapshots: state.predatesSnapshots || undefined,
       failingSchedules: problems.size > 0 ? { problems } : undefined,
     };
   }

@@ -20,7 +20,7 @@ interface Temporary {
 interface MomentsOptions {
   readonly run: BackupRun;
   readonly cluster: QuorumFs;
-  readonly status: { readonly clusterId: string; readonly buckets: readonly BucketInfo[] };
+  readonly status: { readonly clusterId: string; readonly predatesSnapshots?: true };
   readonly lock: Lock;
   readonly live: boolean | undefined;
 }
@@ -84,7 +84,7 @@ export class Moments {
     const { status, live } = this.#options;
     if (live) return "--live was given";
     if (isReadOnlyHere(info)) return "it is a read-only copy from another site";
-    if (live === false || status.buckets.some(({ snapshots }) => snapshots)) return undefined;
+    if (live === false || !status.predatesSnapshots) return undefined;
     return "the cluster's first snapshot ends the way back to an earlier release; allow it once with --no-live";
   }
 

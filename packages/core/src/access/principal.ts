@@ -140,7 +140,7 @@ export function requireAccess(principal: Principal | undefined, { right, ...file
 }
 
 const verbs: Readonly<Record<string, string>> = {
-  admin: "create or delete",
+  admin: "create, configure or delete",
   purge: "purge versions of",
   bypass: "bypass the retention of",
   visible: "see",

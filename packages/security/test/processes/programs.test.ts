@@ -67,7 +67,7 @@ test("an administrator issues a certificate that works until its key is revoked"
   const robot = { QUORUMFS_LOGIN: path };
   expect(quorumfs("robot", ["ls", "files"], robot)).toMatchObject({ code: 0 });
   expect(quorumfs("robot", ["bucket", "create", "mine"], robot).err).toContain(
-    "not allowed to create or delete bucket mine",
+    "not allowed to create, configure or delete bucket mine",
   );
   expect(quorumfs("admin", ["key", "revoke", "robot"])).toMatchObject({ code: 0 });
   expect(quorumfs("robot", ["ls", "files"], robot).err).toContain("was revoked");

@@ -39,7 +39,7 @@ import { type Change, isUnderWay } from "../layout/change.js";
 import type { Health } from "../membership/membership.js";
 import { Notifier } from "../notifier.js";
 import type { ControlChange, ControlStore } from "./control-store.js";
-import { envelopesFormat, outdatedMessage, revisionsPerChange } from "./identity.js";
+import { envelopesFormat, outdatedMessage, revisionsPerChange, snapshotsFormat } from "./identity.js";
 import { layoutFromWire } from "./layout-wire.js";
 import { distantBucketId, mostMachines } from "./lineage.js";
 import { type FormerNode, type Member, roleToWire } from "./member.js";
@@ -204,6 +204,11 @@ export class ClusterState {
     if (!lineage || !this.#layout || nextBucketId > this.#firstBucketId) return nextBucketId;
     const isUnanimous = this.#holders.every((member) => this.#follows(member));
     return isUnanimous ? nextBucketId : distantBucketId(nextBucketId, lineage.epoch);
+  }
+
+  get predatesSnapshots(): boolean {
+    const { format, createdWith = 0 } = this.#store.identity;
+    return Math.max(format, createdWith) < snapshotsFormat;
   }
 
   get storeFormat(): number {

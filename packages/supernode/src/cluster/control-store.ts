@@ -30,6 +30,7 @@ import {
   policiesFormat,
   settingsFormat,
   shardsFormat,
+  snapshotsFormat,
 } from "./identity.js";
 import { joinedRanges, rangesWithout, withNewEpoch } from "./lineage.js";
 import { decodeFormer, decodeMember, encodeFormer, encodeMember, type FormerNode, type Member } from "./member.js";
@@ -130,6 +131,7 @@ export class ControlStore {
     const { disk, random, replicas } = options;
     const identity: Identity = ControlStore.identityOn(disk) ?? {
       format: identityFormat,
+      createdWith: snapshotsFormat,
       clusterId: Buffer.from(random.bytes(16)).toString("hex"),
       replicas: replicas === 0 ? replicasDefault : replicas,
       starts: 0,

@@ -4,6 +4,8 @@ import { QuorumError } from "@quorumfs/core";
 export interface Identity {
   /** The format of the whole store. */
   readonly format: number;
+  /** The newest format that the release knew which created the cluster. Absent before 0.4.0, and after a reseed. */
+  readonly createdWith?: number;
   /** 16 random bytes in hex. */
   readonly clusterId: string;
   /** N when the cluster was created. */
@@ -80,6 +82,7 @@ export function decodeIdentity(bytes: Uint8Array): Identity {
     starts,
     changes,
     bucketsMade,
+    ...(isCount(content.createdWith) && { createdWith: content.createdWith }),
     ...(content.isResized === true && { isResized: true }),
     ...(content.isOutdated === true && { isOutdated: true }),
   };

@@ -423,7 +423,11 @@ export interface GetStatusResponse {
     | boolean
     | undefined;
   /** Absent if there are none. */
-  failingSchedules?: FailingSchedules | undefined;
+  failingSchedules?:
+    | FailingSchedules
+    | undefined;
+  /** The cluster is from a release without snapshots, and its first one would end the way back to that release. */
+  predatesSnapshots?: boolean | undefined;
 }
 
 /** The snapshot schedules whose last attempt has failed. */
@@ -4291,6 +4295,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     caller: undefined,
     outdated: undefined,
     failingSchedules: undefined,
+    predatesSnapshots: undefined,
   };
 }
 
@@ -4331,6 +4336,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.failingSchedules !== undefined) {
       FailingSchedules.encode(message.failingSchedules, writer.uint32(330).fork()).join();
+    }
+    if (message.predatesSnapshots !== undefined) {
+      writer.uint32(336).bool(message.predatesSnapshots);
     }
     return writer;
   },
@@ -4444,6 +4452,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.failingSchedules = FailingSchedules.decode(reader, reader.uint32());
             continue;
           }
+          case 42: {
+            if (tag !== 336) {
+              break;
+            }
+
+            message.predatesSnapshots = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4485,6 +4501,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     message.failingSchedules = (object.failingSchedules !== undefined && object.failingSchedules !== null)
       ? FailingSchedules.fromPartial(object.failingSchedules)
       : undefined;
+    message.predatesSnapshots = object.predatesSnapshots ?? undefined;
     return message;
   },
 };
