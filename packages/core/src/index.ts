@@ -132,6 +132,7 @@ export * from "./units/bytes.js";
 export * from "./units/count.js";
 export * from "./units/duration.js";
 export * from "./units/percentage.js";
+export * from "./snapshots/access.js";
 export * from "./snapshots/graft.js";
 export * from "./snapshots/preservation.js";
 export * from "./snapshots/snapshot-name.js";

@@ -10,6 +10,7 @@ import {
   auditNameOf,
   type Clock,
   decide,
+  decideInSnapshot,
   type Decision,
   dependsOnTags,
   hasBusinessIn,
@@ -23,7 +24,6 @@ import {
 } from "@quorumfs/core";
 import type { BucketNames } from "../buckets/bucket-names.js";
 import type { CachedSettings, SettingsCache } from "../buckets/settings-cache.js";
-import { decideInSnapshot } from "../buckets/snapshot-buckets.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Address } from "../http/address.js";
 import { decodePercent, parameterOf, type RequestHead } from "../http/request-head.js";

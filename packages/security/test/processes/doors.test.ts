@@ -259,6 +259,22 @@ describe.each([
     );
   });
 
+  test("is explained for a snapshot by the real bucket's policy, and by the tags of that moment", async () => {
+    const { buckets, snapshots, access } = cluster.admin;
+    const policies = { user: statements, group: statements, session: statements, bucket: [] };
+    const { bucket: own, user: who } = await install({ policies, requests: [] });
+    const put = (path, level) => cluster.admin.put(`${own}/${path}`, "", tagged(`level=${level}`));
+    await Promise.all([put("open", "open"), put("secret", "secret"), put("hidden", "open")]);
+    const { readAs } = await snapshots.create(own);
+    await Promise.all([put("open", "secret"), put("secret", "open")]);
+    const hiding = { Effect: "Deny", Principal: "*", Action: "s3:GetObject", Resource: `arn:aws:s3:::${own}/hidden` };
+    await buckets.setSettings(own, { policy: textOf([hiding]) });
+    const may = async (path, action = "GetObject") =>
+      (await access.check({ who, action, resource: `${readAs}/${path}` })).allowed;
+    expect([await may("open"), await may("secret"), await may("hidden")]).toEqual([true, false, false]);
+    expect(await may("open", "PutObject")).toBe(false);
+  });
+
   test("lets whoever may list see which files are missing, but not forbidden tags", async () => {
     await expect(fs.stat(`${bucket}/missing`)).rejects.toMatchObject({ code: "not_found" });
     await expect(s3Door(s3).get({ bucket, path: "missing" })).rejects.toMatchObject({ name: "NoSuchKey" });

@@ -8,6 +8,7 @@ import {
   checkBucketName,
   type Clock,
   decide,
+  decideInSnapshot,
   dependsOnTags,
   describeDecision,
   formatAccessRule,
@@ -102,12 +103,20 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
   const identity = identityNamed(request.who, claims, options);
   if (!identity) return { allowed: false, reason: `${request.who} is disabled, revoked or has expired`, statement: "" };
   const path = isList || scope === "object" ? request.path : undefined;
-  const policy = bucket === undefined ? noPolicy : await bucketPolicyOf(bucket, options);
-  const decideOn = (one: ActionRequest) => decide({ identity, request: one, ...circumstances }, policy);
+  const shown = options.state.snapshotReadAs(request.bucket);
+  if (shown && !/^s3:(Get|List)/.test(action))
+    return { allowed: false, reason: `bucket ${bucket} is a snapshot, which is read-only`, statement: "" };
+  const policy = bucket === undefined ? noPolicy : await bucketPolicyOf(shown?.bucket.name ?? bucket, options);
+  const decideOn = (one: ActionRequest) => {
+    const question = { identity, request: one, ...circumstances };
+    return shown ? decideInSnapshot(question, shown.bucket, policy) : decide(question, policy);
+  };
+  const storedTags = () =>
+    shown
+      ? options.dataNodes.tagsOf({ ...shown, bucket: shown.bucket.name, path: request.path })
+      : options.dataNodes.tagsOf(request, facts.versionId);
   const asked = { action, bucket, path, facts };
-  const tags =
-    existingTags ??
-    (dependsOnTags(asked, decideOn) ? await options.dataNodes.tagsOf(request, facts.versionId) : undefined);
+  const tags = existingTags ?? (dependsOnTags(asked, decideOn) ? await storedTags() : undefined);
   const decision = decideOn(withExistingTags(asked, tags));
   return {
     allowed: decision.outcome === "allowed",

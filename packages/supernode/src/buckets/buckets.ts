@@ -18,7 +18,6 @@ import {
   isInternalBucket,
   type Log,
   noop,
-  parseSnapshotBucket,
   type Principal,
   QuorumError,
   type QuorumSettings,
@@ -200,9 +199,9 @@ export class Buckets {
     if (state.bucket(name)) {
       throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} already exists` });
     }
-    const shown = parseSnapshotBucket(name);
-    if (shown && state.bucket(shown.bucket)?.snapshots?.list.some((one) => one.name === shown.snapshot)) {
-      const message = `bucket ${name} already exists, as a snapshot of ${shown.bucket}`;
+    const shown = state.snapshotReadAs(name);
+    if (shown) {
+      const message = `bucket ${name} already exists, as a snapshot of ${shown.bucket.name}`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
     requireRoomForBucket(state, name, principal);

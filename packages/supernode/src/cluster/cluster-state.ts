@@ -14,6 +14,7 @@ import {
   isMoving,
   type Layout,
   type NodeId,
+  parseSnapshotBucket,
   QuorumError,
   type QuorumSettings,
   quorumsFor,
@@ -276,7 +277,17 @@ export class ClusterState {
     const bucket = this.#buckets.get(name);
     if (bucket) return bucket;
     if (this.isOutdated) throw new QuorumError({ code: "unavailable", message: outdatedMessage });
-    throw new QuorumError({ code: "not_found", message: `bucket ${JSON.stringify(name)} does not exist` });
+    const original = this.snapshotReadAs(name)?.bucket.name;
+    const finding = original ? `is a snapshot, which has only files; use bucket ${original}` : "does not exist";
+    throw new QuorumError({ code: "not_found", message: `bucket ${JSON.stringify(name)} ${finding}` });
+  }
+
+  /** The snapshot that `BUCKET--NAME` stands for, and its real bucket. */
+  snapshotReadAs(name: string): { readonly bucket: Bucket; readonly snapshot: string } | undefined {
+    const parsed = this.#buckets.has(name) ? undefined : parseSnapshotBucket(name);
+    if (!parsed) return undefined;
+    const [bucket, { snapshot }] = [this.#buckets.get(parsed.bucket), parsed];
+    return bucket?.snapshots?.list.some((one) => one.name === snapshot) ? { bucket, snapshot } : undefined;
   }
 
   healthOf(id: NodeId): Health {

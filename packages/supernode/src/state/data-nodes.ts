@@ -109,12 +109,12 @@ export class DataNodes {
 
   /** @returns undefined if the version has no tags, or does not exist */
   async tagsOf(
-    file: { readonly bucket: string; readonly path: string },
-    versionId: string | undefined,
+    file: { readonly bucket: string; readonly path: string; readonly snapshot?: string },
+    versionId = "",
   ): Promise<string | undefined> {
     const [channel, options] = [this.#nextChannel(), { timeoutMs: answerTimeoutMs }];
     try {
-      const found = await (versionId
+      const found = await (versionId || file.snapshot
         ? channel.unary(FileServiceService.readVersion, { ...file, versionId, withContent: false }, options)
         : channel.unary(
             FileServiceService.stat,
