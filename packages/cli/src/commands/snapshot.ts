@@ -104,15 +104,18 @@ const restore = command({
     const { snapshots } = await context.cluster();
     const counts = { restored: 0, deleted: 0, skipped: 0 };
     const countsText = () => `${countText(counts.restored, "file")} restored, ${counts.deleted} deleted`;
-    if (!values.yes && !(await confirmChanges(context, { where, name })))
+    if (!values.yes && !(await confirmChanges(context, { where, name }))) {
+      await noteIfEmpty(context, where);
       return printer.one({ earlierUndos: [], ...counts }, countsText());
+    }
     const endProgress = printer.progress(countsText);
     const result = await snapshots
       .restore(where, name, {
         ...operationOptions(context),
         onUndo(undo, earlier) {
           printer.note(`to undo this: quorumfs snapshot restore ${shellQuote(where)} ${undo.name}`);
-          if (earlier.length > 0) printer.note(`before earlier attempts: ${earlier.map((one) => one.name).join(", ")}`);
+          if (earlier.length > 0)
+            printer.note(`earlier restores of ${name} have left ${earlier.map((one) => one.name).join(", ")}`);
         },
         onFile(path, outcome) {
           counts[outcome] += 1;
@@ -120,12 +123,23 @@ const restore = command({
         },
       })
       .finally(endProgress);
+    if (!result.undo) await noteIfEmpty(context, where);
     await printer.one(result, countsText());
     if (result.skipped === 0) return;
     const message = `others changed ${countText(result.skipped, "file")} meanwhile; stop the writers and restore again`;
     throw new QuorumError({ code: "precondition_failed", message });
   },
 });
+
+/** A mistyped path equals its snapshot too. So does one that a restore has just deleted, so this is no error. */
+async function noteIfEmpty(context: Context, where: string): Promise<void> {
+  const [bucket = ""] = where.split("/", 1);
+  const prefix = where.slice(bucket.length + 1);
+  const directory = prefix.replace(/[^/]$/, "$&/");
+  for await (const entry of (await context.cluster()).list(bucket, { ...operationOptions(context), prefix }))
+    if (entry.kind === "file" && (entry.path === prefix || entry.path.startsWith(directory))) return;
+  context.printer.note(`quorumfs: ${where} has no files, neither now nor in the snapshot`);
+}
 
 /** @returns false if nothing differs @throws QuorumError unless the user agrees */
 async function confirmChanges(context: Context, { where, name }: Record<"where" | "name", string>): Promise<boolean> {

@@ -49,6 +49,7 @@ test("commands read a snapshot as a bucket, and cannot change it", async () => {
   for (const line of ["rm docs--one/site2", "cp docs/site2 docs--one/a", `put ${bench.path("then/large")} docs--one/a`])
     await expect(run(line)).rejects.toThrow("read-only");
   await expect(run("ls docs--two")).rejects.toThrow("has no snapshot two");
+  await expect(run("bucket info docs--one")).rejects.toThrow("is a snapshot, which has only files; use bucket docs");
 });
 
 test("list shows the space that a snapshot holds, and diff what has changed", async () => {
@@ -75,6 +76,11 @@ test("a restore asks first, stays within its directory, and says how to undo it"
   expect(await json("snapshot restore docs/site one")).toMatchObject({ restored: 0, deleted: 0 });
   await run(`${/to undo this: quorumfs (.*)/.exec(err)[1]} --yes`);
   expect(await run("cat docs/site/added")).toBe("new");
+});
+
+test("a restore tells a mistyped path from one that has not changed", async () => {
+  expect((await attempt("snapshot restore docs/sit one --yes")).err).toContain("docs/sit has no files");
+  expect((await attempt("snapshot restore docs/site/same one --yes")).err).toBe("");
 });
 
 test("a locked snapshot survives its deletion, and that of its bucket", async () => {
