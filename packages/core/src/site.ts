@@ -1,4 +1,5 @@
 /** Decides which of two sites may write a bucket (PROTOCOL.md, "A second site"). */
+import { type SettingKind, settingKindsIn } from "./access/bucket-settings.js";
 import { QuorumError } from "./errors.js";
 
 /** A bucket's part in the replication between two sites. */
@@ -37,6 +38,12 @@ export function siteOf(bucket: Sited | undefined): BucketSite | undefined {
 
 export function isReadOnlyHere({ site }: Sited): boolean {
   return site !== undefined && site.role !== "source" && site.role !== "off";
+}
+
+/** A quota would stop the copy before its source, and the targets of notifications belong to one site. */
+export function copiedSettingKinds({ site }: Sited): readonly SettingKind[] {
+  const further = site?.withSettings ? settingKindsIn("requests", "rules") : [];
+  return ["versioning", "objectLock", ...further.filter((kind) => kind !== "notifications")];
 }
 
 export function siteRoleText(

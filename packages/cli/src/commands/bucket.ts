@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { AuditSetting, BucketInfo, BucketStoreChange, StorePlan } from "@quorumfs/client";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, QuorumError, siteRoleText } from "@quorumfs/core";
 import { describeProtection, recordsLimitText } from "@quorumfs/diagnostics";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -258,6 +258,7 @@ function bucketBlock(bucket: BucketInfo, plan: StorePlan | undefined): string {
     ["audit", auditTexts[bucket.audit]],
     ...Object.values(protectionFacts(bucket)),
   ];
+  if (bucket.site) facts.push(["second site", siteRoleText(name, bucket.site)]);
   return [name, ...facts.map(([label, value]) => `  ${label.padEnd(13)} ${value}`)].join("\n");
 }
 

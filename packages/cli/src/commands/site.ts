@@ -116,7 +116,7 @@ const promote = command({
     const completeUntil = copy?.isComplete ? dateAt(askedAtMs - copy.lagMs).toISOString() : undefined;
     if (copy)
       context.printer.note(
-        completeUntil ? `the copy has every change until ${completeUntil}` : "the copy is not complete",
+        completeUntil ? `the copy has every change until ${completeUntil}` : "the copy is not known to be complete",
       );
     if (copy?.diverged) context.printer.note(`that leaves out ${countText(copy.diverged, "file")} in which it differs`);
     const newest = copy && (await snapshots.list(bucket, call)).at(-1);
@@ -126,7 +126,8 @@ const promote = command({
       );
     if (force && !isSure) await confirm(context, `Write ${bucket} here from now on, without what has not arrived?`);
     await sites.promote(bucket, { ...call, force });
-    await showRole(context, bucket, { completeUntil, diverged: copy?.diverged, newestSnapshot: newest?.name });
+    const facts = { completeUntil, diverged: copy?.diverged, newestSnapshot: newest?.name };
+    await showRole(context, bucket, facts, `bucket ${bucket} takes writes at this site; send its clients here`);
   },
 });
 
@@ -182,10 +183,10 @@ async function show(context: Context): Promise<void> {
   await context.printer.one(state, lines.map(printable).join("\n") || "no other site");
 }
 
-async function showRole(context: Context, bucket: string, facts: object = {}): Promise<void> {
+async function showRole(context: Context, bucket: string, facts: object = {}, line?: string): Promise<void> {
   const { role = "off", peer } =
     (await (await context.cluster()).buckets.info(bucket, operationOptions(context))).site ?? {};
-  await context.printer.one({ bucket, role, peer, ...facts }, siteRoleText(bucket, { role, peer }));
+  await context.printer.one({ bucket, role, peer, ...facts }, line ?? siteRoleText(bucket, { role, peer }));
 }
 
 interface Side {

@@ -1,5 +1,5 @@
 import type { SnapshotSchedule } from "@quorumfs/client";
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, isReadOnlyHere } from "@quorumfs/core";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 
@@ -35,6 +35,8 @@ export const schedule = command({
       info = await buckets.setSettings(bucket, { snapshotSchedule }, { ...call, ifRevision: info.revision });
     }
     const { snapshotSchedule: after = null } = info.settings;
+    if (after && isReadOnlyHere(await buckets.info(bucket, call)))
+      context.printer.note(`this schedule rests while ${bucket} is read-only at this site`);
     await context.printer.one(
       { bucket, schedule: after },
       after ? `${bucket} gets a snapshot ${scheduleText(after)}` : `${bucket} has no snapshot schedule`,

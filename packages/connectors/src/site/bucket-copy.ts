@@ -8,6 +8,7 @@ import { type BucketInfo, isCursorExpired, type QuorumFs } from "@quorumfs/clien
 import {
   type BucketSite,
   type Clock,
+  copiedSettingKinds,
   countText,
   dayMs,
   type Log,
@@ -16,7 +17,6 @@ import {
   pause,
   QuorumError,
   type Random,
-  settingKindsIn,
   type SiteLink,
 } from "@quorumfs/core";
 import { type Checkpoint, completeUntilMs, requireSameSource } from "../replicate/checkpoint.js";
@@ -285,7 +285,6 @@ export class BucketCopy {
     throw outdated();
   }
 
-  /** A quota would stop the copy before its source, and the targets of notifications belong to one site. */
   async #copySettings(there: QuorumFs, info: BucketInfo, confirm: () => Promise<unknown>): Promise<void> {
     const { here, link } = this.#options;
     const { name, site } = info;
@@ -294,10 +293,7 @@ export class BucketCopy {
     if (revisions === this.#equalSettings) return;
     const { settings: wanted } = await there.buckets.settings(name, this.#call);
     const { settings: present } = await here.buckets.settings(name, this.#call);
-    const further = site?.withSettings ? [...settingKindsIn("requests"), ...settingKindsIn("rules")] : [];
-    const kinds = (["versioning", "objectLock", ...further] as const).filter(
-      (kind) => kind !== "notifications" && !isDeepStrictEqual(wanted[kind], present[kind]),
-    );
+    const kinds = copiedSettingKinds(info).filter((kind) => !isDeepStrictEqual(wanted[kind], present[kind]));
     const set = (change: object) => link.setSettings(name, JSON.stringify(change));
     if (kinds.length > 0) {
       await confirm();

@@ -118,7 +118,9 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   await expect(write(survivor)).rejects.toThrow("read-only at this site");
   await expect(survivor.put("photos/0", "", { siteTurn })).rejects.toThrow("only an operator");
   await expect(survivor.sites.promote("photos", { force: true })).rejects.toThrow("only an operator");
+  expect(await type("quorumfs bucket info photos --context backup")).toContain("read-only copy from site main");
   const report = await type(takeOver);
+  expect(report).toContain("bucket photos takes writes at this site");
   expect(report).toContain("quorumfs snapshot restore photos nightly");
   const untilMs = Date.parse(/every change until (\S+)/.exec(report)[1]);
   const promised = [...written.filter(({ atMs }) => atMs < untilMs), await write(survivor)];

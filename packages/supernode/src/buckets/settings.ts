@@ -15,6 +15,7 @@ import {
   type BucketSettingsChange,
   changeSettings,
   compilePolicy,
+  copiedSettingKinds,
   isBasicPolicy,
   isPolicyPublic,
   may,
@@ -148,6 +149,10 @@ export async function setSettings(
     // Neither can be undone, so the bucket could never be like its source again.
     if ((change.versioning ?? change.objectLock) && isReadOnlyHere(bucket) && principal?.kind !== "supernode")
       throw refused(`bucket ${name} gets its versioning and Object Lock from site ${bucket.site?.peer}`);
+    // The replicator would take the change back within a second.
+    const isCopied = copiedSettingKinds(bucket).some((kind) => !isDeepStrictEqual(before[kind], after[kind]));
+    if (isCopied && bucket.site?.role === "copy" && principal?.kind !== "supernode")
+      throw refused(`bucket ${name} gets its settings from site ${bucket.site.peer}; change them there, or promote it`);
     requireUpgraded();
     const cursors = { before: stored.notificationCursors, now: feedCursor };
     const notificationCursors = targets.cursorsFor(after.notifications ?? [], cursors);

@@ -103,7 +103,11 @@ export class Peer implements SiteLink {
 
   #problemOf(bucket: string, own: BucketSite): string | undefined {
     const site = `site ${this.peer.name}`;
-    if (this.#failure) return `${site} cannot be reached: ${this.#failure.message}`;
+    if (this.#failure) {
+      // The SDK's advice, to start a cluster or give another address, does not fit here.
+      const { code, cause, message } = this.#failure;
+      return `${site} cannot be reached: ${code === "unavailable" && cause instanceof QuorumError ? cause.message : message}`;
+    }
     const theirs = this.#theirs.get(bucket);
     if (this.contacts === 0 || (theirs && (mayCopy(own, theirs) || mayCopy(theirs, own)))) return undefined;
     const [follow, promote] = [`quorumfs site follow ${bucket}`, `quorumfs site promote ${bucket} --force`];

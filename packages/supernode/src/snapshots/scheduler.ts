@@ -121,11 +121,18 @@ export class SnapshotScheduler {
     const { snapshots, clock } = this.#options;
     const surplus = () =>
       (this.#applies(bucket) ? this.#scheduledOf(bucket).slice(0, -keep) : []).filter(
-        ({ lockedUntilMs }) => lockedUntilMs <= Math.max(0, expiryTimeMs(clock)),
+        (one) => one.lockedUntilMs <= Math.max(0, expiryTimeMs(clock)) && one !== this.#lastFromLostSite(bucket),
       );
     for (const { name } of surplus()) {
       await snapshots.delete({ bucket: bucket.name, name }, by, () => surplus().some((one) => one.name === name));
     }
+  }
+
+  /** After a forced promotion the files need not fit together, so no snapshot of them replaces the last that arrived. */
+  #lastFromLostSite({ name }: Bucket): Snapshot | undefined {
+    const { site, snapshots } = this.#options.state.requireBucket(name);
+    if (!site?.isForced) return undefined;
+    return snapshots?.list.findLast(({ id, arrivesAs }) => id !== undefined && !arrivesAs);
   }
 
   async #untilDone(task: Task, work: () => Promise<void>): Promise<void> {

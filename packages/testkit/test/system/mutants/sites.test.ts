@@ -79,6 +79,9 @@ const rules = {
     ["the feed is read after the fence", copy, "untilMs > fence.seenAtMs", "true"],
   ],
   "a handover needs every DataNode": [["all DataNodes confirm the fence", roles, "if (unaware)", "if (false)"]],
+  "after a forced promotion, the schedule spares the last snapshot that arrived": [
+    ["the schedule knows of a forced promotion", "supernode/src/snapshots/scheduler.ts", "!site?.isForced", "true"],
+  ],
   "a write that outlasts the demotion is not acknowledged": [
     ["the role is checked again", calls, "this.#siteRefusal(subject)", "false"],
   ],

@@ -59,6 +59,20 @@ export const snapshotStories = {
     takeOver,
   ),
 
+  "after a forced promotion, the schedule spares the last snapshot that arrived": story(
+    { rule: { withSettings: true } },
+    async (a, b, world) => {
+      await a.fs.buckets.setSettings("box", { snapshotSchedule: { every: "1m", keep: 1 } });
+      await world.sleep(2000);
+      await b.equals(a);
+      const arrived = await b.snapshotNames();
+      a.cutFrom(b);
+      await b.fs.sites.promote("box", { force: true });
+      await world.sleep(130_000);
+      assert.deepEqual((await b.snapshotNames()).slice(0, -1), arrived);
+    },
+  ),
+
   "users cannot change the snapshots of a copy": story({ before: (a) => a.snapshot("one") }, async (a, b) => {
     await a.write({ old: "new" });
     await b.equals(a);

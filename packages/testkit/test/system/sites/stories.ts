@@ -291,6 +291,7 @@ export const stories = {
       await b.fs.access.setPolicy("reading", policyFor("s3:Get*"));
       await b.fs.buckets.setSettings("box", { tags: null });
       await a.equals(b);
+      await assert.rejects(a.fs.buckets.setSettings("box", { lifecycle: null }), refused);
       assert.deepEqual(await accessOf(a), await accessOf(b));
     },
   ),
