@@ -72,9 +72,7 @@ test.each([
   [{ Destination: { Bucket: `arn:quorumfs:replication::unknown:${Bucket}` } }, "InvalidArgument"],
 ])("a rule with %j is refused", (changed, name) => expect(put(changed)).rejects.toMatchObject({ name }));
 
-test("a rule brings a multipart object over as S3 has shown it", async () => {
-  await put();
-  expect((await a.s3("GetBucketReplication")).ReplicationConfiguration.Rules).toMatchObject([rule]);
+test("a rule brings a multipart object and its snapshot over as S3 has shown them", async () => {
   const Key = "parts";
   const { UploadId } = await a.s3("CreateMultipartUpload", { Key, Metadata: { by: "ada" } });
   const part = await a.s3("UploadPart", { Key, UploadId, PartNumber: 1, Body: Buffer.alloc(200_000, "p") });
@@ -83,11 +81,23 @@ test("a rule brings a multipart object over as S3 has shown it", async () => {
     UploadId,
     MultipartUpload: { Parts: [{ PartNumber: 1, ETag: part.ETag }] },
   });
+  const untagged = { Bucket: (await a.fs.snapshots.create(Bucket)).readAs, Key };
+  await a.s3("PutObjectTagging", { Key, Tagging: { TagSet: [{ Key: "a", Value: "b" }] } });
+  await put();
+  expect((await a.s3("GetBucketReplication")).ReplicationConfiguration.Rules).toMatchObject([rule]);
   await arrival(Key);
   const { $metadata: _, ...head } = await a.s3("HeadObject", { Key, PartNumber: 1 });
   expect(await b.s3("HeadObject", { Key, PartNumber: 1, VersionId: head.VersionId })).toMatchObject(head);
+  await b.cluster.waitUntil(
+    "the snapshot is whole",
+    async () => (await b.fs.snapshots.list(Bucket)).length > 0,
+    60_000,
+  );
+  expect(await b.s3("GetObjectTagging", untagged)).toMatchObject({ TagSet: [] });
+  const { ETag, LastModified, Body } = await b.s3("GetObject", untagged);
+  expect([ETag, LastModified, await Body.transformToString()]).toEqual([head.ETag, head.LastModified, "p".repeat(2e5)]);
   await expect(b.s3("DeleteObject", { Key })).rejects.toMatchObject({ name: "AccessDenied" });
-}, 30_000);
+}, 120_000);
 
 test("the next leader goes on copying", async () => {
   await b.cluster.kill(await b.cluster.leader());
@@ -95,13 +105,13 @@ test("the next leader goes on copying", async () => {
   await arrival("later");
   expect(await b.cli("status")).toContain("bucket photos is a read-only copy from site other");
   expect(await b.cli("site follow photos --site other --yes")).toContain("read-only copy");
-}, 30_000);
+}, 120_000);
 
 test("at the copy, a snapshot schedule rests and a backup reads live", async () => {
   await b.cli("snapshot schedule photos --every 1d --keep 1");
   expect(await b.cli(`backup create ${b.cluster.dataDir}/backup photos -o json`)).toContain("read-only copy");
   expect(await b.fs.status()).not.toHaveProperty("failingSchedules");
-  expect(await b.fs.snapshots.list(Bucket)).toEqual([]);
+  expect(await b.fs.snapshots.list(Bucket)).toEqual(await a.fs.snapshots.list(Bucket));
 }, 60_000);
 
 test("the copy reports that its rule is gone, and can go its own way", async () => {
@@ -115,4 +125,4 @@ test("the copy reports that its rule is gone, and can go its own way", async () 
   await b.cluster.waitUntil("its schedule runs", async () => (await b.fs.snapshots.list(Bucket)).length > 0, 25_000);
   expect(await b.cli("site stop photos")).toContain("is not replicated");
   expect(await b.cli("site remove other")).toContain("no other site");
-}, 30_000);
+}, 120_000);
