@@ -49,6 +49,9 @@ export class Roles {
         throw refused(`bucket ${name} is replicated to site ${running.peer}; stop that first`);
       if (!running && state.buckets.filter((one) => one.site?.role === "source").length >= replicatedMax)
         throw refused(`a cluster can replicate at most ${replicatedMax} buckets`);
+      const { withSettings = running?.withSettings ?? false, withUsers = running?.withUsers ?? false } = request;
+      if (withUsers && !withSettings)
+        throw invalidArgument("--users needs --settings, or the bucket's policy would not bind them at the copy");
       return {
         ...(site ?? {
           family: Buffer.from(random.bytes(8)).toString("hex"),
@@ -61,8 +64,8 @@ export class Roles {
         peer: peer.name,
         peerCluster: peer.clusterId,
         since: running?.since ?? turn,
-        withSettings: request.withSettings ?? running?.withSettings ?? false,
-        withUsers: request.withUsers ?? running?.withUsers ?? false,
+        withSettings,
+        withUsers,
         ruleId: request.ruleId ?? running?.ruleId ?? peer.name,
       };
     });

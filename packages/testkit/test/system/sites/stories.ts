@@ -217,6 +217,7 @@ export const stories = {
   "a source whose SuperNode went back costs the copy no user or setting": story(
     { nodes: 3, rule: { withSettings: true, withUsers: true } },
     async (a, b, world) => {
+      await assert.rejects(a.fs.sites.replicate("box", { withSettings: false }), /--users needs --settings/);
       const restore = a.image([a.cluster.superNode]);
       await a.fs.keys.create("ada", { allow: ["read:box"] });
       await a.fs.buckets.setSettings("box", { tags: { team: "blue" } });
