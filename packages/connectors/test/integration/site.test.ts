@@ -54,15 +54,15 @@ afterAll(() => Promise.all([a.close(), b.close()]));
 
 const put = (changed = {}) =>
   a.s3("PutBucketReplication", { ReplicationConfiguration: { Role: "", Rules: [{ ...rule, ...changed }] } });
-const arrival = (path) =>
+const arrival = (path, bucket = Bucket) =>
   b.cluster.waitUntil(
     `${path} has arrived`,
     () =>
-      b.fs.stat(`${Bucket}/${path}`).then(
+      b.fs.stat(`${bucket}/${path}`).then(
         () => true,
         () => false,
       ),
-    20_000,
+    60_000,
   );
 
 test.each([
@@ -97,6 +97,26 @@ test("a rule brings a multipart object and its snapshot over as S3 has shown the
   const { ETag, LastModified, Body } = await b.s3("GetObject", untagged);
   expect([ETag, LastModified, await Body.transformToString()]).toEqual([head.ETag, head.LastModified, "p".repeat(2e5)]);
   await expect(b.s3("DeleteObject", { Key })).rejects.toMatchObject({ name: "AccessDenied" });
+}, 120_000);
+
+test("an encrypted object arrives, also in a snapshot that alone still has it", async () => {
+  const [attributes, content] = [
+    { "s3:envelope": '{"kind":"customer","wrapped":"a"}', "s3:sealed": "{}" },
+    Buffer.alloc(200_000, "e"),
+  ];
+  await a.fs.buckets.create("secret");
+  for (const path of ["kept", "gone"]) await a.fs.put(`secret/${path}`, content, { attributes, ciphertext: true });
+  await a.fs.snapshots.create("secret", { name: "s" });
+  await a.fs.delete("secret/gone");
+  await a.fs.sites.replicate("secret");
+  await arrival("gone", "secret--s");
+  for (const name of ["secret/kept", "secret--s/gone"]) {
+    const found = await b.fs.get(name, { ciphertext: true });
+    expect([content.equals(found.content), found.file.attributes]).toEqual([true, attributes]);
+  }
+  await a.fs.sites.stop("secret");
+  await b.fs.sites.promote("secret", { force: true });
+  await b.fs.sites.stop("secret");
 }, 120_000);
 
 test("the next leader goes on copying", async () => {
