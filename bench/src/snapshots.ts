@@ -2,9 +2,10 @@
 import { parseArgs } from "node:util";
 import type { QuorumFs } from "@quorumfs/client";
 import { BenchCluster } from "./bench-cluster.js";
-import { compare, median } from "./comparison.js";
-import { type LoadResult, measureLoad, sleep } from "./load.js";
+import { compare, median, type Pair } from "./comparison.js";
+import { sleep } from "./load.js";
 import { describeMachine } from "./machine.js";
+import { cpuMicroseconds } from "./proc.js";
 import { writeResults } from "./results-file.js";
 import { inParallel } from "./scenarios.js";
 
@@ -15,8 +16,9 @@ Starts a SuperNode and three DataNodes as processes, and writes files of 100 byt
   --small N            files in the small bucket (default 1,000)
   --large N            files in the large bucket (default 1,000,000)
   --samples N          snapshots of each, at rest and again under writes (default 15; at most 80)
-  --rounds N           comparisons of the writes to a bucket without snapshots (default 48)
-  --seconds N          length of each measurement (default 1)
+  --rounds N           comparisons of the writes to a bucket without snapshots (default 8)
+  --baseline DIR       compare those with the built clone there (default: this one)
+  --seconds N          scales the length of all measurements (default 1)
   --name NAME          write bench/results/NAME.json (default: snapshots)
 `;
 
@@ -27,11 +29,9 @@ const samplesMax = 80;
 const fewInFlight = 8;
 const manyInFlight = 64;
 const writtenFiles = 1000;
-const arms = ["none", "has", "takes"] as const;
 
 interface Bench {
   readonly client: QuorumFs;
-  readonly pids: readonly number[];
   readonly measureMs: number;
   /** @returns how long it took, in ms */
   readonly snapshot: (bucket: string) => Promise<number>;
@@ -44,7 +44,8 @@ export async function benchSnapshots(args: readonly string[]): Promise<void> {
       small: { type: "string", default: "1000" },
       large: { type: "string", default: "1000000" },
       samples: { type: "string", default: "15" },
-      rounds: { type: "string", default: "48" },
+      rounds: { type: "string", default: "8" },
+      baseline: { type: "string" },
       seconds: { type: "string", default: "1" },
       name: { type: "string", default: "snapshots" },
       help: { type: "boolean", default: false },
@@ -58,22 +59,25 @@ export async function benchSnapshots(args: readonly string[]): Promise<void> {
     return;
   }
   const about = { benchmark: "snapshots", startedAt: new Date().toISOString(), machine: describeMachine() };
+  const pairs = [];
+  for (let round = 0; round < rounds; round += 1)
+    pairs.push(await costOfOtherBucket(round, values.baseline, 1000 * seconds));
+  const otherBucket = compare(pairs);
+  console.table([otherBucket], ["pairs", "ratio", "from", "to"]);
   await using cluster = await BenchCluster.start({});
   await using client = await cluster.connect();
-  for (const bucket of ["small", "large", "other"]) await client.buckets.create(bucket);
+  for (const bucket of ["small", "large"]) await client.buckets.create(bucket);
   let taken = 0;
   const snapshot = async (bucket: string): Promise<number> => {
     const startedMs = performance.now();
     await client.snapshots.create(bucket, { name: `s${taken++}` });
     return performance.now() - startedMs;
   };
-  const bench = { client, snapshot, pids: cluster.servers.map(({ pid }) => pid), measureMs: 1000 * seconds };
+  const bench = { client, snapshot, measureMs: 1000 * seconds };
   const fill = (bucket: keyof typeof files) =>
     inParallel(files[bucket], async (index) => void (await client.put(nameOf(bucket, index), content)));
 
   await fill("small");
-  const otherBucket = await compareOtherBucket(bench, rounds);
-  console.table(otherBucket);
   // A cost for each file of the cluster would hide in a comparison of two of its buckets.
   const beforeFill = [];
   for (let sample = 0; sample < samples; sample += 1) beforeFill.push(await snapshot("small"));
@@ -91,39 +95,29 @@ function nameOf(bucket: string, index: number): string {
 }
 
 /**
- * Writes to a bucket without snapshots, while another has none, has one, or takes one in each measurement. The order
- * rotates, since the machine's speed drifts. The figures are ratios to `none`, with 95 % confidence intervals.
+ * The servers' CPU time for writes to a bucket without snapshots, in a cluster where another has one, and in a cluster
+ * without any. Both get each write at the same time, since the machine's speed drifts by far more than they differ.
  */
-async function compareOtherBucket({ client, pids, measureMs, snapshot }: Bench, rounds: number): Promise<object[]> {
+async function costOfOtherBucket(round: number, clone: string | undefined, measureMs: number): Promise<Pair> {
+  await using on = await BenchCluster.start({});
+  await using off = await BenchCluster.start({ clone });
+  await using onClient = await on.connect();
+  await using offClient = await off.connect();
+  const clients = round % 2 === 0 ? [onClient, offClient] : [offClient, onClient];
+  for (const client of clients) await client.buckets.create("other");
+  await onClient.snapshots.create("files");
   let next = 0;
-  const write = (warmUpMs: number) =>
-    measureLoad({
-      inFlight: manyInFlight,
-      operation: ({ count }) => client.put(nameOf("other", next++ % writtenFiles), content).then(() => count(1)),
-      warmUpMs,
-      measureMs,
-      pids,
-    });
-  await write(10 * measureMs);
-  const results: Record<(typeof arms)[number], LoadResult[]> = { none: [], has: [], takes: [] };
-  for (let round = 0; round < rounds; round += 1) {
-    const first = round % arms.length;
-    for (const arm of [...arms.slice(first), ...arms.slice(0, first)]) {
-      if (arm === "has") await snapshot("small");
-      const taking = arm === "takes" ? sleep(measureMs / 3).then(() => snapshot("small")) : undefined;
-      const [result] = await Promise.all([write(measureMs / 5), taking]);
-      if (result.failed > 0) throw new Error(`${result.failed} writes have failed`);
-      results[arm].push(result);
-      for (const { name } of await client.snapshots.list("small")) await client.snapshots.delete("small", name);
+  const write = async (forMs: number): Promise<void> => {
+    for (const endMs = performance.now() + forMs; performance.now() < endMs;) {
+      const names = Array.from({ length: manyInFlight }, () => nameOf("other", next++ % writtenFiles));
+      await Promise.all(clients.reverse().flatMap((client) => names.map((name) => client.put(name, content))));
     }
-  }
-  return (["has", "takes"] as const).flatMap((arm) =>
-    (["unitsPerSecond", "serverMicroseconds"] as const).map((figure) => {
-      const pairs = results[arm].map((one, at) => ({ on: one[figure] ?? NaN, off: results.none[at]?.[figure] ?? NaN }));
-      const { ratio, from, to } = compare(pairs);
-      return { arm, figure, none: median(pairs.map(({ off }) => off)), ratio, from, to };
-    }),
-  );
+  };
+  const cpuOf = ({ servers }: BenchCluster) => cpuMicroseconds(servers.map(({ pid }) => pid)) ?? NaN;
+  await write(16 * measureMs);
+  const before = { on: cpuOf(on), off: cpuOf(off) };
+  await write(12 * measureMs);
+  return { on: cpuOf(on) - before.on, off: cpuOf(off) - before.off };
 }
 
 async function compareSizes(
