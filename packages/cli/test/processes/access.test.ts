@@ -225,6 +225,28 @@ test("a restore sets the default encryption after the files, and before a policy
   expect(await admin("bucket set again --encryption AES256")).toMatchObject({ code: 8 });
 });
 
+test("a key that may not take or read snapshots still makes a backup, and cannot set a schedule", async () => {
+  const { buckets, snapshots } = cluster.admin;
+  await buckets.create("ledger");
+  await cluster.admin.put("ledger/a", "x");
+  await snapshots.create("ledger");
+  const login = {
+    ...(await loginIn(bench.path("admin.json"))),
+    key: await cluster.keyFor("saver", "read,list:ledger"),
+  };
+  const connectTo = () => connect({ endpoints: [cluster.endpoint], login, timeoutMs: 60_000 });
+  const saver = (line: string) => bench.run(line.split(" "), { connectTo });
+  const backup = `backup create ${bench.path("ledger")} ledger --full`;
+  const live = { code: 0, out: expect.stringContaining("1 copied"), err: expect.stringContaining("not of one moment") };
+  expect(await saver(backup)).toMatchObject(live);
+  expect((await saver("snapshot schedule ledger --every 1h --keep 1")).err).toContain("is not allowed");
+
+  const denial = { Effect: "Deny", Principal: "*", Action: "s3:GetObjectVersion", Resource: "arn:aws:s3:::ledger/*" };
+  await buckets.setSettings("ledger", { policy: policyOf(denial) });
+  expect(await admin(backup)).toMatchObject(live);
+  expect(await snapshots.list("ledger")).toHaveLength(1);
+});
+
 test("a token is sent only to a known cluster, and its session can be revoked while no SuperNode is up", async () => {
   await output(
     `role create ci --issuer ${provider.issuer} --audience ${client.audience} --subject job-* --allow all:docs`,
@@ -259,26 +281,4 @@ test("a token is sent only to a known cluster, and its session can be revoked wh
       ({ code }) => code === "permission_denied",
     ),
   );
-});
-
-test("a key that may not take or read snapshots still makes a backup, and cannot set a schedule", async () => {
-  const { buckets, snapshots } = cluster.admin;
-  await buckets.create("ledger");
-  await cluster.admin.put("ledger/a", "x");
-  await snapshots.create("ledger");
-  const login = {
-    ...(await loginIn(bench.path("admin.json"))),
-    key: await cluster.keyFor("saver", "read,list:ledger"),
-  };
-  const connectTo = () => connect({ endpoints: [cluster.endpoint], login, timeoutMs: 60_000 });
-  const saver = (line: string) => bench.run(line.split(" "), { connectTo });
-  const backup = `backup create ${bench.path("ledger")} ledger --full`;
-  const live = { code: 0, out: expect.stringContaining("1 copied"), err: expect.stringContaining("not of one moment") };
-  expect(await saver(backup)).toMatchObject(live);
-  expect((await saver("snapshot schedule ledger --every 1h --keep 1")).err).toContain("is not allowed");
-
-  const denial = { Effect: "Deny", Principal: "*", Action: "s3:GetObjectVersion", Resource: "arn:aws:s3:::ledger/*" };
-  await buckets.setSettings("ledger", { policy: policyOf(denial) });
-  expect(await admin(backup)).toMatchObject(live);
-  expect(await snapshots.list("ledger")).toHaveLength(1);
 });

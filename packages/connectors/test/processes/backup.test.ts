@@ -174,14 +174,11 @@ describe("create and restore", () => {
       if (name.endsWith("gone")) await fs.delete(name);
       else throw new QuorumError({ code: "corrupt", message: `no good copy of ${name}` });
     };
-    expect(await create({ before })).toMatchObject({
-      code: 9,
-      files: 2,
-      unreadable: 1,
-      err: expect.stringContaining("/bad"),
-    });
+    const skipped = { code: 9, files: 2, unreadable: 1, err: expect.stringContaining("/bad") };
+    expect(await backup("create", [bucket, "--live"], { before })).toMatchObject(skipped);
+    expect(await create({ before })).toMatchObject(skipped);
     expect(await backup("restore", [], { on: target })).toMatchObject({ code: 9, restored: 1, damaged: 1 });
-    expect(await backup("prune", ["--keep-last", "1"])).toMatchObject({ removed: [] });
+    expect(await backup("prune", ["--keep-last", "2"])).toMatchObject({ removed: [] });
     expect(await create()).toMatchObject({ code: 0, copied: 1, unreadable: 0 });
   });
 

@@ -267,11 +267,12 @@ async function versionsOf(prefix) {
   });
 
   test("a snapshot is mounted read-only", async () => {
-    await client.put("saves/kept/large", Buffer.alloc(300_000));
-    await client.snapshots.create("saves", { name: "then" });
-    await client.delete("saves/kept/large");
+    await client.buckets.create("albums");
+    await client.put("albums/kept/large", Buffer.alloc(300_000));
+    await client.snapshots.create("albums", { name: "then" });
+    await client.delete("albums/kept/large");
     const output = await shell(`
-      mkdir old; quorumfs mount saves--then old --daemon
+      mkdir old; quorumfs mount albums--then old --daemon
       ls old/kept; cat old/kept/large | wc -c; touch old/new 2>&1 || umount old`);
     expect(output).toMatch(/^large\n300000\n.*Read-only file system$/);
   });

@@ -29,7 +29,7 @@ const rules = {
   ],
   "writes go on if the SuperNode dies in the pause": [
     ["3: the pause ends by itself", epochs, "clock.after(pauseMsMax,", "clock.after(1e9,"],
-    ["3: the next leader drops it", upkeep, "if (isTakingSnapshot(bucket))", "if (false)"],
+    ["3: the next leader drops it", upkeep, "isUnfinished(one, bucket)", "false"],
   ],
   "it is one moment, although a node restarts in the pause": [
     ["3: all have kept their pause", leader, "patient.length < present.length", "false"],
