@@ -140,7 +140,9 @@ export function clearPending(head: Value): Update {
   // Drop the block along with the last version, so that the tombstone can be collected.
   const isEmpty = block.id === 0 && !block.preserved;
   const attributes = isEmpty ? new Map() : withBlock(head.attributes, { ...block, pending: undefined });
-  return updateOf(head, () => ({ ...versionOf(head), attributes }));
+  // Without a block, the version orders the KEEP notices, so it must not be below the last revision.
+  const needsNewVersion = isEmpty && block.revision > head.version.counter;
+  return updateOf(head, (ballot) => ({ ...versionOf(head, needsNewVersion ? ballot : head.version), attributes }));
 }
 
 interface NewVersion {

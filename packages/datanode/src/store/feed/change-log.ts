@@ -80,7 +80,9 @@ export class ChangeLog {
     if (!record || record === previousRecord) return undefined;
     const feed = this.#options.feedOf(file.bucket);
     if (!feed) return undefined;
-    const historyOnly = previousRecord !== undefined && sameBallot(previousRecord.version, record.version);
+    const historyOnly =
+      previousRecord !== undefined &&
+      (sameBallot(previousRecord.version, record.version) || isSameDelete(previousRecord, record));
     if (historyOnly && revisionOf(previousRecord) === revisionOf(record)) return undefined;
 
     const tail = this.#tailOf(feed);
@@ -171,4 +173,10 @@ function differsOnlyInAttributes(a: StoredRecord, b: StoredRecord): boolean {
   if (a.modifiedAtMs !== b.modifiedAtMs || b.isTombstone || !sameBytes(a.etag, b.etag)) return false;
   const [before, after] = [withoutBlock(a.attributes), withoutBlock(b.attributes)];
   return before.size !== after.size || [...before].some(([name, value]) => after.get(name) !== value);
+}
+
+/** A tombstone gets a new version when the last snapshot of its file goes. */
+function isSameDelete(before: StoredRecord, after: StoredRecord): boolean {
+  if (!before.isTombstone || !after.isTombstone || before.modifiedAtMs !== after.modifiedAtMs) return false;
+  return revisionOf(before) > before.versionCounter;
 }

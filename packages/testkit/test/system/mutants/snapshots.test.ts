@@ -57,6 +57,15 @@ const rules = {
     ["7: any snapshot holds a span", core, "!list.some(", "!list.slice(-1).some("],
     ["7: the release stays owed", list, "releasingSince: epoch", "releasingSince: 0"],
   ],
+  "a node that was down frees the space of a deleted file, whose delete is reported once": [
+    ["7: the revision does not go back", "core/src/versions/change.ts", "needsNewVersion ?", "false ?"],
+    [
+      "7: that is no new delete",
+      "datanode/src/store/feed/change-log.ts",
+      "isSameDelete(previousRecord, record)",
+      "false",
+    ],
+  ],
   "a node that was absent takes part again while another is down": [
     ["5: one settled peer is enough", settle, "running.length > 0", "false"],
   ],

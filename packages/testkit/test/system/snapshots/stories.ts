@@ -210,6 +210,30 @@ export const stories = {
       await keepAndRelease(it);
     }),
 
+  "a node that was down frees the space of a deleted file, whose delete is reported once": () =>
+    play(three, async (it) => {
+      const deletes = [];
+      const watch = async () => {
+        for await (const { type } of it.fs.watch("files")) if (type === "delete") deletes.push(type);
+      };
+      watch().catch(noop);
+      for (const name of ["one", "two"]) {
+        await it.fs.put("files/a", large(name));
+        await take(it, name);
+      }
+      await it.world.sleep(3000);
+      await it.fs.delete("files/a");
+      await it.fs.snapshots.delete("files", "one");
+      await it.world.sleep(10_000);
+      await it.kill(1);
+      await it.fs.snapshots.delete("files", "two");
+      await it.world.sleep(10_000);
+      assert.equal(deletes.length, 1);
+      await it.restart(1);
+      await it.world.sleep(30_000);
+      assert.equal(chunkCount(it), 0);
+    }),
+
   "a coordinator that has not heard of a snapshot cannot change it": () =>
     play(three, async (it) => {
       const third = await through(it, 3);
