@@ -15,7 +15,6 @@ import {
   hasQuorum,
   isZeroBallot,
   type NodeId,
-  noop,
   type ReplicaReply,
   type ReplicaState,
   sameBallot,
@@ -46,6 +45,8 @@ interface File {
 const settleTimeoutMs = 10_000;
 /** Files that are settled because a vote was withheld. The SuperNode has the others settled. */
 const settlingMax = 64;
+/** A round asks this node too. Without peers it fails at once, and would start the next one without end. */
+const retryAfterMs = 200;
 
 export class UndecidedVotes {
   readonly #options: UndecidedVotesOptions;
@@ -78,9 +79,8 @@ export class UndecidedVotes {
     const name = nameOf(file.bucket, file.path);
     if (this.#settling.size < settlingMax && !this.#settling.has(name)) {
       this.#settling.add(name);
-      void this.#identityRound(file)
-        .catch(noop)
-        .finally(() => this.#settling.delete(name));
+      const end = () => void this.#settling.delete(name);
+      void this.#identityRound(file).then(end, () => this.#options.clock.after(retryAfterMs, end));
     }
     return false;
   }

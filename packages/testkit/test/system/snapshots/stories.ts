@@ -307,6 +307,18 @@ export const stories = {
   "a node returns with undecided votes, and has not heard of the snapshot": () =>
     play(three, (it) => returnWithUndecidedVotes(it, { hearsOfIt: false })),
 
+  "a node that withholds a vote, and has no peer left, does not spin": () =>
+    play(three, async (it) => {
+      await voteAlone(it);
+      await it.kill(3);
+      await take(it);
+      await it.kill(1, 2);
+      await it.restart(3);
+      await it.world.sleep(10_000);
+      assert.deepEqual(await shownBy(it, 3), ["quorum_unavailable", "quorum_unavailable"]);
+      await it.world.sleep(10_000);
+    }),
+
   "a node that was absent takes part again while another is down": () =>
     play(three, async (it) => {
       await it.fs.put("files/a", "old");
