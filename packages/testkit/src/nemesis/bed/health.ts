@@ -151,7 +151,8 @@ export class ClusterHealth {
         hasStarted = true;
       }
       const { change } = await this.#client.layout.show({ timeoutMs: callTimeoutMs });
-      return change === undefined || change.endedAt !== undefined;
+      if (change === undefined || change.endedAt !== undefined) return true;
+      throw notYetError(change.obstacles.join("; ") || "it reports no obstacle");
     };
     await this.until("the layout change has finished", isDone, layoutTimeoutMs);
   }
