@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { buildOnce } from "@quorumfs/test-support";
+import { buildOnce, waitUntil } from "@quorumfs/test-support";
 import * as first from "../0.1.0/commands.js";
 import { requests as firstRequests } from "../0.1.0/routes.js";
 import * as third from "../0.2.0/commands.js";
@@ -124,6 +124,11 @@ describe("a cluster", () => {
   });
 
   test("the console answers each of its routes as it did", async () => {
+    // Without a rate, only a busy node reports a limit. One of the requests takes the rate back.
+    await cluster.client.jobs.setRate(2 ** 30);
+    await waitUntil("all nodes have the rate", async () =>
+      (await cluster.client.jobs.list()).nodes.every(({ limitBytesPerSecond }) => limitBytesPerSecond === 2 ** 30),
+    );
     const now: Record<string, Shape> = {};
     for (const request of requests) now[JSON.stringify(request)] = await answerTo(request, cluster.consoleUrl);
     expect(lostSince("routes.json", now)).toEqual([]);
