@@ -25,8 +25,8 @@ import {
   type Debt,
   type Filing,
   hasCause,
-  type Lane,
-  lanes,
+  waitingLanes,
+  workLanes,
 } from "../../store/chunks/debts/owed-chunks.js";
 import type { Conflicts } from "../../store/records/conflicts.js";
 import { lostRetryMs } from "./file-duties.js";
@@ -95,8 +95,8 @@ export class Reconciler {
   /** Pays debts until none is due. */
   async #pass(signal: AbortSignal): Promise<boolean> {
     const { owed } = this.#options.chunks;
-    for (let batch = await this.#next(); batch && !signal.aborted; batch = await this.#next(batch)) {
-      const { tasks, isRanked } = batch;
+    for await (const { tasks, isRanked } of this.#batches()) {
+      if (signal.aborted) break;
       const outcomes = await (isRanked ? this.advance(tasks, signal) : this.#rank(tasks, signal));
       if (signal.aborted) break;
       await owed.settle(outcomes);
@@ -114,31 +114,39 @@ export class Reconciler {
     return true;
   }
 
-  /** The chunks of the first lane that has some that are due. */
-  async #next(last?: Batch): Promise<Batch | undefined> {
+  /** Goes round the lanes. Constant writes keep a few chunks in the first ones, which must not starve the others. */
+  async *#batches(): AsyncGenerator<Batch> {
+    for (;;) {
+      let rankedMax = 0;
+      for (const lane of waitingLanes) {
+        const tasks = await this.#dueIn(lane);
+        if (tasks.length > 0) yield { tasks, isRanked: false };
+        rankedMax = Math.max(rankedMax, tasks.length);
+      }
+      // Until all are ranked, only the work is done that no other can outrank.
+      const served = rankedMax < findChunksMax ? workLanes : workLanes.slice(0, 1);
+      const tasks: ChunkDebt[] = [];
+      for (const lane of served) tasks.push(...(await this.#options.chunks.owed.first(lane, workChunksMax)));
+      if (tasks.length > 0) yield { tasks: tasks.slice(0, workChunksMax), isRanked: true };
+      else if (rankedMax === 0) return;
+    }
+  }
+
+  async #dueIn(lane: (typeof waitingLanes)[number]): Promise<readonly ChunkDebt[]> {
     const { chunks, clock } = this.#options;
     const { owed } = chunks;
     const nowMs = clock.wallMs();
     const retryBeforeMs = (this.#retryBeforeMs = Math.min(nowMs, this.#retryBeforeMs));
-    const dueBeforeMs: Partial<Record<Lane, number>> = {
+    const untilMs = {
       new: nowMs - arrivalMs + 1,
       stuck: Math.max(retryBeforeMs, nowMs - Math.max(stuckMsMin, owed.count("stuck") * stuckMsPerChunk)),
       young: chunks.isLowOnSpace ? Infinity : nowMs,
       lost: Math.max(retryBeforeMs, nowMs - lostRetryMs),
-    };
-    // Under constant writes, a new chunk is always due. So a lane that was just emptied waits for a batch of work.
-    const emptied = last && !last.isRanked && last.tasks.length < findChunksMax ? last.tasks[0] : undefined;
-    for (const lane of lanes) {
-      const untilMs = dueBeforeMs[lane];
-      const isRanked = untilMs === undefined;
-      if (emptied && !isRanked && lanes.indexOf(lane) <= lanes.indexOf(emptied.lane)) continue;
-      let tasks = await owed.first(lane, isRanked ? workChunksMax : findChunksMax, { untilMs });
-      // A time in the future shows that the clock was set back.
-      if (tasks.length === 0 && !isRanked && lane !== "young")
-        tasks = await owed.first(lane, findChunksMax, { fromMs: clock.wallMs() + arrivalMs });
-      if (tasks.length > 0) return { tasks, isRanked };
-    }
-    return undefined;
+    }[lane];
+    const tasks = await owed.first(lane, findChunksMax, { untilMs });
+    if (tasks.length > 0 || lane === "young") return tasks;
+    // A time in the future shows that the clock was set back.
+    return owed.first(lane, findChunksMax, { fromMs: clock.wallMs() + arrivalMs });
   }
 
   /** Moves no data: only finds out which chunks need work from this node, and how urgently. */

@@ -119,6 +119,33 @@ test("chunks are fetched while new debts keep arriving", async () => {
   expect(fetched).toBeGreaterThan(50);
 });
 
+test.each(["new", "stuck"])("a trickle of urgent chunks does not starve a safer one that is %s", async (lane) => {
+  const fetched: number[] = [];
+  node = await TestStore.open();
+  const { owed } = node.store;
+  start(800, (index) => fetched.push(index), { findMs: 50 });
+  for (let index = 1; index < 800; index += 2) {
+    await owed.owe([keyOf(1, index)], "missing");
+    await node.clock.advance(20);
+    if (index !== 101) continue;
+    await owed.owe([keyOf(1, 0)], "listed");
+    const task = (await owed.first("new", 99)).find(({ chunk }) => chunk.index === 0);
+    await owed.settle(new Map([[task, { ...task, lane }]]));
+  }
+  expect(fetched).toContain(0);
+});
+
+test("a chunk is fetched although it is owed again during each review", async () => {
+  const fetched: number[] = [];
+  node = await TestStore.open();
+  start(1, (index) => fetched.push(index), { findMs: 50 });
+  for (let step = 0; step < 100; step += 1) {
+    await node.store.owed.owe([keyOf(1, 0)], "missing");
+    await node.clock.advance(20);
+  }
+  expect(fetched).toContain(0);
+});
+
 /** All of `count` chunks are stuck, but only the one with index 1 fails again. @returns its number of tries */
 async function unstick(count: number) {
   const tries = { count: 0 };

@@ -16,12 +16,13 @@ import type { IndexChange } from "../index-change.js";
 import { pageOf, prefixRange, type RowEntry } from "../row-range.js";
 import { isValidOwner } from "./debt-row.js";
 
-/**
- * In the order in which they are served. Chunks in `new`, `stuck`, `young` and `lost` wait to be looked at. Those in
- * the other lanes wait for work, by how many more pieces they can lose.
- */
-export const lanes = ["no-spare", "new", "stuck", "young", "lost", "one-spare", "more-spare", "protected"] as const;
-export type Lane = (typeof lanes)[number];
+/** Their positions are stored. */
+const lanes = ["no-spare", "new", "stuck", "young", "lost", "one-spare", "more-spare", "protected"] as const;
+type Lane = (typeof lanes)[number];
+/** Chunks in these lanes wait to be looked at. */
+export const waitingLanes = ["new", "stuck", "young", "lost"] as const;
+/** Chunks in these wait for work, by how many more pieces they can lose. */
+export const workLanes: readonly Lane[] = ["no-spare", "one-spare", "more-spare", "protected"];
 
 /** Why a chunk may be in the queue, and the field that says so in its row. */
 const causeFields = [
@@ -250,14 +251,17 @@ export class OwedChunks {
     return debts.filter((debt) => debt !== undefined);
   }
 
-  /** Files each debt anew, or ends it, unless it has got a new cause since {@link first} returned it. */
+  /** Files each debt anew, or ends it. One with a new cause since {@link first} returned it can only go on to work. */
   settle(outcomes: ReadonlyMap<ChunkDebt, Filing | undefined>): Promise<void> {
     return this.#options.index.change((change) => {
       for (const [before, next] of outcomes) {
         const key = queueKeyOf(before.chunk, before);
         const value = change.debtRow(key);
-        if (value && decode({ key, value })?.debt.stamp === before.debt.stamp)
-          this.#move(change, before.chunk, before, next);
+        const now = value && decode({ key, value });
+        if (!now) continue;
+        if (now.debt.stamp === before.debt.stamp) this.#move(change, before.chunk, before, next);
+        // Work begins with another review. Without this, causes that keep coming would put it off for ever.
+        else if (next && workLanes.includes(next.lane)) this.#move(change, now.chunk, now, { ...next, debt: now.debt });
       }
     });
   }
