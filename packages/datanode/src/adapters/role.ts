@@ -104,7 +104,7 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot, host: Hos
   // One for each volume with a store. A parent keeps that of the data directory.
   if (disk || (number === 1 && (metadataDirectory || !(hasParent() || isShared))))
     void keepBallast(storesDirectory, log);
-  const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, store: mainStore, log });
+  const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, mainStore, log });
   cleanup.defer(() => keyRing?.close());
   // Where the certificate is renewed: at the configured SuperNodes, and once the node runs, at those that it knows.
   let superNodes = (): readonly string[] => [config.node.supernode];
@@ -188,9 +188,7 @@ async function startRun(
   const ended = new Promise<RunEnd>((resolve) => (endRun = resolve));
   const spare = {
     dataDirectory: config.dataDirectory,
-    spareStore,
     storesDirectory,
-    store: mainStore,
     keys: keyRing?.keys,
     log,
   };

@@ -24,12 +24,12 @@ export async function openEncryption(
   options: {
     readonly dataDirectory: string;
     readonly storesDirectory?: string;
-    readonly store: string;
+    readonly mainStore: string;
     readonly log: Log;
   },
 ): Promise<KeyRing | undefined> {
-  const { dataDirectory, storesDirectory = dataDirectory, store, log } = options;
-  const isStoreEncrypted = isEncrypted(join(storesDirectory, store));
+  const { dataDirectory, storesDirectory = dataDirectory, mainStore, log } = options;
+  const isStoreEncrypted = isEncrypted(join(storesDirectory, mainStore));
   const isPlain = !isStoreEncrypted && !hasDataKeys(dataDirectory);
   if (encryptWith === "") {
     if (isPlain) return undefined;
@@ -37,7 +37,7 @@ export async function openEncryption(
     throw new QuorumError({ code: "permission_denied", message });
   }
   // Once there are keys, the node no longer starts without them.
-  if (isPlain) requireRoomToEncrypt(join(storesDirectory, store));
+  if (isPlain) requireRoomToEncrypt(join(storesDirectory, mainStore));
   return KeyRing.open({
     dataDirectory,
     storesDirectory,

@@ -10,7 +10,7 @@ let directory: string;
 beforeEach(async () => void (directory = await mkdtemp(join(tmpdir(), "quorumfs-"))));
 afterEach(() => rm(directory, { recursive: true }));
 
-const options = () => ({ dataDirectory: join(directory, "node"), store: "records", log: silentLog });
+const options = () => ({ dataDirectory: join(directory, "node"), mainStore: "records", log: silentLog });
 
 async function keyFile(byte: string): Promise<string> {
   const path = join(directory, byte);

@@ -16,10 +16,9 @@ import {
 } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
 import { decodeManifest } from "@quorumfs/rpc";
-import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import { type FileOwner, uploadName } from "../../store/chunks/chunk-key.js";
 import type { ChunkPlaces } from "../pieces/chunk-places.js";
 import type { PiecePeers } from "../pieces/piece-peers.js";
-import { uploadName } from "../pieces/upload-name.js";
 
 /** Extents of 5 TiB in chunks of 4 MiB take 5.3 MiB; this leaves room for shorter chunks. */
 export const pagesBytesMax = 8 * 1024 * 1024;

@@ -10,11 +10,10 @@ import {
 } from "@quorumfs/core";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
-import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+import { type ChunkKey, uploadName } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
 import { mayHaveShards, shardPlacesOf, targetsOf } from "./chunk-targets.js";
 import type { PiecePeers, ReportedPiece } from "./piece-peers.js";
-import { uploadName } from "./upload-name.js";
 
 /** Once the chunk can be decoded, other nodes get this long to offer a copy or a data shard, which is cheaper. */
 const graceMs = 20;

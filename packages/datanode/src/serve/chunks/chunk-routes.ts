@@ -72,7 +72,7 @@ import type { ReceiptCheck } from "../large-files/receipt-check.js";
 import { ChunkExchange } from "./chunk-exchange.js";
 import { ReadCall, type ReadSource } from "./read-call.js";
 import { SlowCalls } from "./slow-calls.js";
-import { WriteCall } from "./write-call.js";
+import { type CallOptions, WriteCall } from "./write-call.js";
 
 /**
  * Limit on concurrent reads. Each buffers up to 768 KiB (3 MiB for the first sixteen): 60 MiB in total.
@@ -167,15 +167,9 @@ class ChunkService {
   }
 
   writeChunk(stream: ServedDuplex<WriteChunkResponse, WriteChunkRequest>, call: CallContext): void {
-    const { clock, traffic } = this.#options;
-    const { signal } = call;
-    const counts = traffic.of(call);
     new WriteCall({
+      ...this.#callOptions(call),
       stream,
-      signal,
-      clock,
-      slowCalls: this.#slowCalls,
-      counts,
       begin: (key, content) => this.#begin(key, content, call),
       keyOf: (header) => this.#keyToWrite(header, call),
     });
@@ -217,16 +211,12 @@ class ChunkService {
   }
 
   readChunk(stream: ServedDuplex<ReadChunkResponse, ReadChunkRequest>, call: CallContext): void {
+    new ReadCall({ ...this.#callOptions(call), stream, sourceOf: (request) => this.#sourceOf(request, call) });
+  }
+
+  #callOptions(call: CallContext): CallOptions {
     const { clock, traffic } = this.#options;
-    const { signal } = call;
-    new ReadCall({
-      stream,
-      signal,
-      clock,
-      slowCalls: this.#slowCalls,
-      counts: traffic.of(call),
-      sourceOf: (request) => this.#sourceOf(request, call),
-    });
+    return { signal: call.signal, clock, slowCalls: this.#slowCalls, counts: traffic.of(call) };
   }
 
   #sourceOf(request: ReadChunkRequest, call: CallContext): ReadSource | Promise<ReadSource> {

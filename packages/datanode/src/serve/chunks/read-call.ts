@@ -1,8 +1,6 @@
 import {
   bulkPieceBytesMax,
-  type CancelSignal,
   chunkBytesMax,
-  type Clock,
   invalidArgument,
   noop,
   pieceBytesMax,
@@ -11,23 +9,15 @@ import {
   type ServedDuplex,
 } from "@quorumfs/core";
 import type { ReadChunkRequest, ReadChunkResponse } from "@quorumfs/proto";
-import type { TrafficCounts } from "../../observe/chunk-traffic.js";
 import type { StoredPiece } from "../../store/chunks/chunk.js";
-import { stallMs } from "./write-call.js";
+import { type CallOptions, stallMs } from "./write-call.js";
 import { ProgressWatch } from "../../content/pieces/progress-watch.js";
-import type { SlowCalls } from "./slow-calls.js";
 
 /** Each read buffers up to three pieces. To bound memory, reads beyond this many at once use small pieces. */
 const largeReadsMax = 16;
 
-export interface ReadCallOptions {
+export interface ReadCallOptions extends CallOptions {
   readonly stream: ServedDuplex<ReadChunkResponse, ReadChunkRequest>;
-  /** Aborted when the caller disconnects. */
-  readonly signal: CancelSignal;
-  readonly clock: Clock;
-  readonly slowCalls: SlowCalls;
-  /** Traffic counters for this kind of caller. */
-  readonly counts: TrafficCounts;
   /** Validates the request, and finds out how to serve it. @throws QuorumError */
   readonly sourceOf: (request: ReadChunkRequest) => ReadSource | Promise<ReadSource>;
 }

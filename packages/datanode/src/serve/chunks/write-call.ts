@@ -32,14 +32,17 @@ const reportEveryMs = 10_000;
 /** A chunk's bytes go to the disk together, unless they come in more pieces than this, or slowly. */
 const gatheredPiecesMax = 16;
 
-export interface WriteCallOptions {
-  readonly stream: ServedDuplex<WriteChunkResponse, WriteChunkRequest>;
+export interface CallOptions {
   /** Aborted when the caller disconnects. */
   readonly signal: CancelSignal;
   readonly clock: Clock;
   readonly slowCalls: SlowCalls;
   /** Traffic counters for this kind of caller. */
   readonly counts: TrafficCounts;
+}
+
+export interface WriteCallOptions extends CallOptions {
+  readonly stream: ServedDuplex<WriteChunkResponse, WriteChunkRequest>;
   /** Works like `ChunkStore.begin`. */
   readonly begin: (key: ChunkKey, content: ChunkContent) => Promise<"held" | ChunkWrite>;
   /** Decodes and validates the chunk's key. @throws QuorumError */

@@ -2,10 +2,8 @@
 import {
   type CancelSignal,
   type ChunkPiece,
-  chunksOf,
   type Clock,
   type Extent,
-  extentsBytes,
   groupBy,
   type Manifest,
   type NodeId,
@@ -13,12 +11,10 @@ import {
 } from "@quorumfs/core";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { ManifestPages } from "../../content/files/manifest-pages.js";
+import { batchesOf, rangesOf } from "../../content/pieces/chunk-batches.js";
 import { chunkVoters } from "../../content/pieces/chunk-places.js";
 import type { PiecePeers } from "../../content/pieces/piece-peers.js";
 import { PieceCensus, type Protection } from "./piece-census.js";
-
-// Chunks per request. Far below the request limit, so that placing and comparing them takes a few milliseconds.
-const batchChunks = 8192;
 
 export interface HeldChunks {
   /** How many copies and shards the node should have. */
@@ -77,26 +73,6 @@ export async function takeChunkCensus(options: CensusOptions, file: CensusFile, 
     await new Promise<void>((resolve) => options.clock.endOfTurn(resolve));
   }
   return { chunks, heldChunks, ...(pieceCensus && { protection: pieceCensus.protection }) };
-}
-
-function* batchesOf(extents: readonly Extent[]): Generator<readonly ChunkPiece[], void, undefined> {
-  let batch: ChunkPiece[] = [];
-  for (const chunk of chunksOf(extents, { offset: 0, length: extentsBytes(extents) })) {
-    if (batch.push(chunk) < batchChunks) continue;
-    yield batch;
-    batch = [];
-  }
-  if (batch.length > 0) yield batch;
-}
-
-function rangesOf(chunks: readonly ChunkPiece[]) {
-  const ranges: { upload: Uint8Array; first: number; count: number }[] = [];
-  for (const { upload, index } of chunks) {
-    const last = ranges.at(-1);
-    if (last?.upload === upload && last.first + last.count === index) last.count += 1;
-    else ranges.push({ upload, first: index, count: 1 });
-  }
-  return ranges;
 }
 
 async function countOnNodes(

@@ -3,12 +3,10 @@ import {
   type CancelSignal,
   CancelSource,
   type ChunkPiece,
-  type ChunkRange,
-  chunksOf,
   type Clock,
   type Electorate,
   type Extent,
-  extentsBytes,
+  groupBy,
   hasQuorum,
   type NodeFailure,
   type NodeId,
@@ -20,16 +18,14 @@ import {
 import type { StoredShard } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
+import { batchChunks, batchesOf, rangesOf } from "../../content/pieces/chunk-batches.js";
 import { chunkVoters } from "../../content/pieces/chunk-places.js";
 import { shardsAtOnce } from "../../content/pieces/chunk-targets.js";
 import type { PiecePeers } from "../../content/pieces/piece-peers.js";
-import { uploadName } from "../../content/pieces/upload-name.js";
+import { uploadName } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { Receipt } from "../../store/chunks/retention/receipt.js";
 import type { ReceiptCheck } from "./receipt-check.js";
-
-// 32 GiB of a file. Placing and counting a batch takes a few milliseconds, after which other work can run.
-const batchChunks = 8192;
 
 /** The file that owns the chunks. */
 export interface CheckedFile {
@@ -51,10 +47,8 @@ export class DurabilityCheck {
    * @throws QuorumError `unavailable`, naming a chunk to resend and its replicas' responses; `cancelled`
    */
   async check(file: CheckedFile, extents: readonly Extent[], signal: CancelSignal): Promise<void> {
-    const pieces = chunksOf(extents, { offset: 0, length: extentsBytes(extents) });
-    for (;;) {
-      const batch = take(pieces, batchChunks);
-      if (batch.length > 0) await this.#checkBatch(file, batch, signal);
+    for (const batch of batchesOf(extents)) {
+      await this.#checkBatch(file, batch, signal);
       if (batch.length < batchChunks) return;
       await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
     }
@@ -94,6 +88,7 @@ export class DurabilityCheck {
       if (signal.aborted) return onAbort();
       signal.addEventListener("abort", onAbort, { once: true });
       const owner = { bucket: file.bucket.id, path: file.path };
+      const rangesFor = (chunks: readonly CheckedChunk[]) => rangesOf(chunks.map(({ piece }) => piece));
       const ask = <Answer>(node: NodeId, question: Promise<Answer>, record: (answer: Answer) => void): void => {
         const count = (note: () => void): void => {
           try {
@@ -110,11 +105,11 @@ export class DurabilityCheck {
         );
       };
       for (const [node, chunks] of round.chunksByNode) {
-        const question = holders.stat(node, owner, rangesOf(chunks), { renew: true, forVote: true, signal: abort });
+        const question = holders.stat(node, owner, rangesFor(chunks), { renew: true, forVote: true, signal: abort });
         ask(node, question, (states) => round.recordAnswer(node, chunks, states));
       }
       for (const [node, chunks] of round.chunksByShardHolder) {
-        const question = holders.statShards(node, owner, rangesOf(chunks), abort);
+        const question = holders.statShards(node, owner, rangesFor(chunks), abort);
         ask(node, question, (shards) => round.recordShards(node, chunks, shards));
       }
     });
@@ -141,8 +136,8 @@ interface CheckedChunk {
 
 /** The queries for one batch of chunks. */
 class Round {
-  readonly chunksByNode = new Map<NodeId, CheckedChunk[]>();
-  readonly chunksByShardHolder = new Map<NodeId, CheckedChunk[]>();
+  readonly chunksByNode: ReadonlyMap<NodeId, readonly CheckedChunk[]>;
+  readonly chunksByShardHolder: ReadonlyMap<NodeId, readonly CheckedChunk[]>;
   readonly #chunks: readonly CheckedChunk[];
   readonly #failures = new Map<NodeId, string>();
   #notDurableCount: number;
@@ -162,10 +157,8 @@ class Round {
       durable: false,
     }));
     this.#notDurableCount = pieces.length;
-    for (const checkedChunk of this.#chunks) {
-      for (const node of checkedChunk.voters.members) addTo(this.chunksByNode, node, checkedChunk);
-      for (const { node } of checkedChunk.missingShards ?? []) addTo(this.chunksByShardHolder, node, checkedChunk);
-    }
+    this.chunksByNode = groupBy(this.#chunks, ({ voters }) => voters.members);
+    this.chunksByShardHolder = groupBy(this.#chunks, ({ missingShards = [] }) => missingShards.map(({ node }) => node));
   }
 
   get isDurable(): boolean {
@@ -227,30 +220,4 @@ class Round {
       details: { needed, got, nodes },
     });
   }
-}
-
-function addTo(chunksByNode: Map<NodeId, CheckedChunk[]>, node: NodeId, chunk: CheckedChunk): void {
-  const chunks = chunksByNode.get(node);
-  if (!chunks) chunksByNode.set(node, [chunk]);
-  else if (chunks.at(-1) !== chunk) chunks.push(chunk);
-}
-
-function take(pieces: Iterator<ChunkPiece, void, undefined>, count: number): readonly ChunkPiece[] {
-  const taken: ChunkPiece[] = [];
-  while (taken.length < count) {
-    const next = pieces.next();
-    if (next.done) break;
-    taken.push(next.value);
-  }
-  return taken;
-}
-
-function rangesOf(chunks: readonly CheckedChunk[]): readonly ChunkRange[] {
-  const ranges: { upload: Uint8Array; first: number; count: number }[] = [];
-  for (const { piece } of chunks) {
-    const last = ranges.at(-1);
-    if (last?.upload === piece.upload && last.first + last.count === piece.index) last.count += 1;
-    else ranges.push({ upload: piece.upload, first: piece.index, count: 1 });
-  }
-  return ranges;
 }

@@ -1,5 +1,5 @@
 import { type Extent, groupBy, sameBytes } from "@quorumfs/core";
-import { uploadName } from "../../content/pieces/upload-name.js";
+import { uploadName } from "../../store/chunks/chunk-key.js";
 
 /**
  * Finds an extent that a new version must not use. Chunks reused from the base version must match in size and checksum.

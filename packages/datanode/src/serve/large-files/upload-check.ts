@@ -27,7 +27,7 @@ import type { DurabilityCheck } from "./durability-check.js";
 import type { ManifestPages } from "../../content/files/manifest-pages.js";
 import { receiptsIn } from "../../store/chunks/retention/receipt.js";
 import { checkUploads } from "./manifest-uploads.js";
-import { uploadName } from "../../content/pieces/upload-name.js";
+import { uploadName } from "../../store/chunks/chunk-key.js";
 
 export interface UploadCheckRequest extends FileRequest {
   readonly manifest: Manifest;

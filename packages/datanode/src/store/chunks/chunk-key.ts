@@ -115,3 +115,8 @@ export function ownerPartOf(uploadKey: Buffer): Buffer {
 export function ownerOfRecord(bucket: BucketId, path: string): FileOwner {
   return isTwinBucketId(bucket) ? { bucket: bucketOfTwin(bucket), path: parseEntryPath(path).path } : { bucket, path };
 }
+
+/** An upload id as used in messages, logs and lookups: 32 hexadecimal digits. */
+export function uploadName(upload: Uint8Array): string {
+  return Buffer.from(upload.buffer, upload.byteOffset, upload.byteLength).toString("hex");
+}

@@ -15,11 +15,12 @@ export interface KeyRange {
 /** All keys; no key is empty. */
 export const wholeTable: KeyRange = { start: Buffer.of(0) };
 
-/** The keys that begin with `prefix`, which must have a byte below 0xff, as all of ours do. */
-export function prefixRange(prefix: Buffer): KeyRange {
+/** The keys that begin with `prefix`. */
+export function prefixRange(prefix: Buffer): { readonly start: Buffer; readonly end?: Buffer } {
   const end = Buffer.from(prefix);
   let last = end.length - 1;
   while (end[last] === 0xff) last -= 1;
+  if (last < 0) return { start: prefix };
   end[last] = (end[last] ?? 0) + 1;
   return { start: prefix, end: end.subarray(0, last + 1) };
 }

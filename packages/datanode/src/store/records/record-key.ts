@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { assert, type BucketId, bucketId } from "@quorumfs/core";
+import { keyAfter, prefixRange as rowsWithPrefix } from "../chunks/row-range.js";
 
 /**
  * The key of a file's record: the bucket id, big-endian, then the path in UTF-8. Keys therefore sort by bucket, then by
@@ -46,9 +47,7 @@ export const wholeRange: KeyRange = { start: Buffer.alloc(bucketBytes) };
 
 /** The keys of a bucket whose paths begin with `prefix`. */
 export function prefixRange(bucket: BucketId, prefix: string): KeyRange {
-  const start = keyBytes(bucket, prefix);
-  const end = firstKeyAfterPrefix(start);
-  return end ? { start, end } : { start };
+  return rowsWithPrefix(keyBytes(bucket, prefix));
 }
 
 /** The part of `range` after a path; all of it if the path precedes the range. */
@@ -65,18 +64,13 @@ export function rangeAfterPrefix(range: KeyRange, bucket: BucketId, prefix: stri
 
 /** The part of `range` up to and including a path. */
 export function rangeUpToPath(range: KeyRange, bucket: BucketId, path: string): KeyRange {
-  const end = nextKey(keyBytes(bucket, path));
+  const end = keyAfter(keyBytes(bucket, path));
   return range.end && Buffer.compare(range.end, end) <= 0 ? range : { ...range, end };
 }
 
 export function rangeAfterKey(range: KeyRange, key: Buffer): KeyRange {
-  const next = nextKey(key);
+  const next = keyAfter(key);
   return Buffer.compare(next, range.start) > 0 ? { ...range, start: next } : range;
-}
-
-/** The next possible key. */
-function nextKey(key: Buffer): Buffer {
-  return Buffer.concat([key, Buffer.of(0)]);
 }
 
 function keyBytes(bucket: BucketId, path: string): Buffer {
@@ -84,15 +78,4 @@ function keyBytes(bucket: BucketId, path: string): Buffer {
   bytes.writeUInt32BE(bucket, 0);
   bytes.write(path, bucketBytes, "utf8");
   return bytes;
-}
-
-function firstKeyAfterPrefix(prefix: Buffer): Buffer | undefined {
-  for (let length = prefix.length; length > 0; length -= 1) {
-    const last = prefix[length - 1] ?? 0xff;
-    if (last === 0xff) continue;
-    const end = Buffer.from(prefix.subarray(0, length));
-    end[length - 1] = last + 1;
-    return end;
-  }
-  return undefined;
 }

@@ -11,6 +11,7 @@ import {
   syncDirectory,
 } from "@quorumfs/storage";
 import type { EarlierEvent } from "../../../observe/event-outbox.js";
+import { mainStore, spareStore } from "../../../machine/adapters/machine-directory.js";
 import { voteRowChecks } from "../../../store/records/row-checks.js";
 import { restoreFromSpare } from "../restore.js";
 import type { SpareDirectory } from "../spare-records.js";
@@ -24,16 +25,12 @@ const opensTables = ["records", "contents", "holdings", "node", "spare"];
 
 export interface SpareOptions {
   readonly dataDirectory: string;
-  /** The name of the spare in `dataDirectory`. */
-  readonly spareStore: string;
   readonly storesDirectory: string;
-  /** The name of the node's own store in `storesDirectory`. */
-  readonly store: string;
   readonly keys: KeyRing["keys"] | undefined;
   readonly log: Log;
 }
 
-export function spareDirectoryAt({ dataDirectory, spareStore, keys, log }: SpareOptions): SpareDirectory {
+export function spareDirectoryAt({ dataDirectory, keys, log }: SpareOptions): SpareDirectory {
   const directory = join(dataDirectory, spareStore);
   // Half of a spare must not pass for a whole one.
   const removed = `${directory}.removed`;
@@ -59,8 +56,8 @@ export function spareDirectoryAt({ dataDirectory, spareStore, keys, log }: Spare
  * @throws QuorumError `unavailable`: the records may be on a volume that is not mounted, or the spare is unusable
  */
 export async function restoreIfLost(options: SpareOptions): Promise<readonly EarlierEvent[]> {
-  const { dataDirectory, spareStore, storesDirectory, store, log } = options;
-  const records = join(storesDirectory, store);
+  const { dataDirectory, storesDirectory, log } = options;
+  const records = join(storesDirectory, mainStore);
   const spareDirectory = join(dataDirectory, spareStore);
   if (hasTables(records) || !existsSync(spareDirectory)) return [];
   if (lstatSync(records, { throwIfNoEntry: false }) && (!existsSync(records) || readdirSync(records).length === 0)) {
@@ -80,7 +77,7 @@ export async function restoreIfLost(options: SpareOptions): Promise<readonly Ear
       `Keep the directory, and run "quorumfs salvage ${dataDirectory} OUT" to get the files that are left`;
     throw new QuorumError({ code: "unavailable", message, cause: thrown });
   });
-  if (existsSync(records)) setStoreAside({ dataDirectory: storesDirectory, store });
+  if (existsSync(records)) setStoreAside({ dataDirectory: storesDirectory, store: mainStore });
   renameSync(draft, records);
   syncDirectory(storesDirectory);
   const message =

@@ -1,6 +1,5 @@
-import { Buffer } from "node:buffer";
 import { type ChunkRange, invalidArgument } from "@quorumfs/core";
-import { uploadIdBytes } from "../chunk-key.js";
+import { uploadIdBytes, uploadName } from "../chunk-key.js";
 
 /** More chunks than the largest file can have, including its manifest pages. */
 const chunksMax = 8 * 1024 * 1024;
@@ -22,7 +21,7 @@ export class ChunkSet {
     checkRanges(ranges, chunksMax);
     const byUpload = new Map<string, { readonly upload: Uint8Array; readonly spans: Span[] }>();
     for (const { upload, first, count } of ranges) {
-      const hexId = hexIdOf(upload);
+      const hexId = uploadName(upload);
       const entry = byUpload.get(hexId) ?? { upload, spans: [] };
       byUpload.set(hexId, entry);
       entry.spans.push({ first, end: first + count });
@@ -32,12 +31,12 @@ export class ChunkSet {
   }
 
   spansOf(upload: Uint8Array): readonly Span[] {
-    return this.#spans.get(hexIdOf(upload)) ?? [];
+    return this.#spans.get(uploadName(upload)) ?? [];
   }
 
   /** Uploads whose chunks differ between this set and `next`, including those that only one of them has. */
   uploadsChangedIn(next: ChunkSet): readonly Uint8Array[] {
-    const added = next.uploads.filter((upload) => !this.#spans.has(hexIdOf(upload)));
+    const added = next.uploads.filter((upload) => !this.#spans.has(uploadName(upload)));
     return [...this.uploads, ...added].filter((upload) => {
       const [before, after] = [this.spansOf(upload), next.spansOf(upload)];
       return (
@@ -82,8 +81,4 @@ function mergeSpans(spans: readonly Span[]): readonly Span[] {
     else result.push(span);
   }
   return result;
-}
-
-function hexIdOf(upload: Uint8Array): string {
-  return Buffer.from(upload.buffer, upload.byteOffset, upload.length).toString("hex");
 }
