@@ -308,7 +308,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     administerRoute({ keys, knownKeys, documents, confirmations, settings, random }),
     ...explainRoutes({ state, dataNodes, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),
-    ...gatewayRoutes({ keys, knownKeys, gatewayList, clusterId, clock, log }),
+    ...gatewayRoutes({ state, keys, knownKeys, gatewayList, clusterId, clock, log }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
       gaps: new AcceptedGaps({ disk, notice, clock, log }),

@@ -107,12 +107,7 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/Administer": "each request",
   "/quorumfs.v1.AccessService/ConfirmAccessKeys": { nodes: ["gateway"] },
   "/quorumfs.v1.AccessService/CreateAccessKey": operate,
-  "/quorumfs.v1.AccessService/CreateLink": {
-    // The gateway decides again when the link is used, and knows the rest of the request then.
-    actions: ({ upload, bucket, path }) => [
-      { action: upload ? "s3:PutObject" : "s3:GetObject", bucket, path, isPartial: true, existing: "later" },
-    ],
-  },
+  "/quorumfs.v1.AccessService/CreateLink": "each request",
   "/quorumfs.v1.AccessService/DeleteAccessKey": operate,
   // This reveals nothing new: the same right can create a token for a gateway, and gateways receive the secrets.
   "/quorumfs.v1.AccessService/ExportAccessKeys": operate,

@@ -135,6 +135,18 @@ test("the transfers of a revoked key are refused, not unavailable", async () => 
   handle.close();
 });
 
+test("a key that may only read a bucket can share a file of its snapshot", async () => {
+  await admin.buckets.create("shared");
+  await admin.put("shared/a", "old");
+  const { readAs } = await admin.snapshots.create("shared");
+  await admin.put("shared/a", "new");
+  const key = await admin.keys.create("sharer", { allow: ["read:shared"] });
+  await untilGatewaySays(key, "ok");
+  const { url } = await (await cluster.client(await logIn(cluster.endpoint, key))).share(`${readAs}/a`);
+  const [download] = await once(request(url, { ca: (await cluster.login()).authority }).end(), "response");
+  expect(String(await download.toArray())).toBe("old");
+});
+
 test.each([
   ["revoked", (name: string) => admin.keys.revoke(name)],
   ["limited", (name: string) => admin.keys.set(name, { allow: ["list:files"] })],

@@ -16,6 +16,7 @@ import {
   parseFileName,
   type Principal,
   QuorumError,
+  requireAction,
   type SigningKey,
 } from "@quorumfs/core";
 import type { CreateLinkRequest, CreateLinkResponse } from "@quorumfs/proto";
@@ -24,6 +25,7 @@ import aws4 from "aws4";
 import type { AccessKeys } from "../access/access-keys.js";
 import type { StoredKey } from "../access/access-state.js";
 import type { KnownKeys } from "../access/guard.js";
+import type { ClusterState } from "../cluster/cluster-state.js";
 import { signatureTime } from "./adapters/signature-time.js";
 import type { GatewayList } from "./gateway-list.js";
 
@@ -36,6 +38,7 @@ const validMsMax = 7 * 24 * 60 * 60 * 1000;
 const sharedKey = { name: "share-links", rules: ["read,write:*"], accessKey: "", secretKey: "" };
 
 export interface ShareLinkOptions {
+  readonly state: ClusterState;
   readonly keys: AccessKeys;
   readonly knownKeys: KnownKeys;
   readonly gatewayList: GatewayList;
@@ -50,8 +53,13 @@ export async function createLink(
   options: ShareLinkOptions,
 ): Promise<CreateLinkResponse> {
   const { principal, signal } = call;
-  const { gatewayList, log, clock } = options;
+  const { state, gatewayList, log, clock } = options;
   const { upload, validMs, versionId } = request;
+  const original = upload ? undefined : state.snapshotReadAs(request.bucket)?.bucket.name;
+  const action = upload ? "s3:PutObject" : original ? "s3:GetObjectVersion" : "s3:GetObject";
+  const target = { bucket: original ?? request.bucket, path: request.path };
+  // The gateway decides again when the link is used, and knows the rest of the request then.
+  requireAction(principal, { action, ...target, isPartial: true, existing: "later" });
   const file = parseFileName(formatFileName(request));
   if (validMs < 1000 || validMs > validMsMax) throw invalidArgument("a link can be valid for 1 second to 7 days");
   if (upload && versionId !== "") throw invalidArgument("a link for an upload cannot name a version");
@@ -63,7 +71,7 @@ export async function createLink(
     request.gatewayUrl ? parseGatewayUrl(request.gatewayUrl) : await gatewayList.runningUrl(signal),
   );
   const right = upload ? "write" : "read";
-  const signer = await signerFor(call, { right, ...file }, options);
+  const signer = await signerFor(call, { right, ...target }, options);
   // Signatures count in whole seconds.
   const signedAtMs = Math.floor(clock.wallMs() / 1000) * 1000;
   const seconds = Math.floor(Math.min(validMs, (signer?.expiresAtMs || Infinity) - signedAtMs) / 1000);
@@ -97,7 +105,7 @@ export async function createLink(
 /** A link cannot outlive what has signed it; an expiry of 0 means never. */
 type Signer = SigningKey & { readonly name: string; readonly expiresAtMs: number | undefined };
 
-/** The guard has checked the rights of a caller with a key. @returns undefined if there is nothing valid to sign with */
+/** The rights of a caller with a key are checked already. @returns undefined if there is nothing valid to sign with */
 async function signerFor(
   call: CallContext,
   access: AccessRequest,
