@@ -129,7 +129,7 @@ async function update(pass: CopyPass, version: SourceVersion, copy: Copy): Promi
   const hasSameLock = isSameLock(lock, copy.lock);
   if (hasSameAttributes && hasSameLock) return false;
   await reportingRefusal(pass, copy, "it has changed in the source, and the cluster refuses the change", async () => {
-    if (!hasSameLock) await pass.target.setLock(copy, lock);
+    await pass.target.setLock(copy, lock);
     if (!hasSameAttributes) await pass.target.setAttributes(copy, attributes);
     pass.counts.updated += 1;
   });

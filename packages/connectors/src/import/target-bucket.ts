@@ -34,7 +34,15 @@ import {
 import { dateOf } from "../backup/adapters/host.js";
 import { encrypted, type Stored, type WantedEncryption } from "./encryption.js";
 import { type History, historyOf } from "./history.js";
-import { type Copy, isSameRetention, keepsId, latestRetentionEndMs, type SourceVersion, hasNewId } from "./version.js";
+import {
+  type Copy,
+  isSameLock,
+  isSameRetention,
+  keepsId,
+  latestRetentionEndMs,
+  type SourceVersion,
+  hasNewId,
+} from "./version.js";
 
 const markAttribute = "s3:import";
 
@@ -174,6 +182,7 @@ export class TargetBucket {
 
   async setLock(copy: Copy, lock: VersionLock): Promise<void> {
     const { cluster, call } = this.#options;
+    if (isSameLock(copy.lock, lock)) return;
     await cluster.lock(this.#nameOf(copy), {
       ...call,
       ...this.#idOf(copy),
@@ -186,7 +195,7 @@ export class TargetBucket {
   /** Overrides a hold and a governance retention: whoever purged the version in the source has done the same. */
   async purge(copy: Copy): Promise<void> {
     const { cluster, call } = this.#options;
-    if (copy.lock.legalHold) await this.setLock(copy, { retention: copy.lock.retention });
+    await this.setLock(copy, { retention: copy.lock.retention });
     await cluster.delete(this.#nameOf(copy), {
       ...call,
       ...this.#only(copy),

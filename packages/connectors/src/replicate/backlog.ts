@@ -58,7 +58,7 @@ export class Backlog {
     entry.proof = strongerProof(entry.proof, task.proof);
     entry.sinceMs = Math.min(entry.sinceMs, task.sinceMs);
     this.#entries.set(task.path, entry);
-    if (this.#running.has(entry)) entry.changedAgainAtMs ??= task.sinceMs;
+    if (this.#running.has(entry)) entry.changedAgainAtMs = Math.min(entry.changedAgainAtMs ?? Infinity, task.sinceMs);
     else this.#enqueue(entry);
   }
 

@@ -68,6 +68,8 @@ export class Replicator {
   readonly #totals = { copied: 0, deleted: 0, unchanged: 0, bytes: 0 };
   /** The replication counts as caught up with the feed until this time. */
   #feedIdleUntilMs = -Infinity;
+  /** Like `readUntilMs`, but by the monotonic clock. */
+  #caughtUpAtMs = -Infinity;
   /** Paths that were given up on. They stay in the backlog, so the replication fails once they would fill it. */
   #abandonedCount = 0;
 
@@ -114,6 +116,11 @@ export class Replicator {
       kept: [...this.#kept],
       pending: this.#backlog.entries.map(({ path, sinceMs, proof, upload }) => ({ path, sinceMs, proof, upload })),
     };
+  }
+
+  /** Whether nothing is owed, and the feed was read to its end after this time of the monotonic clock. */
+  isDrainedAfter(timeMs: number): boolean {
+    return this.#caughtUpAtMs > timeMs && !this.#position.pass?.proof && this.#backlog.entries.length === 0;
   }
 
   /** The last error of each path that is failing. */
@@ -186,7 +193,7 @@ export class Replicator {
       follow: !once,
       withHistory: this.#options.histories && true,
     });
-    let requestedAtMs = clock.wallMs();
+    let requestedAt = { wallMs: clock.wallMs(), nowMs: clock.nowMs() };
     for await (const { changes, cursor, caughtUp } of watch.batches()) {
       const sinceMs = this.#readUntilMs();
       const answeredAtMs = clock.wallMs();
@@ -198,10 +205,11 @@ export class Replicator {
       }
       this.#position.cursor = cursor;
       if (caughtUp) {
-        this.#position.readUntilMs = requestedAtMs;
+        this.#position.readUntilMs = requestedAt.wallMs;
+        this.#caughtUpAtMs = requestedAt.nowMs;
         this.#feedIdleUntilMs = once ? Infinity : answeredAtMs + feedSilenceMs;
       }
-      requestedAtMs = clock.wallMs();
+      requestedAt = { wallMs: clock.wallMs(), nowMs: clock.nowMs() };
     }
   }
 

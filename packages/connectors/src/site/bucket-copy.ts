@@ -227,12 +227,13 @@ export class BucketCopy {
     let fence: { readonly turn: number; readonly seenAtMs: number } | undefined;
     for (; !stop.signal.aborted; await pause(clock, tickMs, stop.signal)) {
       const problems: string[] = [];
-      // First, so that it holds for what follows too.
+      // First, so that they hold for what follows too.
+      const drainedTurn = fence && replicator.isDrainedAfter(fence.seenAtMs) ? fence.turn : undefined;
       const untilMs = completeUntilMs(replicator.checkpoint);
       try {
         const info = await this.#sourceInfo(there, first);
         if (info.site.isFenced && fence?.turn !== info.site.turn)
-          fence = { turn: info.site.turn, seenAtMs: clock.wallMs() };
+          fence = { turn: info.site.turn, seenAtMs: clock.nowMs() };
         if (info.snapshots ?? here.buckets.known().find(({ id }) => id === bucket.id)?.snapshots)
           await snapshots.follow(await there.sites.snapshots(bucket.name, this.#call));
         await this.#copySettings(there, info, confirm);
@@ -253,8 +254,6 @@ export class BucketCopy {
           `the copy differs in ${files}; unless they are locked, quorumfs site follow ${bucket.name} at the copy sets them aside`,
         );
       }
-      const handedOverAt =
-        fence && untilMs > fence.seenAtMs && problems.length + pendingSnapshots === 0 ? fence.turn : undefined;
       this.#report({
         completeUntilMs: untilMs,
         pending,
@@ -262,7 +261,7 @@ export class BucketCopy {
         diverged,
         pendingSnapshots,
         problem: problems[0] ?? "",
-        handedOverAt,
+        handedOverAt: problems.length + pendingSnapshots === 0 ? drainedTurn : undefined,
       });
     }
   }

@@ -19,7 +19,7 @@ import { consuming } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { History, historyOf } from "../import/history.js";
 import { type Expected, lockAndClassOf, TargetBucket, type TargetOptions } from "../import/target-bucket.js";
-import { type Copy, isSameLock, type SourceVersion } from "../import/version.js";
+import { type Copy, type SourceVersion } from "../import/version.js";
 import { ensureBucket } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
 
@@ -125,17 +125,29 @@ export class SiteBucket {
 
   /** Gives a copy the lock and the attributes of its original. Only in a versioned bucket. */
   async amend(copy: Copy, version: SiteVersion): Promise<void> {
+    try {
+      await this.#setAttributes(copy, version);
+    } catch (thrown) {
+      if (!QuorumError.from(thrown).details.locked) throw thrown;
+      // A lock freezes most attributes, so the source has lifted it for this change, if only for a moment.
+      const lock = copy.lock.retention?.mode === "compliance" ? { retention: copy.lock.retention } : {};
+      await this.#bucket.setLock(copy, lock);
+      try {
+        return await this.#setAttributes(copy, version);
+      } finally {
+        await this.#bucket.setLock({ ...copy, lock }, version.lock);
+      }
+    }
+    await this.#bucket.setLock(copy, version.lock);
+  }
+
+  async #setAttributes(copy: Copy, version: Copy): Promise<void> {
     const { cluster, name, call } = this.#options;
-    const isLocked = Boolean(copy.lock.retention ?? copy.lock.legalHold);
-    const changesLock = !isSameLock(copy.lock, version.lock);
-    // A lock freezes most attributes, so it goes first and comes last.
-    if (changesLock && isLocked) await this.#bucket.setLock(copy, version.lock);
     const attributes = attributesFor(version, copy.hash);
     const set = (rewrap: boolean) =>
       cluster.setAttributes(`${name}/${copy.key}`, attributes, { ...call, versionId: String(copy.sequence), rewrap });
     if (attributes[s3EnvelopeAttribute] !== copy.attributes[s3EnvelopeAttribute]) await set(true);
     if (!hasSameAttributes(copy, version)) await set(false);
-    if (changesLock && !isLocked) await this.#bucket.setLock(copy, version.lock);
   }
 
   purge(copy: Copy): Promise<void> {

@@ -18,7 +18,7 @@ interface UserCopyOptions {
   readonly call: TargetOptions["call"];
 }
 
-/** By title, such as `key alice`: a hash of what was copied last. */
+/** By title, such as `key alice`: hashes of what was copied last, and of the buckets' roles at that time. */
 type Ledger = Record<string, string>;
 
 interface Item {
@@ -69,8 +69,10 @@ export class UserCopy {
     const gone = [...present.values()].filter(
       (item) => isShared(item) && (wanted.get(item.title)?.isLocal ?? !wanted.has(item.title)),
     );
+    // This site may have changed them while it had another role, so a new role compares them all again.
+    const roles = digestOf(flows.map(({ site }) => site.since));
     const changed = [...wanted.values()].filter(
-      ({ title, hash, isLocal }) => !isLocal && (ledger[title] !== hash || !present.has(title)),
+      ({ title, hash, isLocal }) => !isLocal && (ledger[title] !== hash + roles || !present.has(title)),
     );
     if (gone.length + changed.length === 0) return;
     await confirm();
@@ -88,8 +90,8 @@ export class UserCopy {
         // Go no further: under another policy or parent, a key could do more than at its own site.
         if (isOther && !isShared(own)) throw refusal(`each site has its own ${item.title}; delete one of them`);
         if (isOther && isKey(own)) await unlessMissing(own.delete());
-        await item.copyTo(here);
-        ledger[item.title] = item.hash;
+        if (own?.hash !== item.hash) await item.copyTo(here);
+        ledger[item.title] = item.hash + roles;
       }
       for (const item of gone.filter((one) => !isKey(one)).toReversed()) await remove(item);
     } finally {

@@ -17,7 +17,7 @@ function open() {
 
 it("processes a path again if it changes during an attempt", async () => {
   const { backlog, attempts } = open();
-  for (const sinceMs of [1, 2, 3]) backlog.add({ path: "a", sinceMs });
+  for (const sinceMs of [1, 3, 2, 4]) backlog.add({ path: "a", sinceMs });
   expect(attempts).toHaveLength(1);
   attempts[0]?.end();
   await nextTurn();

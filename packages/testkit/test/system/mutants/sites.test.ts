@@ -75,8 +75,8 @@ const rules = {
     ["only a handover is followed unasked", core, "own.isFenced && !theirs.isForced", "true"],
     ["what never arrived is set aside", histories, 'key.proof === "forked"', "false"],
   ],
-  "a handover waits for the last write": [
-    ["the feed is read after the fence", copy, "untilMs > fence.seenAtMs", "true"],
+  "a handover waits for the last write, whatever the clock says": [
+    ["the feed is read after the fence", copy, "replicator.isDrainedAfter(fence.seenAtMs)", "true"],
   ],
   "a handover needs every DataNode": [["all DataNodes confirm the fence", roles, "if (unaware)", "if (false)"]],
   "after a forced promotion, the schedule spares the last snapshot that arrived": [

@@ -5,6 +5,7 @@ import { story } from "./site.js";
 
 const denied = { code: "permission_denied" };
 const dataNode = { retireAfterMs: 0, uploadLeaseMs: 5000 };
+const store = { scheme: "2+1", afterMs: 0 };
 const inMs = (site, ms) => new Date(site.cluster.superNode.machine.wallMs() + ms);
 
 /** Leaves two snapshots, whose files have been changed, deleted or purged since. */
@@ -42,6 +43,16 @@ async function halfWay(a, b): Promise<void> {
   while ((await hidden(b))?.size !== "then".length) await b.world.sleep(1);
 }
 
+async function untilCoded({ fs, world }, chunks: number): Promise<void> {
+  for (let waitedMs = 0; ; waitedMs += 1000) {
+    const { coding } = await fs.status();
+    if (coding?.shards === 3 * chunks && coding.waitingBytes + coding.convertingBytes + coding.leavingBytes === 0)
+      return;
+    assert(waitedMs < 120_000, `the coding stays at ${JSON.stringify(coding)}`);
+    await world.sleep(1000);
+  }
+}
+
 function hidden({ fs }) {
   return fs
     .versions("box", { snapshot: ".0", pageSize: 1 })
@@ -57,6 +68,32 @@ export const snapshotStories = {
   "snapshots of versions from before the rule arrive, and can be restored": story(
     { before: takeTwo, dataNode, bucket: { versioning: "enabled" } },
     takeOver,
+  ),
+
+  "coded files and their snapshot arrive, are coded again, and outlast a node": story(
+    { nodes: 3, dataNode, bucket: { store } },
+    async (a, b, world) => {
+      const [same, then, now] = ["same", "then", "now"].map((text) => Buffer.alloc(2 ** 20 + 1, text).toString());
+      await b.fs.buckets.setStore("box", store);
+      const heal = a.cutFrom(b);
+      await a.write({ same, changed: then });
+      await a.snapshot("one");
+      await a.write({ changed: now });
+      await untilCoded(a, 3);
+      await a.kill(1);
+      heal();
+      await b.caughtUp();
+      // The snapshot shares the chunk of the file that has not changed.
+      await untilCoded(b, 3);
+      await world.sleep(20_000);
+      a.cutFrom(b);
+      await b.kill(2);
+      await b.fs.sites.promote("box", { force: true });
+      assert.deepEqual(await b.files(), { old: "old", same, changed: now });
+      await b.fs.snapshots.restore("box", "one");
+      for (const bucket of ["box--one", "box"])
+        assert.deepEqual(await b.files(bucket), { old: "old", same, changed: then });
+    },
   ),
 
   "after a forced promotion, the schedule spares the last snapshot that arrived": story(

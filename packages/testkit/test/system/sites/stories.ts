@@ -246,11 +246,53 @@ export const stories = {
   "both sites have written files": story({}, splitBrain),
   "both sites have written versions": story(versioned, splitBrain),
 
-  "a handover waits for the last write": story({}, async (a, b, world) => {
+  "a handover waits for the last write, whatever the clock says": story({}, async (a, b, world) => {
     const heal = b.cutFrom({ cluster: { machines: [a.node(1).machine] } });
     await a.write({ last: "last" });
+    b.cluster.superNode.machine.jump(-60_000);
     await Promise.all([handOver(a, b), world.sleep(4000).then(heal)]);
     assert.equal(await b.read("box/last"), "last");
+  }),
+
+  "after a takeover is given up, users follow the source again": story(
+    { rule: { withSettings: true, withUsers: true } },
+    async (a, b) => {
+      await a.fs.access.setPolicy("reading", policyFor("s3:GetObject"));
+      await a.fs.keys.create("ada", { policies: ["reading"] });
+      await b.equals(a);
+      await b.fs.sites.promote("box", { force: true });
+      await b.fs.access.setPolicy("reading", policyFor("s3:*"));
+      await b.fs.keys.rotate("ada");
+      await a.until(({ site }) => site.role === "demoted");
+      await a.fs.sites.promote("box", { force: true });
+      await b.fs.sites.follow("box");
+      await b.equals(a);
+      assert.deepEqual(await b.fs.access.policies(), await a.fs.access.policies());
+      assert.deepEqual(await b.fs.keys.list(), await a.fs.keys.list());
+    },
+  ),
+
+  "what changed between two locks arrives": story({ bucket: { objectLock: {} } }, async (a, b, world) => {
+    const retain = (path, mode, ms) =>
+      a.fs.lock(`box/${path}`, { retention: { mode, until: new Date(a.node(1).machine.wallMs() + ms) } });
+    const describe = async (name) =>
+      a.fs.setAttributes(name, { by: "ada" }, { versionId: (await a.fs.stat(name)).file.versionId });
+    await a.write({ held: "held", relocked: "relocked" });
+    await retain("relocked", "compliance", 5000);
+    await a.fs.lock("box/held", { legalHold: true });
+    await b.equals(a);
+    const heal = a.cutFrom(b);
+    await a.write({ ended: "ended", free: "free" });
+    for (const path of ["old", "ended"]) await retain(path, "compliance", 2000);
+    await a.fs.lock("box/held", { legalHold: false });
+    await describe("box/held");
+    await a.fs.lock("box/held", { legalHold: true });
+    await a.fs.buckets.setSettings("box", locked.bucket);
+    await world.sleep(10_000);
+    await describe("box/relocked");
+    await retain("relocked", "compliance", dayMs);
+    heal();
+    await b.equals(a);
   }),
 
   "a handover needs every DataNode": story({ nodes: 3 }, async (a, b) => {
