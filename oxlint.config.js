@@ -61,22 +61,10 @@ const packages = readdirSync(new URL("packages", import.meta.url)).map((name) =>
   return { name, patterns: [boundary, { regex: "^(\\.\\./)+[a-z-]+/(src|dist)/", message: "Import the package." }] };
 });
 
-// A test may look into another package's sources, but takes shared support by name.
+// A test takes all that is outside its own package by name.
 const sharedByPath = {
-  group: [
-    "../**/test/**",
-    "../**/local-cluster/src/**",
-    "../**/test-support/**",
-    "../**/scripts/test-*",
-    // These are built from the inner parts of their own packages, so they stay there.
-    "!../**/cli/test/fakes/cli.js",
-    "!../**/client/test/fakes/*-cluster.js",
-    "!../**/compat/test/*.js",
-    "!../**/datanode/test/maintain/spare/stories.js",
-    "!../**/datanode/test/store/chunks/fixture.js",
-    "!../**/mount/test/integration/machine.js",
-  ],
-  message: "What the tests of several packages share belongs in @quorumfs/test-support. Import it by name.",
+  regex: `^(\\.\\./)+(scripts|(packages/)?(${packages.map(({ name }) => name).join("|")}|bench|compat|deploy)/(src|dist|test|web))/`,
+  message: "Import the package by name. What it does not export goes through @quorumfs/test-support.",
 };
 
 // In a DataNode, `serve` and `maintain` are siblings above `content`.

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { ownEnvironment } from "@quorumfs/test-support";
 
 export const compatDirectory = fileURLToPath(new URL("..", import.meta.url));
 const clone = join(compatDirectory, "..");
@@ -28,11 +29,6 @@ export function binaryScript(name: BinaryName, root = clone): string {
   return join(root, "packages", folders[name], "bin", `${name}.js`);
 }
 
-/** Keeps the QuorumFS settings of the person who runs the tests away from the programs that they start. */
-export function ownEnvironment(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUORUMFS_")));
-}
-
 /** Runs Node.js in this folder, where it finds the built packages by name. @returns the JSON that it prints */
 export function runNode(args: readonly string[]): unknown {
   const { status, stdout, stderr } = spawnSync(process.execPath, ["--enable-source-maps", ...args], {
@@ -41,3 +37,6 @@ export function runNode(args: readonly string[]): unknown {
   if (status !== 0) throw new Error(`it ended with code ${status}:\n${stderr}`);
   return JSON.parse(stdout);
 }
+
+/** For a server that ends with the test's process, and logs only to its files. */
+export const background = { QUORUMFS_EXIT_WITH_PARENT: "1", QUORUMFS_LOG_FORMAT: "none" };

@@ -1,7 +1,8 @@
 import { type ChildProcess, fork, spawn } from "node:child_process";
 import { on } from "node:events";
 import { join } from "node:path";
-import { binaries, binaryScript, compatDirectory, ownEnvironment } from "./clone.js";
+import { ownEnvironment } from "@quorumfs/test-support";
+import { binaries, binaryScript, compatDirectory } from "./clone.js";
 import { type ObjectShape, type Shape, shapeOf } from "./shape.js";
 
 interface Ended {
@@ -64,7 +65,7 @@ export class Commands {
   constructor({ endpoint, directory, environment }: Place & { readonly endpoint: string }) {
     this.#endpoint = endpoint;
     this.#place = { directory, environment: { QUORUMFS_ENDPOINT: endpoint, ...environment } };
-    const script = join(compatDirectory, "test/serve-commands.mjs");
+    const script = join(compatDirectory, "../packages/cli/test/programs/serve-commands.mjs");
     this.#child = fork(script, { ...optionsFor(this.#place), execArgv: [] });
   }
 

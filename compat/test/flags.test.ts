@@ -59,7 +59,7 @@ test("every command and flag is there, with its short name, type, choices and de
   await each(binaries, async (name) => (now[name] = flagsOf((await run([name, "--help"], { directory })).stdout)));
   // The flags that all commands take are recorded once.
   const own = { ...now };
-  for (const [page, { text, isAlias }] of Object.entries(runNode(["test/print-help.mjs"]))) {
+  for (const [page, { text, isAlias }] of Object.entries(runNode(["../packages/cli/test/programs/print-help.mjs"]))) {
     now[page] = flagsOf(text);
     own[page] = Object.fromEntries(Object.entries(now[page]).filter(([name]) => !isAlias && !now["quorumfs"][name]));
   }

@@ -9,11 +9,12 @@ import { promisify } from "node:util";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
+import { Program } from "@quorumfs/test-support";
 import { run } from "./command-line.js";
 import { packStore, told } from "./old-store.js";
 import { writeRecorded } from "./recorded.js";
-import { Server } from "./server.js";
 import { until } from "./until.js";
+import { background, binaryScript } from "./clone.js";
 
 export const root = { accessKey: "boss", secretKey: "boss-password" };
 const rootVariables = { MINIO_ROOT_USER: root.accessKey, MINIO_ROOT_PASSWORD: root.secretKey };
@@ -23,7 +24,8 @@ export async function startMachine(directory: string) {
   const port = await freePorts({ host: "127.0.0.1", count: 200, random: systemRandom() });
   const s3Port = port + 181;
   const args = ["server", directory, "--address", `127.0.0.1:${s3Port}`, "--port", String(port)];
-  const server = await Server.start("quorumfs-server", args, rootVariables);
+  const server = new Program(binaryScript("quorumfs-server"), args, { ...background, ...rootVariables });
+  await server.said(/^ready .*\n/m);
   const login = await logIn(server.address, root);
   const client = await connect({ endpoints: login.endpoints, login, timeoutMs: 60_000 });
   const close = async () => {

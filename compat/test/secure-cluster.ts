@@ -1,11 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
-import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { type BinaryName, compatDirectory } from "./clone.js";
+import { localPorts, type Program, Servers } from "@quorumfs/test-support";
+import { background, type BinaryName, binaryScript, compatDirectory } from "./clone.js";
 import { recordedPorts, redirectPorts } from "./redirect-ports.cjs";
-import { Server } from "./server.js";
 import { until, untilInSync } from "./until.js";
 
 const ids = [1, 2, 3];
@@ -20,8 +18,7 @@ const century = "36500d";
  */
 export class SecureCluster {
   readonly endpoints = ids.map((id) => `127.0.0.1:${id}`);
-  /** By the name of the data directory. */
-  readonly servers = new Map<string, Server>();
+  readonly servers: Servers;
   /** What other processes need to reach the recorded addresses. */
   environment: Readonly<Record<string, string>> = {};
   login: Login;
@@ -33,11 +30,12 @@ export class SecureCluster {
 
   constructor(directory: string) {
     this.#directory = directory;
+    this.servers = new Servers(directory);
   }
 
   /** Resolves when every node is up and in sync. Call `close` even if it fails. */
   async start(): Promise<void> {
-    this.#basePort = await freePorts({ host: "127.0.0.1", count: recordedPorts, random: systemRandom() });
+    this.#basePort = await localPorts(recordedPorts);
     this.#endRedirection = redirectPorts(this.#basePort);
     this.environment = {
       COMPAT_BASE_PORT: String(this.#basePort),
@@ -76,7 +74,7 @@ export class SecureCluster {
     return connect({ endpoints: this.endpoints, login, timeoutMs: 60_000 });
   }
 
-  async leader(): Promise<Server> {
+  async leader(): Promise<Program> {
     const { address } = (await this.client.superNodes.list()).find(({ leader }) => leader);
     return this.servers.get(`supernode-${this.endpoints.indexOf(address) + 1}`);
   }
@@ -87,11 +85,7 @@ export class SecureCluster {
 
   async close(): Promise<void> {
     await this.client?.close();
-    // The SuperNodes stop last, since DataNodes tell them where their audit logs end.
-    const stop = (pattern: RegExp) =>
-      Promise.all([...this.servers].filter(([name]) => pattern.test(name)).map(([, server]) => server.stop()));
-    await stop(/^(s3|datanode)/);
-    await stop(/^supernode/);
+    await this.servers.close();
     this.#endRedirection();
   }
 
@@ -124,8 +118,7 @@ export class SecureCluster {
   }
 
   async #start(binary: BinaryName, name: string, args: readonly string[]): Promise<void> {
-    const places = ["--data-dir", join(this.#directory, name), "--log-dir", join(this.#directory, "logs")];
-    this.servers.set(name, await Server.start(binary, [...args, ...places, "--log-format", "none"], this.environment));
+    await this.servers.start(binaryScript(binary), name, args, { ...background, ...this.environment });
   }
 
   #port(recorded: number): string {

@@ -1,8 +1,7 @@
-import { join } from "node:path";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { localPorts } from "@quorumfs/test-support";
-import { Server } from "./server.js";
+import { localPorts, Servers } from "@quorumfs/test-support";
 import { until, untilInSync } from "./until.js";
+import { background, binaryScript } from "./clone.js";
 
 /**
  * Runs the current binaries on the subdirectories `supernode`, `datanode-1` and so on, whether new or existing. A
@@ -13,16 +12,14 @@ export class ServerCluster {
   /** The SuperNode's `host:port`. */
   readonly endpoint: string;
   readonly consoleUrl: string;
-  readonly #directory: string;
-  readonly #superNode: Server;
-  readonly #dataNodes = new Map<number, Server>();
+  readonly #servers: Servers;
 
-  private constructor(client: QuorumFs, directory: string, superNode: Server) {
+  private constructor(client: QuorumFs, servers: Servers) {
+    const { address, consoleUrl } = servers.get("supernode");
     this.client = client;
-    this.endpoint = superNode.address;
-    this.consoleUrl = superNode.consoleUrl;
-    this.#directory = directory;
-    this.#superNode = superNode;
+    this.endpoint = address;
+    this.consoleUrl = consoleUrl;
+    this.#servers = servers;
   }
 
   /** Resolves when every node is up and lacks nothing. */
@@ -31,11 +28,10 @@ export class ServerCluster {
     readonly nodes: readonly number[];
   }): Promise<ServerCluster> {
     const { directory, nodes } = options;
-    const superNode = await Server.start("quorumfs-supernode", [
-      ...["--port", "0", "--console-port", "0", "--initial-nodes", String(nodes.length)],
-      ...["--data-dir", join(directory, "supernode"), "--log-dir", join(directory, "logs"), "--log-format", "none"],
-    ]);
-    const cluster = new ServerCluster(await connect({ endpoints: [superNode.address] }), directory, superNode);
+    const servers = new Servers(directory);
+    const args = ["--port", "0", "--console-port", "0", "--initial-nodes", String(nodes.length)];
+    const superNode = await servers.start(binaryScript("quorumfs-supernode"), "supernode", args, background);
+    const cluster = new ServerCluster(await connect({ endpoints: [superNode.address] }), servers);
     try {
       await Promise.all(nodes.map((id) => cluster.startNode(id)));
       await untilInSync(cluster.client);
@@ -47,18 +43,17 @@ export class ServerCluster {
   }
 
   async startNode(id: number, capacity = "1GiB"): Promise<void> {
-    const port = this.#dataNodes.get(id)?.address.split(":")[1] ?? String(await localPorts(1));
-    const node = await Server.start("quorumfs-datanode", [
+    const port = this.#servers.get(`datanode-${id}`)?.address.split(":")[1] ?? String(await localPorts(1));
+    const args = [
       ...["--supernode", this.endpoint, "--node-id", String(id), "--port", port, "--metrics-port", "0"],
-      ...["--zone", `rack-${id}`, "--capacity", capacity, "--data-dir", join(this.#directory, `datanode-${id}`)],
-      ...["--log-dir", join(this.#directory, "logs"), "--log-format", "none"],
-    ]);
-    this.#dataNodes.set(id, node);
+      ...["--zone", `rack-${id}`, "--capacity", capacity],
+    ];
+    await this.#servers.start(binaryScript("quorumfs-datanode"), `datanode-${id}`, args, background);
   }
 
   /** Resolves when the other nodes have noticed. */
   async stopNode(id: number): Promise<void> {
-    await this.#dataNodes.get(id)?.stop();
+    await this.#servers.get(`datanode-${id}`)?.stop();
     await until(`DataNode ${id} is down`, async () =>
       (await this.client.nodes()).some((node) => node.id === id && node.state === "down"),
     );
@@ -66,7 +61,6 @@ export class ServerCluster {
 
   async close(): Promise<void> {
     await this.client.close();
-    await Promise.all([...this.#dataNodes.values()].map((node) => node.stop()));
-    await this.#superNode.stop();
+    await this.#servers.close();
   }
 }

@@ -11,10 +11,9 @@ import { afterAll, expect, test } from "@jest/globals";
 import * as newSdk from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { buildOnce } from "@quorumfs/test-support";
-import { binaryScript, compatDirectory, ownEnvironment, patienceMs } from "./clone.js";
-import { contentOf, Load, sizes, throughGateway, throughSdk } from "./load.js";
-import { Server } from "./server.js";
+import { buildOnce, ownEnvironment, Servers } from "@quorumfs/test-support";
+import { contentOf, Load, sizes, throughGateway, throughSdk } from "@quorumfs/test-support/upgrade-load";
+import { background, binaryScript, compatDirectory, patienceMs } from "./clone.js";
 import { until, untilInSync } from "./until.js";
 
 const release = "1d06c879";
@@ -22,12 +21,12 @@ const ids = [1, 2, 3];
 
 const run = promisify(execFile);
 const directory = mkdtempSync(join(tmpdir(), "quorumfs-upgrade-"));
-const servers = new Map();
+const servers = new Servers(directory);
 const sdkClients = [];
 
 afterAll(async () => {
   await Promise.all(sdkClients.map((client) => client.close()));
-  await Promise.all([...servers.values()].map((server) => server.stop("SIGKILL")));
+  await servers.close();
   rmSync(directory, { recursive: true, force: true });
 });
 
@@ -136,7 +135,5 @@ async function builtRelease() {
 /** Stops the server of this name if it runs, and starts the version in `root` on the same data. */
 async function restart(root, name, args) {
   await servers.get(name)?.stop();
-  const places = ["--data-dir", join(directory, name), "--log-dir", join(directory, "logs"), "--log-format", "none"];
-  servers.set(name, await Server.start(`quorumfs-${name.split("-")[0]}`, [...args.map(String), ...places], {}, root));
-  return servers.get(name);
+  return servers.start(binaryScript(`quorumfs-${name.split("-")[0]}`, root), name, args.map(String), background);
 }

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { beforeAll, describe, expect, test } from "@jest/globals";
 import { buildOnce, buildTimeoutMs, isInstalled } from "@quorumfs/test-support";
+import { readDeclaration } from "@quorumfs/test-support/cli-internals";
 import { readText, renderChart } from "../../src/services.js";
 import { run } from "../../src/settings-reference.js";
-import { readDeclaration } from "../../../packages/cli/src/declare/declaration.js";
 
 const everything = {
   replicaCount: 5,

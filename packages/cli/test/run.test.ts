@@ -1,11 +1,11 @@
 import { describe, expect, it } from "@jest/globals";
+import { CliBench, TestTerminal } from "@quorumfs/test-support/cli";
 import { parseCommandLine } from "../src/adapters/parse-command-line.js";
 import { command } from "../src/command.js";
 import { commands } from "../src/commands/index.js";
 import type { Context } from "../src/context.js";
 import { Printer } from "../src/output/printer.js";
 import { MemoryCluster } from "./fakes/memory-cluster.js";
-import { CliBench, TestTerminal } from "./fakes/cli.js";
 
 const parse = (args: readonly string[], environment: Record<string, string> = {}) =>
   parseCommandLine({ version: "1.2.3", commands, args, environment });

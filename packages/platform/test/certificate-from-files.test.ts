@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type OwnCertificate, silentLog } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { createAuthority } from "../../supernode/src/authority/adapters/certificates.js";
+import { createAuthority } from "@quorumfs/test-support/supernode-internals";
 import { certificateFromFiles } from "../src/adapters/certificate-from-files.js";
 
 let directory: string;

@@ -6,7 +6,7 @@ import { expect, test } from "@jest/globals";
 import { noop, silentLog } from "@quorumfs/core";
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { openStore } from "@quorumfs/supernode/process";
-import { ControlStore } from "../../supernode/src/cluster/control-store.js";
+import { ControlStore } from "@quorumfs/test-support/supernode-internals";
 import { DiskSet } from "../src/disks/adapters/disk-set.js";
 import { type DiskState, type EmptyDiskContext, mayFill } from "../src/disks/empty-disks.js";
 import { formatServerCopy, newestCopy, parseServerCopy, type ServerCopy } from "../src/disks/server-copy.js";

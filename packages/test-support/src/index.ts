@@ -5,6 +5,7 @@ export * from "./clusters/console-cluster.js";
 export * from "./clusters/moves.js";
 export * from "./clusters/process-cluster.js";
 export * from "./clusters/secure-cluster.js";
+export * from "./clusters/servers.js";
 export * from "./clusters/workers.js";
 export * from "./otlp-receiver.js";
 export * from "./processes/built.js";

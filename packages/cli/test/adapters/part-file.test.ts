@@ -1,10 +1,10 @@
 import { chmod, readdir, stat } from "node:fs/promises";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { putInPlace } from "../../src/adapters/part-file.js";
 import { PartialDownload } from "../../src/adapters/partial-download.js";
 import { writeLocal } from "../../src/adapters/write-local.js";
-import { CliBench } from "../fakes/cli.js";
 
 let bench: CliBench;
 

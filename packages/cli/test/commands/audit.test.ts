@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from "@jest/globals";
 import type { AuditCheck, AuditEntry, AuditQuery, QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
-import { CliBench } from "../fakes/cli.js";
 
 const entry: AuditEntry = {
   node: 2,

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import type { AuditSetting, BucketInfo, Buckets } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
-import { CliBench } from "../fakes/cli.js";
 
 const files: BucketInfo = {
   name: "files",

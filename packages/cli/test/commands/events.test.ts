@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
 import type { ClusterEvent } from "@quorumfs/client";
-import { CliBench } from "../fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 
 function eventOf(id: number, event: Partial<ClusterEvent> = {}): ClusterEvent {

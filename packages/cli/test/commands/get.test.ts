@@ -2,8 +2,8 @@ import { appendFileSync, readdirSync } from "node:fs";
 import { chmod, mkdir, readdir, readFile, readlink, symlink, truncate, writeFile } from "node:fs/promises";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
-import { CliBench } from "../fakes/cli.js";
 import { asOrdinaryUser } from "../fakes/ordinary-user.js";
 
 const unavailable = (): QuorumError => new QuorumError({ code: "unavailable", message: "nobody answers" });

@@ -2,8 +2,8 @@ import { readdir, symlink, truncate, utimes, writeFile } from "node:fs/promises"
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
-import { CliBench } from "../fakes/cli.js";
 
 const large = Buffer.alloc(17 * 1024 * 1024, "large ");
 

@@ -1,6 +1,6 @@
 import { afterAll, expect, it, jest } from "@jest/globals";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
-import { CliBench } from "../fakes/cli.js";
 
 const conflict = { name: "files/log", id: "0012345678901e10" };
 const conflicts = {

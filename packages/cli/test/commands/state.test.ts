@@ -7,8 +7,8 @@ import {
   type StateFilter,
 } from "@quorumfs/proto";
 import type { QuorumFs } from "@quorumfs/client";
-import { CliBench, type Outcome } from "../fakes/cli.js";
-import { FakeCluster, superNodeAddress } from "../../../client/test/fakes/fake-cluster.js";
+import { CliBench, type Outcome } from "@quorumfs/test-support/cli";
+import { FakeCluster, superNodeAddress } from "@quorumfs/test-support/client-fixtures";
 
 type Asked = GetFileSystemStateRequest & { readonly nodeId?: number };
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
-import { CliBench } from "../fakes/cli.js";
 
 let cluster: MemoryCluster;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
-import { CliBench } from "../fakes/cli.js";
 import { eventsOf, evil, sampleOf } from "../fakes/top-data.js";
 
 // Control characters that a terminal would interpret.

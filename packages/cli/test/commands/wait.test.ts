@@ -2,9 +2,9 @@ import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import type { LayoutChange, SyncInfo } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { CliBench, type Outcome } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { changeOf } from "../fakes/memory-layout.js";
-import { CliBench, type Outcome } from "../fakes/cli.js";
 
 type Spot = Partial<Pick<SyncInfo, "state" | "joiningPartitions">> & { readonly up?: boolean };
 

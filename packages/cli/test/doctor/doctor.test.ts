@@ -13,7 +13,7 @@ import type {
 } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { examine, type Facts } from "@quorumfs/diagnostics";
-import { CliBench } from "../fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 
 const gib = 1024 ** 3;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach } from "@jest/globals";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "./memory-cluster.js";
-import { CliBench } from "./cli.js";
 
 export let cluster: MemoryCluster;
 export let bench: CliBench;

@@ -1,8 +1,8 @@
 import type { ActivitySample, ClusterEvent } from "@quorumfs/client";
 import { NodeState, OperationKind as Kind } from "@quorumfs/proto";
-import { toActivitySample } from "../../../client/src/model/activity.js";
+import { toActivitySample } from "@quorumfs/test-support/client-internals";
+import { nodeOf, operationsOf } from "@quorumfs/test-support/client-fixtures";
 import { MemoryCluster } from "./memory-cluster.js";
-import { nodeOf, operationsOf } from "../../../client/test/fakes/observed-cluster.js";
 import type { TopData } from "../../src/top/top-state.js";
 
 export const evil = "files/\u001b]0;owned\u0007\u001b[2J\u009b31m\u202etxt";

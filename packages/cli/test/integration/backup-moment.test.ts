@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { startCluster } from "@quorumfs/local-cluster";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { CliBench } from "../fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 jest.setTimeout(120_000);
 

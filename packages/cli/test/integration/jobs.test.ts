@@ -4,7 +4,7 @@ import { connect } from "@quorumfs/client";
 import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
 import { waitUntil } from "@quorumfs/test-support";
-import { CliBench } from "../fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 test("a rate reaches a node that was down, whose catch-up shows its backlog and resumes after a restart", async () => {
   await using cluster = await startCluster({ superNode: { partitions: 4 } });

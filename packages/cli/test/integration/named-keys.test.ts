@@ -7,7 +7,7 @@ import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { S3 } from "@aws-sdk/client-s3";
-import { CliBench } from "../fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 const lineOf = (name: string) => `${name}:${randomBytes(32).toString("base64")}`;
 const [main, newMain, other] = [lineOf("main"), lineOf("main"), lineOf("other")];

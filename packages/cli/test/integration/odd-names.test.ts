@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { ListEntry, ListOptions, QuorumFs } from "@quorumfs/client";
 import { comparePaths } from "@quorumfs/core";
-import { CliBench } from "../fakes/cli.js";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 const bucket = "odd.names-1.example";
 const odd = [

@@ -6,7 +6,7 @@ import { connect } from "@quorumfs/client";
 import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
 import { waitUntil } from "@quorumfs/test-support";
-import { CliBench } from "../fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 test("the operator sees what a restored node has set aside, and deletes only what no file needs", async () => {
   await using cluster = await startCluster({ superNode: { partitions: 4 } });

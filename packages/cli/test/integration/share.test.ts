@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { AccessKeys, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
-import { CliBench } from "../fakes/cli.js";
 import { startCluster } from "@quorumfs/local-cluster";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 const credentials = new AccessKeys();
 let cluster, fs, gateway;

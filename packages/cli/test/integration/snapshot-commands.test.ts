@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { startCluster } from "@quorumfs/local-cluster";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { CliBench } from "../fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 jest.setTimeout(120_000);
 

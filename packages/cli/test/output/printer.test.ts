@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
+import { TestTerminal } from "@quorumfs/test-support/cli";
 import { Printer } from "../../src/output/printer.js";
-import { TestTerminal } from "../fakes/cli.js";
 
 describe("printer", () => {
   const rows = [

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, formatLogin, parseLogin } from "@quorumfs/client";
 import { binary, type ConsoleCluster, Program, startSecureCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
-import { CliBench } from "../fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 jest.setTimeout(120_000);
 

@@ -4,10 +4,10 @@ import { createServer } from "node:net";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import fc from "fast-check";
+import { CliBench, type Outcome } from "@quorumfs/test-support/cli";
 import { pairsOf } from "../../src/sync/pairs.js";
 import { placeOf } from "../../src/sync/place.js";
 import type { TreeEntry } from "../../src/sync/tree.js";
-import { CliBench, type Outcome } from "../fakes/cli.js";
 import { asOrdinaryUser } from "../fakes/ordinary-user.js";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 

@@ -1,8 +1,8 @@
 import { mkdir, readdir } from "node:fs/promises";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { NameGuard } from "../../src/adapters/name-guard.js";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
-import { CliBench } from "../fakes/cli.js";
 
 let cluster: MemoryCluster;
 let bench: CliBench;

@@ -11,7 +11,7 @@ import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { send } from "@quorumfs/test-support/s3";
-import { CliBench } from "../../../cli/test/fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
 const content = randomBytes(300 * 1024);

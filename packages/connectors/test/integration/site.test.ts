@@ -7,7 +7,7 @@ import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { send } from "@quorumfs/test-support/s3";
-import { CliBench } from "../../../cli/test/fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
 const Bucket = "photos";

@@ -7,7 +7,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { CliBench } from "../../../cli/test/fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 
 jest.setTimeout(180_000);
 

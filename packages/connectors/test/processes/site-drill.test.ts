@@ -10,7 +10,7 @@ import { noop } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { binary, buildOnce, clone, Program, waitUntil } from "@quorumfs/test-support";
+import { binary, buildOnce, Program, waitUntil } from "@quorumfs/test-support";
 
 async function startMachine() {
   const directory = await mkdtemp(join(tmpdir(), "quorumfs-site-"));
@@ -25,7 +25,7 @@ async function startMachine() {
     `--data-dir=${directory}/data`,
     `--secret-file=${secret}`,
   ];
-  const server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, flags);
+  const server = new Program(binary("server"), flags);
   await server.said(/^ready /m);
   const clients = [];
   return {

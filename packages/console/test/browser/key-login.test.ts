@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals
 import type { KeyPair } from "@quorumfs/core";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
+  binary,
   buildOnce,
   buildTimeoutMs,
   clone,
@@ -191,7 +192,7 @@ test("shows the login form when the key is revoked", async () => {
     const shown = await page.getByRole("dialog").locator("pre").first().innerText();
     const [name, ...args] = shown.replace(/ secret$/, ` ${join(home.path, "secret")}`).split(/[\s\\]+/);
     expect(name).toBe("quorumfs-server");
-    machine = new Program(`${clone}packages/server/bin/quorumfs-server.js`, args, {
+    machine = new Program(binary("server"), args, {
       QUORUMFS_PORT: `${port}`,
       QUORUMFS_S3_PORT: `${port + 181}`,
       QUORUMFS_DATA_DIR: join(home.path, "server"),

@@ -16,10 +16,7 @@ import { FileServiceService, GetRequest, PutRequest } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { send } from "@quorumfs/test-support/s3";
-import { Repository } from "../../../connectors/src/backup/repository.js";
-import { ClusterBucket } from "../../../connectors/src/replicate/cluster-bucket.js";
-import { clusterTarget } from "../../../connectors/src/replicate/cluster-target.js";
-import { s3Target } from "../../../connectors/src/replicate/s3-target.js";
+import { ClusterBucket, clusterTarget, Repository, s3Target } from "@quorumfs/test-support/connectors-internals";
 import { s3Event } from "../../src/buckets/event-records.js";
 import { changing } from "../support/changed-requests.js";
 

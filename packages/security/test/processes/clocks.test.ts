@@ -4,9 +4,8 @@ import { beforeAll, expect, test } from "@jest/globals";
 import { systemRandom } from "@quorumfs/platform";
 import { certificateFiles, newCertificateKeys } from "@quorumfs/security";
 import { buildOnce, buildTimeoutMs, SecureCluster } from "@quorumfs/test-support";
+import { Authority, authorityFiles } from "@quorumfs/test-support/supernode-internals";
 import { certificateNameIn } from "../../src/certificates/key-pair.js";
-import { authorityFiles } from "../../../supernode/src/authority/adapters/authority-files.js";
-import { Authority } from "../../../supernode/src/authority/authority.js";
 
 beforeAll(buildOnce, buildTimeoutMs);
 

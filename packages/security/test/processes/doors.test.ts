@@ -35,7 +35,7 @@ import { isInstalled, startSecureCluster, waitUntil } from "@quorumfs/test-suppo
 import { allow, arn, deny } from "@quorumfs/test-support/policies";
 import { s3At, sessionOf, startOtherStore, stsAt, urlOf } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { CliBench } from "../../../cli/test/fakes/cli.js";
+import { CliBench } from "@quorumfs/test-support/cli";
 import {
   commandLineDoor,
   consoleDoor,

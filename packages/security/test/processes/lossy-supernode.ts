@@ -8,8 +8,7 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { openLmdbDisk } from "@quorumfs/storage";
 import { startSuperNode, superNodeConfig } from "@quorumfs/supernode";
 import { binary, clone, Program } from "@quorumfs/test-support";
-import { authorityFiles } from "../../../supernode/src/authority/adapters/authority-files.js";
-import { SuperNodeTls } from "../../../supernode/src/authority/supernode-tls.js";
+import { authorityFiles, SuperNodeTls } from "@quorumfs/test-support/supernode-internals";
 
 export type Kind = "datanode" | "gateway" | "supernode";
 

@@ -16,8 +16,7 @@ import {
   urlOf,
 } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { accountPolicyOf } from "../../../connectors/src/import/policies.js";
-import { SettingsImport } from "../../../connectors/src/import/settings.js";
+import { accountPolicyOf, SettingsImport } from "@quorumfs/test-support/connectors-internals";
 import {
   bucketCases,
   buckets,

@@ -5,7 +5,7 @@ import type { Login, QuorumFs } from "@quorumfs/client";
 import { type Channel, type ConnectOptions, type Method, QuorumError, silentLog } from "@quorumfs/core";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { enrol, knownAuthority, proveAccess } from "@quorumfs/security";
-import { buildOnce, buildTimeoutMs, changesSince, SecureCluster } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, changesSince, SecureCluster, waitUntil } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
 import * as proto from "@quorumfs/proto";
 
@@ -303,8 +303,7 @@ test("a key's open connections are closed when it expires, and it works again on
         () => "read",
         ({ code }) => code,
       );
-    for (let tries = 0; tries < 400 && (await outcome()) !== wanted; tries += 1) await setTimeout(50);
-    expect(await outcome()).toBe(wanted);
+    await waitUntil(`the outcome is ${wanted}`, async () => (await outcome()) === wanted);
   };
   await until("read");
   const { lastUsedAt } = await admin.keys.set("brief", { expiresAt: new Date(Date.now() + 2_500) });

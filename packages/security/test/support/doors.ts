@@ -15,9 +15,8 @@ import {
 import type { QuorumFs } from "@quorumfs/client";
 import { exitCodeOf, type KeyPair, s3TagsAttribute } from "@quorumfs/core";
 import { ask, askJson } from "@quorumfs/test-support/console-requests";
-import type { CliBench } from "../../../cli/test/fakes/cli.js";
-import { errnoOf } from "../../../mount/src/errno.js";
-import { Machine } from "../../../mount/test/integration/machine.js";
+import type { CliBench } from "@quorumfs/test-support/cli";
+import { errnoOf, Machine } from "@quorumfs/test-support/mount-internals";
 import type { Request } from "./policy-cases.js";
 
 export interface Target {

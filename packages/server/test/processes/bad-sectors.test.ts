@@ -10,10 +10,10 @@ import { cpSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, stat
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { connect, type FileLoss, logIn, type QuorumFs } from "@quorumfs/client";
+import { type FileLoss, type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, clone, Program, waitUntil } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, connectAs, Program, waitUntil } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 import aws4 from "aws4";
 
@@ -69,15 +69,14 @@ afterAll(() => rmSync(home, { recursive: true, force: true }));
 
 async function start(flags: readonly string[]) {
   const args = ["server", volume(), `--address=127.0.0.1:${port + 181}`, `--port=${port}`, ...flags];
-  const server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, args);
+  const server = new Program(binary("server"), args);
   try {
     const condition = () => {
       if (server.stderr.split("server.process-exited").length > 4) throw new Error("a process keeps failing");
       return /^ready /m.test(server.stdout);
     };
     await waitUntil("the server is ready", condition, 90_000);
-    const login = await logIn(`127.0.0.1:${port}`, root);
-    const admin = await connect({ endpoints: login.endpoints, login });
+    const admin = await connectAs(`127.0.0.1:${port}`, root);
     return { server, admin, [Symbol.asyncDispose]: () => admin.close().then(() => server[Symbol.asyncDispose]()) };
   } catch (cause) {
     await server[Symbol.asyncDispose]();

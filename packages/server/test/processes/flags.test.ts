@@ -13,11 +13,11 @@ import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import * as aws from "@aws-sdk/client-s3";
-import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { buildOnce, buildTimeoutMs, clone, Program, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
 
 const until = waitUpTo(240_000);
 
@@ -27,7 +27,7 @@ jest.setTimeout(300_000);
 type Value = string | true | (() => string);
 type Cases = Readonly<Record<string, readonly [value: Value, check: () => unknown]>>;
 
-const script = `${clone}packages/server/bin/quorumfs-server.js`;
+const script = binary("server");
 const directory = mkdtempSync(join(tmpdir(), "quorumfs-flags-"));
 const at = (name: string) => join(directory, name);
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
@@ -406,8 +406,7 @@ async function launch(args: readonly string[], started = /^ready /m): Promise<vo
     server.said(/(process-exited[^]*?){6}/).then(() => Promise.reject(new Error(server.stderr))),
   ]);
   await peer?.said(/^ready /m);
-  const login = await logIn(`127.0.0.1:${port}`, ClusterSecret.read(at("secret")).key);
-  cluster = await connect({ endpoints: login.endpoints, login });
+  cluster = await connectAs(`127.0.0.1:${port}`, ClusterSecret.read(at("secret")).key);
 }
 
 function output(...args: readonly string[]): string {

@@ -14,7 +14,7 @@ import { connect, logIn } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom, volumeSpace } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { buildOnce, buildTimeoutMs, clone, Program, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, Program, waitUpTo } from "@quorumfs/test-support";
 import { smallVolume } from "@quorumfs/test-support/disks";
 
 jest.setTimeout(600_000);
@@ -47,7 +47,7 @@ afterAll(async () => {
 
 async function start(): Promise<Program> {
   const args = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${pathOf("data")}`, "--retire-after=1s"];
-  server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, [...args, "--buckets=plain,audited"], {
+  server = new Program(binary("server"), [...args, "--buckets=plain,audited"], {
     QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
     QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
   });

@@ -8,7 +8,7 @@ import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, formatLogin } from "@quorumfs/security";
-import { binary, buildOnce, buildTimeoutMs, clone, Program, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, Program, waitUpTo } from "@quorumfs/test-support";
 import { type FreezableVolume, freezableVolume } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
 
@@ -37,7 +37,7 @@ class Machine {
   }
 
   start(...args: readonly string[]): void {
-    this.program = new Program(`${clone}packages/server/bin/quorumfs-server.js`, [...this.#args, ...args], {
+    this.program = new Program(binary("server"), [...this.#args, ...args], {
       QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
       QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
       QUORUMFS_BUCKETS: "uploads",

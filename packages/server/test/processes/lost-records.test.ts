@@ -4,14 +4,15 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import {
+  binary,
   buildOnce,
   buildTimeoutMs,
-  clone,
+  connectAs,
   hashesIn,
   hashOf,
   Program,
@@ -50,14 +51,13 @@ async function launch(): Promise<void> {
   await stop();
   const addresses = ["--address", `127.0.0.1:${port + 181}`, "--console-address", `127.0.0.1:${port + 182}`];
   const environment = { QUORUMFS_PORT: String(port), QUORUMFS_ENCRYPT_WITH: keyFile };
-  server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, ["server", data, ...addresses], environment);
+  server = new Program(binary("server"), ["server", data, ...addresses], environment);
 }
 
 async function start(): Promise<void> {
   await launch();
   const loggedIn = async () => {
-    const login = await logIn(`127.0.0.1:${port}`, ClusterSecret.read(join(data, "_quorumfs", "secret")).key);
-    client = await connect({ endpoints: login.endpoints, login });
+    client = await connectAs(`127.0.0.1:${port}`, ClusterSecret.read(join(data, "_quorumfs", "secret")).key);
   };
   await until("the server lets a client in", () => loggedIn().then(() => true));
   await until("the cluster is ready", async () => (await client.status()).ready);

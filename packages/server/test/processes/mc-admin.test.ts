@@ -9,10 +9,19 @@ import { Readable } from "node:stream";
 import { json } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { type QuorumFs } from "@quorumfs/client";
 import { binaryScript, freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, clone, fastStart, isInstalled, waitUpTo } from "@quorumfs/test-support";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  clone,
+  connectAs,
+  fastStart,
+  isInstalled,
+  waitUpTo,
+} from "@quorumfs/test-support";
 import { describeProgram } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(400_000);
@@ -77,13 +86,12 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
       MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN_PRIMARY: "token",
       QUORUMFS_PORT: String(port),
     });
-    const ours = [`${clone}packages/server/bin/quorumfs-server.js`, ...server("ours")];
+    const ours = [binary("server"), ...server("ours")];
     await Promise.all([
       start("minio", server("minio"), "minio", variables("minio")),
       start(process.execPath, ours, "ours", variables("ours")),
     ]);
-    const login = await logIn(`${host}:${port}`, root);
-    fs = await connect({ endpoints: login.endpoints, login });
+    fs = await connectAs(`${host}:${port}`, root);
     const { token } = await fs.security.createJoinToken();
     const flags = [
       "--join",

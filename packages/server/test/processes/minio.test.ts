@@ -17,13 +17,12 @@ import {
   PutObjectCommand,
   S3Client,
 } from "@aws-sdk/client-s3";
-import { connect, logIn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { Secret } from "@quorumfs/service/settings";
-import { buildOnce, buildTimeoutMs, clone, waitUntil } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, connectAs, waitUntil } from "@quorumfs/test-support";
 import { describeProgram } from "@quorumfs/test-support/s3";
 import { systemFiles } from "../../src/minio/adapters/system-files.js";
 import { openIdRolesOf, setOpenIdRoles } from "../../src/minio/openid.js";
@@ -85,9 +84,8 @@ async function send(command, { accessKey, secretKey } = root) {
   return client.send(command).finally(() => client.destroy());
 }
 
-async function connectAs(pair = root) {
-  const login = await logIn(`127.0.0.1:${port}`, pair);
-  return connect({ endpoints: login.endpoints, login });
+function clientOf(pair = root) {
+  return connectAs(`127.0.0.1:${port}`, pair);
 }
 
 const groupByClaim = { employees: "staff" };
@@ -101,7 +99,7 @@ beforeAll(async () => {
   buildOnce();
   directory = await mkdtemp(join(tmpdir(), "quorumfs-image-"));
   for (const name of ["bin", "data/made"]) await mkdir(join(directory, name), { recursive: true });
-  await symlink(`${clone}packages/server/bin/quorumfs-server.js`, `${directory}/bin/quorumfs-server`);
+  await symlink(binary("server"), `${directory}/bin/quorumfs-server`);
   await symlink(`${clone}packages/cli/bin/quorumfs.js`, `${directory}/bin/quorumfs`);
   await writeFile(`${directory}/password`, `${root.secretKey}\n`);
   await once(receiver.listen(0, "127.0.0.1"), "listening");
@@ -219,11 +217,11 @@ test(
 );
 
 test("the root user administers the cluster, and --access-key does not", async () => {
-  await using cluster = await connectAs();
+  await using cluster = await clientOf();
   const role = (await cluster.keys.list()).find(({ name }) => name === "minio-openid");
   expect(role?.trust).toMatchObject({ issuer: "https://127.0.0.1:1/realm", audience: "storage", login: true });
   expect(role?.policies).toEqual(["readonly"]);
-  await using app = await connectAs({ accessKey: "app", secretKey: "app-secret" });
+  await using app = await clientOf({ accessKey: "app", secretKey: "app-secret" });
   await expect(app.keys.list()).rejects.toMatchObject({ code: "permission_denied" });
 });
 
@@ -261,7 +259,7 @@ describeProgram("mc")("the real mc", () => {
   }, 120_000);
 
   test("a user without rights has only a share of the room for keys, and of the console's logins", async () => {
-    await using cluster = await connectAs();
+    await using cluster = await clientOf();
     const guest = { accessKey: "guest", secretKey: "guest-secret" };
     await cluster.keys.create("guest", { pair: guest, groups: [] });
     const Statement = [{ Sid: "x".repeat(19_000), Effect: "Allow", Action: "s3:*", Resource: "arn:aws:s3:::a/*" }];
@@ -298,7 +296,7 @@ test(
   "a start without a command takes a new password, refuses the old one, and keeps a closed bucket closed",
   async () => {
     {
-      await using cluster = await connectAs();
+      await using cluster = await clientOf();
       await cluster.buckets.setSettings("site", { policy: null });
       await cluster.access.setGroup("staff", { policies: ["readonly"] });
       await cluster.keys.set("minio-openid", { trust: { ...(await roleIn(cluster)).trust, groupByClaim } });
@@ -320,9 +318,9 @@ test(
     await waitUntil("the new password works", condition, startMs);
     await expect(send(new ListBucketsCommand({}))).rejects.toHaveProperty("name", "SignatureDoesNotMatch");
     await send(new PutObjectCommand({ Bucket: "site", Key: "a", Body: "y" }), changed);
-    await expect(connectAs()).rejects.toMatchObject({ code: "permission_denied" });
+    await expect(clientOf()).rejects.toMatchObject({ code: "permission_denied" });
     expect(await anonymous("GET", "site/a")).toBe(403);
-    await using cluster = await connectAs(changed);
+    await using cluster = await clientOf(changed);
     const isReady = async () => /^ready /m.test(container.output());
     await waitUntil("the server is ready", isReady, startMs);
     expect(await roleIn(cluster)).toMatchObject({ enabled: false, trust: { groupByClaim } });
@@ -331,7 +329,7 @@ test(
 );
 
 test("a role returns with its settings and keeps its map, unless an operator has disabled it", async () => {
-  await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+  await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
   const MINIO_IDENTITY_OPENID_CONFIG_URL = "https://127.0.0.1:1/realm/.well-known/openid-configuration";
   const variables = { MINIO_IDENTITY_OPENID_CONFIG_URL, MINIO_IDENTITY_OPENID_CLIENT_ID: "storage" };
   const withRole = { roles: openIdRolesOf(new Variables(variables, systemFiles)), keepsRoles: false };
@@ -345,14 +343,14 @@ test("a role returns with its settings and keeps its map, unless an operator has
 });
 
 test("one machine of several that has no root user in its settings leaves the cluster's alone", async () => {
-  await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+  await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
   await setRootUser(cluster, rootUserOf(new Variables({}, systemFiles), { hasPeers: true }), silentLog);
   const key = (await cluster.keys.list()).find(({ name }) => name === "root");
   expect(key?.pairs.map(({ accessKey }) => accessKey)).toEqual([root.accessKey]);
 });
 
 test("the root user's service accounts outlive a new password, but not a new name or the default password", async () => {
-  await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+  await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
   await cluster.keys.create("deputy", { parent: "root" });
   const survives = async (accessKey: string, password: string) => {
     await cluster.keys.enable("deputy");
@@ -371,7 +369,7 @@ test("the root user's service accounts outlive a new password, but not a new nam
 });
 
 test("the root user is disabled if the settings say so, or if the cluster refuses its name or password", async () => {
-  await using cluster = await connectAs(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+  await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
   const isEnabledWith = async (accessKey: string, isEnabled = true) => {
     await setRootUser(
       cluster,

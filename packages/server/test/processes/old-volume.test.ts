@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { afterAll, expect, jest, test } from "@jest/globals";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
 import { describeProgram } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(buildTimeoutMs + 300_000);
@@ -59,7 +59,7 @@ describeProgram("minio")("compose.from-minio.yaml", () => {
       (await promisify(execFile)(program, args, { env: { ...common, ...environment }, cwd: directory })).stdout;
 
     const stopFirstLife = start("old", "minio");
-    start("new", `${clone}packages/server/bin/quorumfs-server.js`);
+    start("new", binary("server"));
     const fill = `mc ready old; mc alias set m http://${addresses.old} admin "old password"
       mc mb --with-versioning m/notes; echo "Bring milk." | mc pipe m/notes/a
       mc admin user add m app app-secret; mc admin policy attach m readonly --user app`;

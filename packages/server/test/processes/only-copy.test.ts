@@ -17,12 +17,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterEach, beforeAll, beforeEach, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
-import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { type QuorumFs } from "@quorumfs/client";
 import { type KeyPair, noop } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { buildOnce, buildTimeoutMs, clone, Program, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const timeoutMs = 900_000;
@@ -58,7 +58,7 @@ const until = waitUpTo(300_000);
 
 function launch(args: readonly string[]): Program {
   const own = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${machine("data")}`];
-  return (server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, [...own, ...args]));
+  return (server = new Program(binary("server"), [...own, ...args]));
 }
 
 function quorumfs(args: readonly string[]): Program {
@@ -70,8 +70,7 @@ async function start(args: readonly string[]): Promise<QuorumFs> {
   await until("the server is ready", async () => /^ready /m.test(program.stdout)).catch((cause: unknown) => {
     throw new Error(program.stderr, { cause });
   });
-  const login = await logIn(`127.0.0.1:${port}`, ClusterSecret.read(machine("data", "secret")).key);
-  return connect({ endpoints: login.endpoints, login });
+  return connectAs(`127.0.0.1:${port}`, ClusterSecret.read(machine("data", "secret")).key);
 }
 
 async function stop(): Promise<void> {

@@ -5,13 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
-import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 import { diskToleranceText, emptyDownNodes } from "@quorumfs/diagnostics";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { buildOnce, buildTimeoutMs, clone, Program, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(600_000);
@@ -46,11 +46,11 @@ afterAll(async () => {
 
 function launch(args: readonly string[], machine = 0): Program {
   const first = port + machine * portsPerServer;
-  const program = new Program(
-    `${clone}packages/server/bin/quorumfs-server.js`,
-    [...args, `--port=${first}`, `--s3-port=${first + 181}`],
-    { HOME: pathOf("home"), MINIO_ROOT_USER: root.accessKey, MINIO_ROOT_PASSWORD: root.secretKey },
-  );
+  const program = new Program(binary("server"), [...args, `--port=${first}`, `--s3-port=${first + 181}`], {
+    HOME: pathOf("home"),
+    MINIO_ROOT_USER: root.accessKey,
+    MINIO_ROOT_PASSWORD: root.secretKey,
+  });
   programs.push(program);
   return program;
 }
@@ -58,8 +58,7 @@ function launch(args: readonly string[], machine = 0): Program {
 async function start(args: readonly string[], key: () => KeyPair = () => root): Promise<Program> {
   const server = launch(args);
   await server.said(/^ready /m);
-  const login = await logIn(`127.0.0.1:${port}`, key());
-  cluster = await connect({ endpoints: login.endpoints, login });
+  cluster = await connectAs(`127.0.0.1:${port}`, key());
   return server;
 }
 

@@ -6,11 +6,20 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
-import { connect, logIn } from "@quorumfs/client";
+import { logIn } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { isMemoryScarce, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { binary, buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  clone,
+  connectAs,
+  Program,
+  SecureCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
 
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
 let directory: string;
@@ -26,7 +35,7 @@ function start(): void {
     `--data-dir=${directory}/data`,
     `--secret-file=${secretFile}`,
   ];
-  server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, args, {
+  server = new Program(binary("server"), args, {
     QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
     QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
     QUORUMFS_BUCKETS: "uploads",
@@ -133,8 +142,7 @@ test("a separate service stops on a directory that is in use, before it changes 
 
 test("the machines keep their key, even if there is another operator", async () => {
   await server.said(/^ready /m);
-  const login = await logIn(`127.0.0.1:${port}`, ClusterSecret.read(secretFile).key);
-  await using admin = await connect({ endpoints: login.endpoints, login });
+  await using admin = await connectAs(`127.0.0.1:${port}`, ClusterSecret.read(secretFile).key);
   await admin.keys.create("ada", { allow: ["all,operate:*"] });
   for (const change of ["disable", "delete", "revoke", "rotate"] as const) {
     await expect(admin.keys[change]("admin")).rejects.toThrow("the machines log in with access key admin");
@@ -170,7 +178,7 @@ test("the command's script passes on variables whose names a shell does not acce
     "MINIO_NOTIFY_WEBHOOK_ENDPOINT_my-hook": "http://127.0.0.1/",
   };
   const options = { env: { PATH: process.env["PATH"], ...hook }, encoding: "utf8" };
-  const script = `${clone}packages/server/bin/quorumfs-server.js`;
+  const script = binary("server");
   const { minio } = JSON.parse(execFileSync(script, ["server", `${directory}/drive`, "--print-config"], options));
   expect(minio.webhooks).toMatchObject([{ name: "my-hook" }]);
 });

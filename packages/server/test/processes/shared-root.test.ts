@@ -11,7 +11,7 @@ import { silentLog } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { Secret } from "@quorumfs/service/settings";
-import { buildOnce, buildTimeoutMs, clone, Program, waitUntil } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
 import { SecretExchange } from "../../src/minio/adapters/secret-exchange.js";
 
 jest.setTimeout(400_000);
@@ -37,7 +37,7 @@ function start(number: number, password: string): Program {
   // These and the working directory stand in for the container's own name and volumes.
   const own = ["--host", hostOf(number), "--address", `${hostOf(number)}:${port + 181}`];
   const program = new Program(
-    `${clone}packages/server/bin/quorumfs-server.js`,
+    binary("server"),
     ["server", drives, ...own, "--port", String(port)],
     { HOME: directory, MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD: password, MINIO_BROWSER: "off" },
     join(directory, String(number)),

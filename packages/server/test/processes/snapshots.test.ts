@@ -18,7 +18,7 @@ let directory, port, server, fs, s3Address;
 
 async function start() {
   const args = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${directory}/data`];
-  server = new Program(`${clone}packages/server/bin/quorumfs-server.js`, args, {
+  server = new Program(binary("server"), args, {
     QUORUMFS_ACCESS_KEY: key.accessKey,
     QUORUMFS_SECRET_KEY: key.secretKey,
     QUORUMFS_BUCKETS: "photos,many,restic,vault",

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { AdminServiceService, Bucket, BucketStoreChange, GetStatusResponse } from "@quorumfs/proto";
-import { messageBytesMax } from "../../../rpc/src/adapters/limits.js";
+import { messageBytesMax } from "@quorumfs/test-support/rpc-internals";
 import { requireRoomForBucket } from "../../src/buckets/limits.js";
 import { BucketPolicies } from "../../src/buckets/policies.js";
 import { ControlStore } from "../../src/cluster/control-store.js";

@@ -4,21 +4,25 @@ import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
 import { binaryScript } from "@quorumfs/local-cluster";
 import { binary } from "../processes/built.js";
-import { Program } from "../processes/program.js";
+import type { Program } from "../processes/program.js";
 import { waitUntil } from "../wait-until.js";
+import { Servers } from "./servers.js";
 
 type Member = number | "supernode" | "gateway";
+
+const nameOf = (member: Member) => (typeof member === "number" ? `node-${member}` : member);
 
 /** A cluster of real processes on its own ports, for tests of TLS and access keys. */
 export class SecureCluster implements AsyncDisposable {
   readonly directory: string;
-  readonly #programs = new Map<Member, Program>();
+  readonly #servers: Servers;
   readonly #ports = new Map<Member, number>();
   readonly #clients: QuorumFs[] = [];
   readonly #nodes: number;
 
   private constructor(directory: string, nodes: number) {
     this.directory = directory;
+    this.#servers = new Servers(directory);
     this.#nodes = nodes;
   }
 
@@ -51,7 +55,7 @@ export class SecureCluster implements AsyncDisposable {
   }
 
   program(member: Member): Program {
-    const program = this.#programs.get(member);
+    const program = this.#servers.get(nameOf(member));
     if (program) return program;
     throw new Error(`${member} was not started`);
   }
@@ -101,10 +105,7 @@ export class SecureCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#clients.map((client) => client.close()));
-    // The SuperNode stops last, since the others say goodbye to it.
-    const others = [...this.#programs].filter(([member]) => member !== "supernode");
-    await Promise.all(others.map(([, program]) => program[Symbol.asyncDispose]()));
-    await this.#programs.get("supernode")?.[Symbol.asyncDispose]();
+    await this.#servers.close();
     await rm(this.directory, { recursive: true, force: true });
   }
 
@@ -112,14 +113,7 @@ export class SecureCluster implements AsyncDisposable {
   async launch(member: Member, args: readonly string[], variables = {}): Promise<Program> {
     const isNode = typeof member === "number";
     const script = member === "gateway" ? binaryScript("s3") : binary(isNode ? "datanode" : "supernode");
-    const home = join(this.directory, isNode ? `node-${member}` : member);
-    const program = new Program(
-      script,
-      ["--data-dir", home, "--log-dir", join(this.directory, "logs"), ...args],
-      variables,
-    );
-    this.#programs.set(member, program);
-    await program.said(/^ready \S+/m);
+    const program = await this.#servers.start(script, nameOf(member), args, variables);
     this.#ports.set(member, Number(/^ready \S+:(\d+)$/m.exec(program.stdout)?.[1]));
     return program;
   }

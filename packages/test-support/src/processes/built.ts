@@ -21,7 +21,7 @@ export const fastStart = {
 
 export const buildTimeoutMs = 180_000;
 
-export function binary(name: "local" | "workload" | "datanode" | "supernode" | "client"): string {
+export function binary(name: "local" | "workload" | "datanode" | "supernode" | "server" | "client"): string {
   switch (name) {
     case "local":
       return `${clone}packages/local-cluster/bin/quorumfs-local.js`;
@@ -31,6 +31,7 @@ export function binary(name: "local" | "workload" | "datanode" | "supernode" | "
       return `${clone}packages/client/bin/quorumfs.js`;
     case "datanode":
     case "supernode":
+    case "server":
       return `${clone}packages/${name}/bin/quorumfs-${name}.js`;
   }
 }

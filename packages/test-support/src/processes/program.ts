@@ -5,6 +5,11 @@ export interface Ending {
   readonly signal: string | null;
 }
 
+/** Keeps the QuorumFS settings of the person who runs the tests away from the programs that they start. */
+export function ownEnvironment(): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(QUORUMFS_|JEST)/.test(name)));
+}
+
 /** A program that runs alongside the test, with its output captured. */
 export class Program implements AsyncDisposable {
   readonly #child: ChildProcess;
@@ -20,11 +25,11 @@ export class Program implements AsyncDisposable {
     environment: Readonly<Record<string, string>> = {},
     cwd?: string,
   ) {
-    const inherited = Object.entries(process.env).filter(([name]) => !/^(QUORUMFS_|JEST)/.test(name));
     this.#child = spawn(process.execPath, [script, ...args], {
       cwd,
-      env: { ...Object.fromEntries(inherited), ...environment },
-      stdio: ["ignore", "pipe", "pipe"],
+      env: { ...ownEnvironment(), ...environment },
+      // Such a server stops when its input ends.
+      stdio: [environment["QUORUMFS_EXIT_WITH_PARENT"] ? "pipe" : "ignore", "pipe", "pipe"],
     });
     this.#child.stdout?.setEncoding("utf8").on("data", (text: string) => {
       this.stdout += text;
@@ -47,6 +52,15 @@ export class Program implements AsyncDisposable {
     return this.#child.pid ?? 0;
   }
 
+  /** The `host:port` that a server prints after `ready`. */
+  get address(): string {
+    return /^ready (\S+)/m.exec(this.stdout)?.[1] ?? "";
+  }
+
+  get consoleUrl(): string {
+    return /^console (.*)$/m.exec(this.stdout)?.[1] ?? "";
+  }
+
   signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal);
   }
@@ -66,10 +80,15 @@ export class Program implements AsyncDisposable {
     while (this.#running && farthest() < bytes) await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     if (!this.#running) return;
-    this.signal("SIGTERM");
-    const timer = setTimeout(() => this.signal("SIGKILL"), 15_000);
+    this.signal(signal);
+    // Longer than any server's own grace period.
+    const timer = setTimeout(() => this.signal("SIGKILL"), 20_000);
     await this.ended;
     clearTimeout(timer);
   }

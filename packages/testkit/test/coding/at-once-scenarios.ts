@@ -1,8 +1,7 @@
 /** Scenarios for PROTOCOL.md, "Writing shards at once". Each returns what a user or an operator would see. */
 import { electorate, placesAtOnce } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
-import { chunkRoutes } from "../../../datanode/src/serve/chunks/chunk-routes.js";
-import { DurabilityCheck } from "../../../datanode/src/serve/large-files/durability-check.js";
+import { chunkRoutes, DurabilityCheck } from "@quorumfs/test-support/datanode-internals";
 import { SimulatedCluster } from "../../src/system/cluster/simulated-cluster.js";
 import { World } from "../../src/system/world/world.js";
 

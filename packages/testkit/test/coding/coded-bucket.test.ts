@@ -2,7 +2,7 @@
 import { expect, test } from "@jest/globals";
 import { computeShards, crc32c } from "@quorumfs/platform";
 import { ChunkServiceService } from "@quorumfs/proto";
-import { bytesOf } from "../../../datanode/test/store/chunks/fixture.js";
+import { bytesOf } from "@quorumfs/test-support/datanode-fixtures";
 import { SimulatedCluster } from "../../src/system/cluster/simulated-cluster.js";
 import { World } from "../../src/system/world/world.js";
 

@@ -4,9 +4,7 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { includesPiece, noop } from "@quorumfs/core";
-import { Reconciler } from "../../../datanode/src/maintain/reconcile/reconciler.js";
-import { targetsOf } from "../../../datanode/src/content/pieces/chunk-targets.js";
-import { reportOf } from "../../../datanode/src/content/pieces/piece-peers.js";
+import { Reconciler, reportOf, targetsOf } from "@quorumfs/test-support/datanode-internals";
 import { Prng } from "../../src/simulation/prng.js";
 
 const nodeIds = [1, 2, 3, 4];

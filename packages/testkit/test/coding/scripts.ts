@@ -1,17 +1,7 @@
 /** Short scripted scenarios for single components of a DataNode. Each returns true if a guarantee was broken. */
 import { settle } from "@quorumfs/test-support/fakes";
-import { Reconciler } from "../../../datanode/src/maintain/reconcile/reconciler.js";
-import { PieceDelivery } from "../../../datanode/src/maintain/reconcile/piece-delivery.js";
-import { buildPieces } from "../../../datanode/src/content/pieces/chunk-assembler.js";
-import {
-  bytesOf,
-  contentOf,
-  keyOf,
-  never,
-  owner,
-  range,
-  TestStore,
-} from "../../../datanode/test/store/chunks/fixture.js";
+import { buildPieces, PieceDelivery, Reconciler } from "@quorumfs/test-support/datanode-internals";
+import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "@quorumfs/test-support/datanode-fixtures";
 
 const bytes = bytesOf(1, 2000);
 const { checksum } = contentOf(bytes);

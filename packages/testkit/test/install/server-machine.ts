@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ownEnvironment } from "../../../../compat/test/clone.js";
+import { ownEnvironment } from "@quorumfs/test-support";
 import { Job, withoutRegistry } from "./shell.js";
 
 /** A `quorumfs-server` on a loopback address of its own, with a disk that has snapshots and a clock that can be wrong. */

@@ -13,7 +13,7 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { waitUntil } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { contentOf, Load, throughGateway } from "../../../../compat/test/load.js";
+import { contentOf, Load, throughGateway } from "@quorumfs/test-support/upgrade-load";
 import { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { repository } from "./manual/blocks.js";

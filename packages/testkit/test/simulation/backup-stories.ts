@@ -3,9 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { dayMs, noop, pause } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { withLock } from "../../../connectors/src/backup/lock.js";
-import { pruneSnapshots } from "../../../connectors/src/backup/prune.js";
-import { listSnapshots, Repository } from "../../../connectors/src/backup/repository.js";
+import { listSnapshots, pruneSnapshots, Repository, withLock } from "@quorumfs/test-support/connectors-internals";
 
 const minuteMs = 60_000;
 

@@ -3,9 +3,7 @@ import { expect, test } from "@jest/globals";
 import { assert, bucketId, type NodeId, nodeId, type Value } from "@quorumfs/core";
 import { ChangeLogEntry, Cluster, FeedCursor, ReadChangeLogResponse } from "@quorumfs/proto";
 import { ballot, live } from "@quorumfs/test-support/register-values";
-import { ClusterView } from "../../../datanode/src/cluster/cluster-view.js";
-import * as currentChange from "../../../datanode/src/serve/feed/current-change.js";
-import * as logMerge from "../../../datanode/src/serve/feed/log-merge.js";
+import { ClusterView, currentChange, logMerge } from "@quorumfs/test-support/datanode-internals";
 import { loadPatched } from "../patched-sources.js";
 
 const folder = "datanode/src/serve/feed";

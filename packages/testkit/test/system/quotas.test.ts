@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { Bucket, ReplicaServiceService } from "@quorumfs/proto";
-import { ControlStore } from "../../../supernode/src/cluster/control-store.js";
+import { ControlStore } from "@quorumfs/test-support/supernode-internals";
 import { SimulatedDisk } from "../../src/system/storage/simulated-disk.js";
 import { SimulatedProcess } from "../../src/system/world/simulated-process.js";
 import { play } from "./recovery/disaster.js";

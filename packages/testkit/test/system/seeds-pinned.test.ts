@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { WritePin } from "../../../client/src/routing/write-pin.js";
+import { WritePin } from "@quorumfs/test-support/client-internals";
 import { playSeeds } from "./play-seeds.js";
 
 describe("nothing acknowledged is lost or stale when clients pin their writes", () => {

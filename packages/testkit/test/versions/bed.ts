@@ -13,9 +13,7 @@ import {
   silentLog,
   zeroBallot,
 } from "@quorumfs/core";
-import { NeededChunks } from "../../../datanode/src/content/files/needed-chunks.js";
-import { VersionHistory } from "../../../datanode/src/content/files/history.js";
-import { VersionedChanges } from "../../../datanode/src/content/files/versioned-changes.js";
+import { NeededChunks, VersionedChanges, VersionHistory } from "@quorumfs/test-support/datanode-internals";
 
 type Round = `${"read" | "list" | "update"} ${"head" | "entry"}`;
 

@@ -1,9 +1,7 @@
 /** What becomes of files whose only records are lost (PROTOCOL.md, "Lost records"). */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { planRebuild } from "../../../../datanode/src/rebuild/rebuild-plan.js";
-import { LostRanges } from "../../../../datanode/src/store/records/lost-ranges.js";
-import { recordKey } from "../../../../datanode/src/store/records/record-key.js";
+import { LostRanges, planRebuild, recordKey } from "@quorumfs/test-support/datanode-internals";
 import { all, large, play } from "../recovery/disaster.js";
 
 const dataNode = { tombstoneGraceMs: 1000, uploadLeaseMs: 4000, retireAfterMs: 1000, quarantineMs: 2000 };

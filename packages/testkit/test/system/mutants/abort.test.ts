@@ -4,7 +4,7 @@
  */
 import { expect, test } from "@jest/globals";
 import { settle } from "@quorumfs/test-support/fakes";
-import * as fixture from "../../../../datanode/test/store/chunks/fixture.js";
+import { fixture } from "@quorumfs/test-support/datanode-fixtures";
 import { mutantLoader } from "../../patched-sources.js";
 
 const { bytesOf, contentOf, keyOf, never, owner, range, uploadId } = fixture;

@@ -1,6 +1,5 @@
 /** Mutation tests for PROTOCOL.md, "Spare records": removing any one rule must fail a story. */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import type { stories } from "../../../../datanode/test/maintain/spare/stories.js";
 import { loadPatched, type SourcePatch } from "../../patched-sources.js";
 
 const spare = "datanode/src/maintain/spare/spare-records.ts";
@@ -99,7 +98,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
   },
 ];
 
-let mutant: { stories: typeof stories };
+let mutant: { stories: Record<string, () => Promise<void>> };
 
 // All mutants share one build, in which a global variable selects the rule to remove.
 beforeAll(async () => {

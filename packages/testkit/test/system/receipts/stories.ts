@@ -1,10 +1,7 @@
 /** Hand-written ways to misuse a receipt, or to lose its chunk (PROTOCOL.md, "Receipts"). */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { ReceiptCheck } from "../../../../datanode/src/serve/large-files/receipt-check.js";
-import { chunkKeyBytes } from "../../../../datanode/src/store/chunks/chunk-key.js";
-import { receiptsIn } from "../../../../datanode/src/store/chunks/retention/receipt.js";
-import { ReceiptIssuer } from "../../../../datanode/src/store/chunks/retention/receipt-issuer.js";
+import { chunkKeyBytes, ReceiptCheck, ReceiptIssuer, receiptsIn } from "@quorumfs/test-support/datanode-internals";
 import { large, play } from "../recovery/disaster.js";
 import { Uploader } from "./uploader.js";
 

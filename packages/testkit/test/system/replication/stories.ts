@@ -2,11 +2,8 @@
 import assert from "node:assert/strict";
 import { setMaxListeners } from "node:events";
 import { noop } from "@quorumfs/core";
-import { formatCursor, parseCursor } from "../../../../client/src/feed/cursor.js";
-import { startingPoint } from "../../../../connectors/src/replicate/checkpoint.js";
-import { ClusterBucket } from "../../../../connectors/src/replicate/cluster-bucket.js";
-import { Replicator } from "../../../../connectors/src/replicate/replicator.js";
-import { Retries } from "../../../../connectors/src/replicate/retries.js";
+import { formatCursor, parseCursor } from "@quorumfs/test-support/client-internals";
+import { ClusterBucket, Replicator, Retries, startingPoint } from "@quorumfs/test-support/connectors-internals";
 import { play } from "../recovery/disaster.js";
 
 /** Replicates the bucket `box` to a map. */

@@ -1,7 +1,7 @@
 /** Two simulated clusters with the real replicator. Every story is about the bucket `box`. */
 import assert from "node:assert/strict";
 import { silentLog } from "@quorumfs/core";
-import { runSite } from "../../../../connectors/src/site/run-site.js";
+import { runSite } from "@quorumfs/test-support/connectors-internals";
 import { SimulatedCluster } from "../../../src/system/cluster/simulated-cluster.js";
 import { SimulatedNetwork } from "../../../src/system/network/simulated-network.js";
 import { World } from "../../../src/system/world/world.js";

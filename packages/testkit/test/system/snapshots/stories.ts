@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import { noop } from "@quorumfs/core";
 import { FileServiceService, ListVersionsRequest, PutRequest, ReadVersionRequest } from "@quorumfs/proto";
-import { recordKey } from "../../../../datanode/src/store/records/record-key.js";
+import { recordKey } from "@quorumfs/test-support/datanode-internals";
 import { all, large, play } from "../recovery/disaster.js";
 
 const dataNode = { witnessWaitMs: 0, retireAfterMs: 1000 };

@@ -5,13 +5,13 @@ import { request } from "node:https";
 import { buffer } from "node:stream/consumers";
 import aws4 from "aws4";
 import { setTimeout as sleep } from "node:timers/promises";
-import { patienceMs } from "./clone.js";
-import { until } from "./until.js";
+import { waitUntil } from "./wait-until.js";
 
 /** Inline, one small chunk, and two chunks. */
 export const sizes = [1_000, 200_000, 4 * 2 ** 20 + 1_000];
 // Limits the data that a slow upgrade piles up.
 const roundPauseMs = 500;
+const patienceMs = 300_000;
 
 /** Each client writes new files of all sizes, and reads those of all clients. */
 export class Load {
@@ -37,7 +37,7 @@ export class Load {
   /** Resolves when each client has begun and completed another round. */
   async progress() {
     const before = [...this.#rounds];
-    await until(
+    await waitUntil(
       "every client has completed a round",
       async () => {
         return before.every(([name, rounds]) => this.#rounds.get(name) >= rounds + 2);

@@ -1,9 +1,9 @@
 // Runs the command lines of `quorumfs` that its parent sends, all in this process: starting one for each takes ten times as long.
 import { connect } from "@quorumfs/client";
 import { systemClock } from "@quorumfs/platform";
-import { uploadCheckpoints } from "../../packages/cli/dist/adapters/upload-checkpoints.js";
-import { commands } from "../../packages/cli/dist/commands/index.js";
-import { runCommandLine } from "../../packages/cli/dist/run.js";
+import { uploadCheckpoints } from "../../dist/adapters/upload-checkpoints.js";
+import { commands } from "../../dist/commands/index.js";
+import { runCommandLine } from "../../dist/run.js";
 
 process.on("disconnect", () => process.exit());
 

@@ -1,6 +1,6 @@
 // Prints the help of every command of `quorumfs`, under each of its names, as JSON. One process does it for all of them.
-import { parseCommandLine } from "../../packages/cli/dist/adapters/parse-command-line.js";
-import { commands } from "../../packages/cli/dist/commands/index.js";
+import { parseCommandLine } from "../../dist/adapters/parse-command-line.js";
+import { commands } from "../../dist/commands/index.js";
 
 const pages = {};
 

@@ -3,11 +3,11 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import type { QuorumFs } from "@quorumfs/client";
-import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { uploadCheckpoints } from "../../src/adapters/upload-checkpoints.js";
-import { commands } from "../../src/commands/index.js";
-import { runCommandLine } from "../../src/run.js";
-import { OutputClosed, type Terminal } from "../../src/terminal.js";
+import { VirtualClock } from "./fakes/index.js";
+import { uploadCheckpoints } from "../../cli/src/adapters/upload-checkpoints.js";
+import { commands } from "../../cli/src/commands/index.js";
+import { runCommandLine } from "../../cli/src/run.js";
+import { OutputClosed, type Terminal } from "../../cli/src/terminal.js";
 
 /** Standard streams in memory. */
 export class TestTerminal implements Terminal {

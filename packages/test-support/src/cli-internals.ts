@@ -1,0 +1,1 @@
+export { readDeclaration } from "../../cli/src/declare/declaration.js";

@@ -1,0 +1,12 @@
+export { withLock } from "../../connectors/src/backup/lock.js";
+export { pruneSnapshots } from "../../connectors/src/backup/prune.js";
+export { listSnapshots, Repository } from "../../connectors/src/backup/repository.js";
+export { accountPolicyOf } from "../../connectors/src/import/policies.js";
+export { SettingsImport } from "../../connectors/src/import/settings.js";
+export { startingPoint } from "../../connectors/src/replicate/checkpoint.js";
+export { ClusterBucket } from "../../connectors/src/replicate/cluster-bucket.js";
+export { clusterTarget } from "../../connectors/src/replicate/cluster-target.js";
+export { Replicator } from "../../connectors/src/replicate/replicator.js";
+export { Retries } from "../../connectors/src/replicate/retries.js";
+export { s3Target } from "../../connectors/src/replicate/s3-target.js";
+export { runSite } from "../../connectors/src/site/run-site.js";

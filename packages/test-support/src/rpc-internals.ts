@@ -1,0 +1,1 @@
+export { messageBytesMax } from "../../rpc/src/adapters/limits.js";
