@@ -48,7 +48,9 @@ export function holdsShard(view: ClusterView, node: NodeId, key: ChunkKey, chunk
 
 /** The chunk's shard placements under all schemes, since it may still be stored under its bucket's previous one. */
 export function shardPlacesOf(view: ClusterView, chunk: ChunkKey): readonly PiecePlace<NodeId>[] {
-  return view.shardTables.flatMap((table) => (table.scheme ? placesIn(table, table.scheme, chunk) : []));
+  const places = view.shardTables.flatMap((table) => (table.scheme ? placesIn(table, table.scheme, chunk) : []));
+  // The table of a scheme that is no longer used may name nodes that have left, and will never answer.
+  return places.filter(({ node }) => view.nodes.has(node));
 }
 
 /** The shards that may stand in for a new chunk's W copies; undefined if none may. */

@@ -137,6 +137,14 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /move has ended/,
   },
   {
+    rule: "7: a node that has left is not waited for",
+    story: "former holder of shards",
+    file: "datanode/src/content/pieces/chunk-targets.ts",
+    find: "view.nodes.has(node)",
+    replace: "true",
+    failure: /move hangs/,
+  },
+  {
     rule: "8: a copy goes only when every replica has it",
     story: "moved away stays",
     file: "datanode/src/maintain/reconcile/reconciler.ts",

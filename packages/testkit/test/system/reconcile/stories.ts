@@ -452,6 +452,25 @@ export const stories = {
       assert.equal((await syncOf(disaster, 1)).state, "in_sync", "the node waits for peers that have left");
     }),
 
+  "a move does not wait for a former holder of shards to say that a chunk is gone": () =>
+    play(four, async (disaster) => {
+      const { fs, world } = disaster;
+      await create(disaster, { store: { scheme: "3+1", afterMs: 0 } });
+      await fs.buckets.setStore("box", { scheme: "default" });
+      await fs.layout.remove(4);
+      await disaster.untilLayoutSettled();
+      await fill(disaster);
+      await drainFirst(disaster, () => void (disaster.node(5).volume.refusesFiles = true));
+      await world.sleep(5000);
+      await disaster.kill(5);
+      for (const name of names) await fs.delete(name);
+      await world.sleep(15_000);
+      disaster.node(5).volume.refusesFiles = false;
+      await disaster.restart(5);
+      await world.sleep(20_000);
+      assert.equal((await syncOf(disaster, 5)).joiningPartitions, 0, "the move hangs");
+    }),
+
   "an owed chunk is fetched while the versions of its file are purged one after the other": () =>
     play(three, async (disaster) => {
       const { fs, world } = disaster;
