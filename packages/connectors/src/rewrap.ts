@@ -15,7 +15,7 @@ import {
   withAddedWrapping,
 } from "@quorumfs/core";
 import { unwrapWithNamedKey } from "@quorumfs/platform";
-import { inParallel } from "./backup/run.js";
+import { inParallel } from "./in-parallel.js";
 import { unlessMissing } from "./unless-missing.js";
 
 export interface RewrapOptions {

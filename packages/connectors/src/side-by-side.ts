@@ -2,6 +2,11 @@ import { comparePaths } from "@quorumfs/core";
 
 type Row<Items> = { readonly [Side in keyof Items]: Items[Side] | undefined };
 
+interface Reading {
+  readonly rest: AsyncIterator<object, undefined>;
+  item?: object | undefined;
+}
+
 /**
  * Merges listings: each path, with what each listing has there. If one is not in byte order, a path may appear twice,
  * but none is missed.
@@ -9,27 +14,20 @@ type Row<Items> = { readonly [Side in keyof Items]: Items[Side] | undefined };
 export async function* sideBySide<Items extends readonly object[]>(
   listings: { readonly [Side in keyof Items]: AsyncIterable<Items[Side]> },
   pathOf: (item: Items[number]) => string,
-  /** Called for each item once its row is done, or will not come. */
+  /** Called for each item whose row will not come. */
   close?: (item: Items[number]) => Promise<void>,
 ): AsyncGenerator<readonly [string, Row<Items>]> {
-  const sides = listings.map(
-    (
-      listing: AsyncIterable<object, undefined>,
-    ): { rest: AsyncIterator<object, undefined>; item?: object | undefined } => ({
-      rest: listing[Symbol.asyncIterator](),
-    }),
-  );
+  const sides = listings.map((one: AsyncIterable<object, undefined>): Reading => ({
+    rest: one[Symbol.asyncIterator](),
+  }));
   try {
     for (;;) {
       for (const side of sides) side.item ??= (await side.rest.next()).value;
       const [path] = sides.flatMap(({ item }) => (item ? pathOf(item) : [])).sort(comparePaths);
       if (path === undefined) return;
       const row: readonly unknown[] = sides.map(({ item }) => (item && pathOf(item) === path ? item : undefined));
+      for (const side of sides.filter((_, index) => row[index])) side.item = undefined;
       yield [path, row as Row<Items>];
-      for (const side of sides.filter((_, index) => row[index])) {
-        if (side.item) await close?.(side.item);
-        side.item = undefined;
-      }
     }
   } finally {
     await Promise.all(sides.map(({ item, rest }) => Promise.all([item && close?.(item), rest.return?.()])));

@@ -1,8 +1,11 @@
+import type { QuorumFs } from "@quorumfs/client";
 import { parseFileName, QuorumError, Semaphore } from "@quorumfs/core";
-import type { TargetOptions } from "./import/target-bucket.js";
 import { unlessMissing } from "./unless-missing.js";
 
-export type Destination = Pick<TargetOptions, "cluster" | "call">;
+export interface Destination {
+  readonly cluster: QuorumFs;
+  readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
+}
 
 /** State that lies in an internal bucket beside the copies, and so goes back only together with them. */
 export class StoredJson<State> {

@@ -6,6 +6,7 @@ export { SettingsImport } from "../../connectors/src/import/settings.js";
 export { startingPoint } from "../../connectors/src/replicate/checkpoint.js";
 export { ClusterBucket } from "../../connectors/src/replicate/cluster-bucket.js";
 export { clusterTarget } from "../../connectors/src/replicate/cluster-target.js";
+export { fileCopier } from "../../connectors/src/replicate/reconcile.js";
 export { Replicator } from "../../connectors/src/replicate/replicator.js";
 export { Retries } from "../../connectors/src/replicate/retries.js";
 export { s3Target } from "../../connectors/src/replicate/s3-target.js";

@@ -4,9 +4,10 @@
  */
 import { createHash } from "node:crypto";
 import { Semaphore } from "@quorumfs/core";
+import { inParallel } from "../in-parallel.js";
 import { type Entry, type Extent, packBytesMax } from "./format.js";
 import { corruptError, packName, sha256 } from "./repository.js";
-import { type BackupRun, inParallel } from "./run.js";
+import { type BackupRun } from "./run.js";
 
 /** Files up to this size share a pack. */
 const sharedBytesMax = packBytesMax / 4;

@@ -13,6 +13,7 @@ import {
   isBasicPolicy,
 } from "@quorumfs/core";
 import { consuming, crc32 } from "@quorumfs/platform";
+import { inParallel } from "../in-parallel.js";
 import { unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, saveKeys, type Secrets } from "./access-keys.js";
 import { isoTime } from "./adapters/host.js";
@@ -33,7 +34,7 @@ import { type ListedFile, listHistories, listHistoriesAt } from "./listing.js";
 import { type Lock, withLock } from "./lock.js";
 import { Moments } from "./moment.js";
 import { rethrowUnlessCorrupt, Repository, sha256, type SnapshotSummary, summaryOf } from "./repository.js";
-import { type BackupRun, countSkipped, Cursor, inParallel } from "./run.js";
+import { type BackupRun, countSkipped, Cursor } from "./run.js";
 
 // A page ends at a path whose hash is a multiple of this, so a new file changes one page and does not shift the others.
 const pageFilesMean = 2048;

@@ -1,5 +1,5 @@
 import type { BucketInfo, FileInfo, ListOptions, QuorumFs } from "@quorumfs/client";
-import { comparePaths } from "@quorumfs/core";
+import { sideBySide } from "../side-by-side.js";
 import { type History, historiesOf } from "./format.js";
 
 export type ListedFile = FileInfo & {
@@ -33,14 +33,6 @@ export async function* listHistoriesAt(
   options: ListOptions,
 ): AsyncGenerator<History<ListedFile>> {
   const histories = bucket.versioning ? listHistories(cluster, bucket, options) : historiesOf<ListedFile>([]);
-  let live = await histories.next();
-  async function* deletedBefore(end?: string): AsyncGenerator<History<ListedFile>> {
-    for (; !live.done && (end === undefined || comparePaths(live.value.path, end) < 0); live = await histories.next()) {
-      const { path, versions } = live.value;
-      const count = versions.findLastIndex(({ isDeleteMarker }) => isDeleteMarker) + 1;
-      if (count > 0) yield { path, versions: versions.slice(0, count) };
-    }
-  }
   async function historyUpTo(file: ListedFile, versions: readonly ListedFile[]): Promise<ListedFile[]> {
     const isAlike = ({ etag, modifiedAt }: ListedFile) =>
       etag === file.etag && modifiedAt.getTime() === file.modifiedAt.getTime();
@@ -56,13 +48,12 @@ export async function* listHistoriesAt(
     const lock = versions[at]?.lock;
     return [...older, { ...file, versionId, ...(lock && { lock }) }];
   }
-  for await (const file of cluster.list(readAs, options)) {
-    if (file.kind !== "file") continue;
-    yield* deletedBefore(file.path);
-    const versions = !live.done && live.value.path === file.path ? live.value.versions : [];
-    if (versions.length > 0) live = await histories.next();
-    const shown = { ...file, isInSnapshot: true } as const;
-    yield { path: file.path, versions: bucket.versioning ? await historyUpTo(shown, versions) : [shown] };
+  const rows = sideBySide([histories, listHistories(cluster, { name: readAs }, options)], ({ path }) => path);
+  for await (const [path, [live, inSnapshot]] of rows) {
+    const [versions, file] = [live?.versions ?? [], inSnapshot?.versions[0]];
+    const shown = file && ({ ...file, isInSnapshot: true } as const);
+    const deleted = versions.slice(0, versions.findLastIndex(({ isDeleteMarker }) => isDeleteMarker) + 1);
+    if (shown) yield { path, versions: bucket.versioning ? await historyUpTo(shown, versions) : [shown] };
+    else if (deleted.length > 0) yield { path, versions: deleted };
   }
-  yield* deletedBefore();
 }

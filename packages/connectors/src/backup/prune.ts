@@ -2,6 +2,7 @@
  * Removes snapshots, then everything that the remaining ones do not need. An interruption leaves only unused objects.
  */
 import { dayMs, QuorumError } from "@quorumfs/core";
+import { inParallel } from "../in-parallel.js";
 import { dateOf } from "./adapters/host.js";
 import type { BucketIndex, Snapshot } from "./format.js";
 import { withLock } from "./lock.js";
@@ -13,7 +14,7 @@ import {
   Repository,
   type SnapshotName,
 } from "./repository.js";
-import { type BackupRun, inParallel } from "./run.js";
+import { type BackupRun } from "./run.js";
 
 const objectPattern = /^(?:packs|index)\/[\da-f]{2}\/([\da-f]{64})(?:\.jsonl\.gz)?$/;
 

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { BucketInfo, BucketSettings, FileLock, QuorumFs } from "@quorumfs/client";
 import { QuorumError, retentionMsMax, type SettingKindIn, settingKindsIn } from "@quorumfs/core";
+import { clockLeewayMs } from "../history/version.js";
 import { dateOf } from "./adapters/host.js";
 import type { Entry } from "./format.js";
 import type { ListedFile } from "./listing.js";
@@ -86,9 +87,6 @@ export async function addMarkerIfAbsent(
     throw new QuorumError({ code: "precondition_failed", message: `${name} exists` });
   }
 }
-
-/** How far the clocks of the DataNodes may be behind ours. */
-const clockLeewayMs = 3_600_000;
 
 /**
  * The lock to restore. Omits a retention that has ended or is about to, because the cluster accepts only future ones.

@@ -22,24 +22,6 @@ export function countSkipped({ progress }: BackupRun, bytes: number, files = 1):
   progress.skippedBytes += bytes;
 }
 
-/** Runs `act` on the items in parallel. After a failure it starts no more, waits for the others, and throws. */
-export async function inParallel<Item>(
-  items: Iterable<Item>,
-  { parallel, call }: Pick<BackupRun, "parallel" | "call">,
-  act: (item: Item) => Promise<unknown>,
-): Promise<void> {
-  const queue = items[Symbol.iterator]();
-  const failures: unknown[] = [];
-  const work = async (): Promise<void> => {
-    for (let next = queue.next(); !next.done && failures.length === 0; next = queue.next()) {
-      call.signal.throwIfAborted();
-      await act(next.value);
-    }
-  };
-  await Promise.all(Array.from({ length: parallel }, () => work().catch((thrown: unknown) => failures.push(thrown))));
-  if (failures.length > 0) throw failures[0];
-}
-
 /** Looks up ascending paths in a sorted listing, without keeping it in memory. */
 export class Cursor<Item extends { readonly path: string }> {
   readonly #items: AsyncIterator<Item>;

@@ -10,7 +10,7 @@ import {
   runningChecksum,
 } from "@quorumfs/platform";
 import type { Description } from "./source-object.js";
-import type { SourceVersion } from "./version.js";
+import type { SourceVersion } from "../history/version.js";
 
 export class ContentCheck {
   readonly #version: SourceVersion;

@@ -1,13 +1,8 @@
 /** Makes the cluster's history of one key equal to the source's. */
 import { isDeepStrictEqual } from "node:util";
-import {
-  inlineBytesMax,
-  numberOfVersionId,
-  QuorumError,
-  reservedIdsMax,
-  s3ClassAttribute,
-  s3TagsAttribute,
-} from "@quorumfs/core";
+import { inlineBytesMax, numberOfVersionId, QuorumError, reservedIdsMax, s3TagsAttribute } from "@quorumfs/core";
+import { type Expected, expectedOf } from "../history/cluster-versions.js";
+import { alignKey } from "../history/walk.js";
 import { isOutage } from "../replicate/retries.js";
 import { S3Refusal } from "../s3/adapters/s3-connection.js";
 import type { BucketPass } from "./bucket-pass.js";
@@ -15,7 +10,7 @@ import { ContentCheck } from "./content-check.js";
 import { fateOf, isLoss, type Losses } from "./losses.js";
 import { clientKeyMessage, conflictMessage, diskKeysRemark, passedMessage, unencryptedRemark } from "./messages.js";
 import { needsClientKey, withObject } from "./source-object.js";
-import { type Addition, describedAttributes, type Expected, expectedOf } from "./target-bucket.js";
+import { type Addition, describedAttributes } from "./target-bucket.js";
 import {
   type Copy,
   findById,
@@ -27,7 +22,7 @@ import {
   matchesOf,
   sortedTags,
   type SourceVersion,
-} from "./version.js";
+} from "../history/version.js";
 
 export interface CopyCounts {
   /** Versions and markers. */
@@ -54,38 +49,20 @@ export interface CopyPass extends BucketPass {
   readonly checkTurn: () => Promise<void>;
 }
 
-const attemptsMax = 3;
+const roundsMax = 3;
 // A source that numbers its versions goes on counting while it is followed.
 const idsAhead = 1_000_000;
 
-/** After a failure that may be a race with a writer, looks at both sides again. */
-export async function copyKey(pass: CopyPass, listed: Histories, attempt = 1): Promise<void> {
-  try {
-    // A version is skipped only once it has failed every attempt.
-    return await align(
-      attempt < attemptsMax && pass.skipsUnreadable ? { ...pass, skipsUnreadable: false } : pass,
-      listed,
-    );
-  } catch (thrown) {
-    const error = QuorumError.from(thrown);
-    const mayPass = isOutage(error) || error.code === "precondition_failed" || error.code === "corrupt";
-    if (!(mayPass || pass.skipsUnreadable) || attempt === attemptsMax || pass.stopping.aborted) throw error;
-  }
-  const source = await pass.source.history(listed.source.key);
-  try {
-    await withCopies(pass, source, (histories) => copyKey(pass, histories, attempt + 1));
-  } finally {
-    await source.close();
-  }
-}
-
-async function withCopies(pass: CopyPass, source: Histories["source"], use: (both: Histories) => Promise<void>) {
-  const copies = await pass.target.history(source.key);
-  try {
-    await use({ source, copies });
-  } finally {
-    await copies.close();
-  }
+export function copyKey(pass: CopyPass, listed: Histories): Promise<void> {
+  return alignKey(pass, listed.source.key, {
+    listed,
+    roundsMax,
+    mayPass: (error) =>
+      !pass.stopping.aborted &&
+      (pass.skipsUnreadable || isOutage(error) || error.code === "precondition_failed" || error.code === "corrupt"),
+    // A version is skipped only once it has failed every round.
+    align: (histories, round) => align(round < roundsMax ? { ...pass, skipsUnreadable: false } : pass, histories),
+  });
 }
 
 async function align(pass: CopyPass, histories: Histories): Promise<void> {
@@ -111,10 +88,9 @@ async function align(pass: CopyPass, histories: Histories): Promise<void> {
     }
   }
   if (!hasChanged) return addNew(pass, histories);
-  await withCopies(pass, histories.source, async (fresh) => {
-    if (await hasForeignVersions(fresh)) return align(pass, fresh);
-    await addNew(pass, fresh);
-  });
+  await using copies = await pass.target.history(histories.source.key);
+  const fresh = { ...histories, copies };
+  await ((await hasForeignVersions(fresh)) ? align(pass, fresh) : addNew(pass, fresh));
 }
 
 /** Follows what can change in a version. @returns whether it has changed the copy */
@@ -123,7 +99,7 @@ async function update(pass: CopyPass, version: SourceVersion, copy: Copy): Promi
   const looksSame = extras
     ? extras.tags === sortedTags(copy.attributes[s3TagsAttribute]) && isSameLock(extras.lock, copy.lock)
     : !pass.isThorough;
-  if (isMarker || (looksSame && storageClass === (copy.attributes[s3ClassAttribute] ?? "STANDARD"))) return false;
+  if (isMarker || (looksSame && storageClass === copy.storageClass)) return false;
   const { attributes, lock } = await withObject(pass.source, version, "HEAD", async (description) => description);
   const hasSameAttributes = isDeepStrictEqual({ ...attributes }, describedAttributes(copy));
   const hasSameLock = isSameLock(lock, copy.lock);

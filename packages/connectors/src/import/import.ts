@@ -28,7 +28,7 @@ import { type Survey, surveyBucket } from "./survey.js";
 import { TargetBucket } from "./target-bucket.js";
 import { Turns } from "./turns.js";
 import { type VerifyCounts, verifyKey } from "./verify-key.js";
-import { isCopyOf } from "./version.js";
+import { isCopyOf } from "../history/version.js";
 
 type PlannedBucket = SettingsPlan["buckets"][number];
 

@@ -1,7 +1,7 @@
 /** What a bucket of the source has lost of the versions that were imported, as the listings show it. */
 import { countText } from "@quorumfs/core";
 import type { Tally } from "./continuity.js";
-import { type Copy, findById, hasNewId, type Histories, type Match, weakensLock } from "./version.js";
+import { type Copy, findById, hasNewId, type Histories, type Match, weakensLock } from "../history/version.js";
 
 /** `rewound`: the source has an older version in its place. `unlocked`: it has the version, with a weaker lock. */
 type Loss = "gone" | "rewound" | "unlocked";

@@ -11,7 +11,7 @@ import {
   settingTable,
 } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
-import { inParallel } from "../backup/run.js";
+import { inParallel } from "../in-parallel.js";
 import { type AccountChanges, planAccounts } from "./access.js";
 import {
   admit,

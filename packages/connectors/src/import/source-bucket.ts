@@ -11,9 +11,9 @@ import {
   type S3Stream,
   textOf,
 } from "../s3/adapters/s3-connection.js";
-import { type History, historyOf } from "./history.js";
+import { type History, historyOf } from "../history/history.js";
 import { type ListedBucket, type Page, pageOf } from "./source-listing.js";
-import type { SourceVersion } from "./version.js";
+import type { SourceVersion } from "../history/version.js";
 
 export interface BucketFacts extends ListedBucket {
   readonly isVersioned: boolean;

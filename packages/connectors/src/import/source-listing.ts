@@ -3,7 +3,7 @@ import { checkPath, comparePaths, invalidArgument, QuorumError, type VersionLock
 import { XmlElement } from "@rgrove/parse-xml";
 import { dateOf } from "../backup/adapters/host.js";
 import { childrenOf, type S3Connection, textOf } from "../s3/adapters/s3-connection.js";
-import { sortedTags, type SourceVersion } from "./version.js";
+import { sortedTags, type SourceVersion } from "../history/version.js";
 
 export interface ListedBucket {
   readonly name: string;

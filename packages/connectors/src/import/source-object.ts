@@ -16,7 +16,7 @@ import type { WantedEncryption } from "./encryption.js";
 import { longRetentionRemark } from "./messages.js";
 import type { SourceBucket } from "./source-bucket.js";
 import { lockOf, unquoted } from "./source-listing.js";
-import { isRetainedTooLong, sortedTags, type SourceVersion } from "./version.js";
+import { isRetainedTooLong, sortedTags, type SourceVersion } from "../history/version.js";
 
 export interface Description {
   readonly encryption?: WantedEncryption | undefined;

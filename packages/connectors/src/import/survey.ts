@@ -9,7 +9,7 @@ import {
   passedMessage,
   unencryptedRemark,
 } from "./messages.js";
-import { hasForeignVersions, isRetainedTooLong, keepsId, matchesOf } from "./version.js";
+import { hasForeignVersions, isRetainedTooLong, keepsId, matchesOf } from "../history/version.js";
 
 export interface Survey {
   /** What the source has. `versions` leaves out the markers. */

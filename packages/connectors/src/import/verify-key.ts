@@ -7,7 +7,7 @@ import { ContentCheck } from "./content-check.js";
 import { newIdRemark } from "./messages.js";
 import { withObject } from "./source-object.js";
 import { describedAttributes } from "./target-bucket.js";
-import { type Copy, type Histories, isSameRetention, matchesOf, type SourceVersion } from "./version.js";
+import { type Copy, type Histories, isSameRetention, matchesOf, type SourceVersion } from "../history/version.js";
 
 export interface VerifyCounts {
   /** The versions and markers that both sides have. */

@@ -5,8 +5,7 @@ import { childrenOf, S3Refusal, textOf } from "../s3/adapters/s3-connection.js";
 import { unlessMissing } from "../unless-missing.js";
 import { makeDirectory } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
-import { forEach } from "./for-each.js";
-import { decodeKey, type Remote } from "./remote.js";
+import { forEach, decodeKey, type Remote } from "./remote.js";
 
 const eventNames = new Map([
   ["put", "s3:ObjectCreated:*"],

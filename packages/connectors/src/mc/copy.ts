@@ -5,8 +5,7 @@ import { contentTypeOfName, metaPrefix, standardHeaderSet } from "@quorumfs/plat
 import type { S3Headers } from "../s3/s3-client.js";
 import { type Entry, print, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
-import { forEach } from "./for-each.js";
-import type { Remote } from "./remote.js";
+import { forEach, type Remote } from "./remote.js";
 
 /** An operand. Paths are relative to it as a folder; the empty path is the operand itself, as a file. */
 interface Place {

@@ -3,8 +3,7 @@ import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { isoTimeOf, print, readLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
 import { headersOf } from "./copy.js";
-import { forEach } from "./for-each.js";
-import type { Remote, RemoteEntry } from "./remote.js";
+import { forEach, type Remote, type RemoteEntry } from "./remote.js";
 
 export const objectCommands: readonly McCommand[] = [
   {

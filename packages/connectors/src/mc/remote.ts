@@ -1,6 +1,7 @@
 /** `ALIAS/BUCKET/KEY`, and the requests that the commands send there. */
 import { invalidArgument, isRecord, parseIsoTime, QuorumError } from "@quorumfs/core";
 import { readSmallStream, systemClock } from "@quorumfs/platform";
+import { inParallel } from "../in-parallel.js";
 import {
   childrenOf,
   S3Connection,
@@ -185,6 +186,11 @@ export class Remote {
       throw thrown;
     }
   }
+}
+
+/** Only a few at once: each upload holds a part in memory, and `mc` shares its container's memory with the server. */
+export function forEach<Item>(items: Iterable<Item> | AsyncIterable<Item>, task: (item: Item) => Promise<void>) {
+  return inParallel(items, { parallel: 3 }, task);
 }
 
 export function decodeKey(text: string): string {

@@ -1,8 +1,10 @@
 import { isContentHash, QuorumError } from "@quorumfs/core";
 import { hashStream, consuming } from "@quorumfs/platform";
+import { sideBySide } from "../side-by-side.js";
 import { unlessMissing } from "../unless-missing.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
 import type { Downtimes } from "./downtimes.js";
+import { probePrefix } from "./s3-probe.js";
 import type { SourceHistory } from "./source-history.js";
 import { hasFiles, type Target, type TargetFile, type Task } from "./target.js";
 
@@ -15,7 +17,27 @@ export interface Sides {
   readonly readsBack: boolean;
 }
 
-type CheckedSides = Sides & { readonly history: SourceHistory; readonly downtimes: Downtimes };
+/** What the replicator knows beside a task's proof. */
+export interface Evidence {
+  readonly history: SourceHistory;
+  readonly downtimes: Downtimes;
+  readonly wasKept: boolean;
+}
+
+type CheckedSides = Sides & Evidence;
+
+/** Finds and mends the differences, for a replicator. */
+export interface Copier {
+  /** Whether it copies all versions of a path, and can set aside what only the copy has. */
+  readonly copiesHistory?: true;
+  compare(after: string): AsyncIterable<ComparedPath>;
+  reconcile(task: Task, evidence: Evidence): Promise<Outcome>;
+}
+
+export interface ComparedPath extends Pick<Task, "path" | "proof" | "isListed"> {
+  /** True only if the listings alone prove that source and target are equal. */
+  readonly isEqual: boolean;
+}
 
 export interface Outcome {
   /** `kept`: the copy differs from the source, and nothing proves that it is outdated. */
@@ -23,11 +45,28 @@ export interface Outcome {
   readonly bytes: number;
 }
 
+/** Copies the current version of each file. */
+export function fileCopier(sides: Sides): Copier {
+  const { source, target, deletes } = sides;
+  return {
+    async *compare(after) {
+      const rows = sideBySide([source.list(after), target.list(after)], (one) => one.path);
+      for await (const [path, [file, copy]] of rows) {
+        // A process that was killed can leave scratch objects behind.
+        const proof = path.startsWith(probePrefix) ? "deleted" : undefined;
+        const isEqual = Boolean(file && copy && target.isCopyOf(copy, file));
+        if (file ?? deletes) yield { path, proof, isEqual, isListed: Boolean(copy) };
+      }
+    },
+    reconcile: (task, evidence) => reconcile({ ...sides, ...evidence }, task),
+  };
+}
+
 /**
  * Makes one path in the target match the current source. It looks only at the current state, so repeated and skipped
  * changes do no harm. A copy is replaced or deleted only if the task has a proof, and the source has not gone back.
  */
-export async function reconcile(sides: CheckedSides, task: Task): Promise<Outcome> {
+async function reconcile(sides: CheckedSides, task: Task): Promise<Outcome> {
   const { source, target } = sides;
   const { path } = task;
   // Read the target first, so that what is read from the source is at least as new as the copy.

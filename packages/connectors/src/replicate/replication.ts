@@ -9,6 +9,7 @@ import type { ReplicationFile } from "./adapters/replication-file.js";
 import { type Checkpoint, completeUntilMs, startingPoint } from "./checkpoint.js";
 import { type BucketPrefix, ClusterBucket } from "./cluster-bucket.js";
 import { clusterTarget } from "./cluster-target.js";
+import { fileCopier, type Sides } from "./reconcile.js";
 import { type ReplicationStatus, Replicator, type ReplicatorOptions } from "./replicator.js";
 import { Retries } from "./retries.js";
 import { s3Target } from "./s3-target.js";
@@ -20,7 +21,7 @@ const saveEveryMs = 1000;
 const publishEveryMs = 5000;
 
 export interface ReplicationOptions extends Pick<
-  ReplicatorOptions,
+  ReplicatorOptions & Sides,
   "once" | "deletes" | "readsBack" | "passEveryMs" | "parallel" | "clock" | "reporter"
 > {
   /** The caller closes this connection. */
@@ -120,7 +121,11 @@ export class Replication {
         );
       // Save before copying the first file, or the next start would mistake that copy for somebody else's file.
       await stateFile.write(start);
-      this.#replicator = new Replicator({ ...sides, retries, stop: this.#stop, save: () => this.#save() }, start);
+      const copier = fileCopier(sides);
+      this.#replicator = new Replicator(
+        { ...sides, copier, retries, stop: this.#stop, save: () => this.#save() },
+        start,
+      );
       await this.#replicator.run();
     } catch (thrown) {
       this.#stop.abort(thrown);

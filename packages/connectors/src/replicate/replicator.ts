@@ -7,13 +7,11 @@ import { type Clock, pause, QuorumError } from "@quorumfs/core";
 import type { Reporter } from "../reporter.js";
 import { Backlog, type BacklogEntry, backlogMax, type PendingTask } from "./backlog.js";
 import { type Checkpoint, completeUntilMs, type Pass, requireSameSource } from "./checkpoint.js";
-import { comparedPaths, type ComparedPath } from "./compared-paths.js";
 import { Downtimes } from "./downtimes.js";
-import { reconcile, type Sides, type Outcome } from "./reconcile.js";
+import type { Copier, Sides } from "./reconcile.js";
 import { onceAttemptsMax, isOutage, type Retries } from "./retries.js";
-import { probePrefix } from "./s3-probe.js";
 import { SourceHistory, type SourceHistoryOptions } from "./source-history.js";
-import { hasFiles, type Task } from "./target.js";
+import { hasFiles, type Target } from "./target.js";
 
 // An idle feed answers every two seconds, so a silence shorter than this means that nothing has changed.
 const feedSilenceMs = 3000;
@@ -40,14 +38,9 @@ export interface ReplicationStatus {
   readonly bytes: number;
 }
 
-/** Replicates all versions of each path, in place of the current one. */
-export interface HistoryCopier {
-  compare(after: string): AsyncIterable<ComparedPath>;
-  reconcile(task: Task, history: Pick<SourceHistory, "confirm">, wasKept: boolean): Promise<Outcome>;
-}
-
-export interface ReplicatorOptions extends Sides, SourceHistoryOptions {
-  readonly histories?: HistoryCopier;
+export interface ReplicatorOptions extends Pick<Sides, "readsBack">, SourceHistoryOptions {
+  readonly target: Pick<Target, "list">;
+  readonly copier: Copier;
   /** Catch up and then end, instead of following the feed forever. */
   readonly once: boolean;
   /** Time between routine passes; Infinity for none. */
@@ -150,7 +143,7 @@ export class Replicator {
   /** All changes before this time have been read from the feed. While a followed feed is idle, that time is now, which is too rough for a promotion. */
   #readUntilMs(): number {
     const nowMs = this.#options.clock.wallMs();
-    return nowMs <= this.#feedIdleUntilMs && !this.#options.once && !this.#options.histories
+    return nowMs <= this.#feedIdleUntilMs && !this.#options.once && !this.#options.copier.copiesHistory
       ? nowMs
       : this.#position.readUntilMs;
   }
@@ -177,7 +170,7 @@ export class Replicator {
       this.#position.pass = {
         after: "",
         sinceMs: completeUntilMs(this.checkpoint),
-        proof: this.#options.histories ? "forked" : "missed",
+        proof: this.#options.copier.copiesHistory ? "forked" : "missed",
       };
       this.#position.cursor = cursor;
     }
@@ -191,7 +184,7 @@ export class Replicator {
       prefix,
       since: this.#position.cursor,
       follow: !once,
-      withHistory: this.#options.histories && true,
+      withHistory: this.#options.copier.copiesHistory,
     });
     let requestedAt = { wallMs: clock.wallMs(), nowMs: clock.nowMs() };
     for await (const { changes, cursor, caughtUp } of watch.batches()) {
@@ -224,14 +217,11 @@ export class Replicator {
   }
 
   async #compare(pass: Pass): Promise<void> {
-    const { clock, readsBack, histories } = this.#options;
-    for await (const { path, isEqual, isListed } of histories?.compare(pass.after) ??
-      comparedPaths(this.#options, pass.after)) {
-      // A process that was killed can leave scratch objects behind.
-      const proof = !histories && path.startsWith(probePrefix) ? "deleted" : pass.proof;
+    const { clock, readsBack, copier } = this.#options;
+    for await (const { isEqual, proof = pass.proof, ...task } of copier.compare(pass.after)) {
       if (isEqual && !readsBack) this.#totals.unchanged += 1;
-      else await this.#add({ path, isListed, proof, sinceMs: pass.sinceMs ?? clock.wallMs() });
-      pass.after = path;
+      else await this.#add({ ...task, proof, sinceMs: pass.sinceMs ?? clock.wallMs() });
+      pass.after = task.path;
     }
     // Clear only our own pass: an expired cursor may have started a new one in the meantime.
     if (this.#position.pass === pass) this.#position.pass = undefined;
@@ -258,10 +248,13 @@ export class Replicator {
 
   /** @returns undefined on success, otherwise the delay until the next attempt, or Infinity to give up on the path */
   async #attempt(entry: BacklogEntry): Promise<number | undefined> {
-    const { source, once, reporter, retries, clock, stop } = this.#options;
+    const { source, copier, once, reporter, retries, clock, stop } = this.#options;
     const name = source.nameOf(entry.path);
     try {
-      const { action, bytes } = await this.#reconcile(entry);
+      // The feed may name a path before the pass has reached it.
+      if (this.#position.pass?.proof === "forked") entry.proof = "forked";
+      const evidence = { history: this.#history, downtimes: this.#downtimes, wasKept: this.#kept.has(entry.path) };
+      const { action, bytes } = await copier.reconcile(entry, evidence);
       this.#kept.delete(entry.path);
       if (action !== "kept") this.#totals[action] += 1;
       else if (this.#kept.size < keptMax) this.#kept.add(entry.path);
@@ -291,14 +284,6 @@ export class Replicator {
       if (isSideDown) await pause(clock, outagePauseMs, stop.signal);
       return delayMs;
     }
-  }
-
-  #reconcile(task: Task): Promise<Outcome> {
-    const { histories } = this.#options;
-    if (!histories) return reconcile({ ...this.#options, history: this.#history, downtimes: this.#downtimes }, task);
-    // The feed may name a path before the pass has reached it.
-    if (this.#position.pass?.proof === "forked") task.proof = "forked";
-    return histories.reconcile(task, this.#history, this.#kept.has(task.path));
   }
 
   #bothSidesAnswer(): Promise<boolean> {

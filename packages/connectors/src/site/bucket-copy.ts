@@ -21,7 +21,6 @@ import {
 } from "@quorumfs/core";
 import { type Checkpoint, completeUntilMs, requireSameSource } from "../replicate/checkpoint.js";
 import { ClusterBucket } from "../replicate/cluster-bucket.js";
-import { clusterTarget } from "../replicate/cluster-target.js";
 import { Replicator } from "../replicate/replicator.js";
 import { Retries } from "../replicate/retries.js";
 import { StoredJson } from "../stored-json.js";
@@ -168,9 +167,9 @@ export class BucketCopy {
     const replicator: Replicator = new Replicator(
       {
         ...common,
-        ...{ source, stop, save, parallel, deletes: true, readsBack: false, passEveryMs: dayMs },
-        target: await clusterTarget(this.#target, random),
-        histories: new SiteHistories(sides),
+        ...{ source, stop, save, parallel, readsBack: false, passEveryMs: dayMs },
+        target: this.#target,
+        copier: new SiteHistories(sides),
         retries: new Retries(common),
       },
       start,

@@ -1,16 +1,20 @@
 /** Makes the copy's history of a key equal to the source's (PROTOCOL.md, "A second site"). */
 import { canKeepVersionId, type Clock, numberOfVersionId, QuorumError } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
-import { historiesOf, type History } from "../import/history.js";
-import { type Expected, expectedOf } from "../import/target-bucket.js";
-import { type Copy, findById, type Histories, isCopyOf, isSameLock, type Match, matchesOf } from "../import/version.js";
-import type { ComparedPath } from "../replicate/compared-paths.js";
-import type { Outcome } from "../replicate/reconcile.js";
-import type { HistoryCopier } from "../replicate/replicator.js";
-import type { SourceHistory } from "../replicate/source-history.js";
+import { type Expected, expectedOf } from "../history/cluster-versions.js";
+import {
+  type Copy,
+  findById,
+  type Histories,
+  isCopyOf,
+  isSameLock,
+  type Match,
+  matchesOf,
+} from "../history/version.js";
+import { alignKey, pairedHistories } from "../history/walk.js";
+import type { ComparedPath, Copier, Evidence, Outcome } from "../replicate/reconcile.js";
 import type { Task } from "../replicate/target.js";
-import { sideBySide } from "../side-by-side.js";
-import { hasSameAttributes, type SiteBucket, type SiteVersion } from "./site-bucket.js";
+import { hasSameAttributes, type SiteBucket } from "./site-bucket.js";
 
 interface Sides {
   readonly source: Pick<SiteBucket, "versions" | "history" | "versionOf" | "has" | "read">;
@@ -18,9 +22,9 @@ interface Sides {
   readonly clock: Clock;
 }
 
-interface Key extends Histories<SiteVersion> {
+interface Key extends Histories<Copy> {
   readonly proof: Task["proof"];
-  readonly history: Pick<SourceHistory, "confirm">;
+  readonly history: Evidence["history"];
 }
 
 /** A round ends early if the source changes under it, or once it has made room. */
@@ -28,7 +32,8 @@ const roundsMax = 4;
 /** A retention that has ended at the source may last this much longer by our clocks. */
 const clockLeewayMs = 3_600_000;
 
-export class SiteHistories implements HistoryCopier {
+export class SiteHistories implements Copier {
+  readonly copiesHistory = true;
   readonly #sides: Sides;
 
   constructor(sides: Sides) {
@@ -36,41 +41,27 @@ export class SiteHistories implements HistoryCopier {
   }
 
   async *compare(after: string): AsyncGenerator<ComparedPath> {
-    const listings = [this.#sides.source, this.#sides.target].map((side) => historiesOf(side.versions("", after)));
-    const rows = sideBySide<History<SiteVersion>[]>(
-      listings,
-      ({ key }) => key,
-      (history) => history.close(),
-    );
-    for await (const [path, [source, copies]] of rows) {
+    const rows = pairedHistories(this.#sides.source.versions("", after), this.#sides.target.versions("", after));
+    for await (const [path, listed] of rows) {
+      await using source = listed[0];
+      await using copies = listed[1];
       const isSame = source && copies && (await differencesOf({ source, copies })).size === 0;
       yield { path, isEqual: isSame === true, isListed: copies !== undefined };
     }
   }
 
-  async reconcile(task: Task, history: Key["history"], wasKept: boolean): Promise<Outcome> {
+  async reconcile(task: Task, { history, wasKept }: Evidence): Promise<Outcome> {
     // A later write does not explain why the source lacks an older version.
     if (wasKept && task.proof && this.#sides.target.isVersioned) task.proof = "forked";
     const { path, proof } = task;
-    for (let round = 1; round <= roundsMax; round += 1) {
-      // The copy first, so that what is read from the source is at least as new.
-      const copies = await this.#sides.target.history(path);
-      let source: Key["source"] | undefined;
-      try {
-        source = await this.#sides.source.history(path);
-        const action = await this.#align({ source, copies, proof, history });
-        if (action === "again") continue;
-        // A busy key stays in the backlog, and would have all its later versions set aside.
-        if (proof === "forked" && action !== "kept") task.proof = "deleted";
-        return { action, bytes: 0 };
-      } catch (thrown) {
-        const { code } = QuorumError.from(thrown);
-        if (round === roundsMax || (code !== "not_found" && code !== "precondition_failed")) throw thrown;
-      } finally {
-        await Promise.all([copies.close(), source?.close()]);
-      }
-    }
-    throw new QuorumError({ code: "unavailable", message: "its versions keep changing" });
+    const action = await alignKey<Copy, Outcome["action"]>(this.#sides, path, {
+      roundsMax,
+      mayPass: ({ code }) => code === "not_found" || code === "precondition_failed",
+      align: (histories) => this.#align({ ...histories, proof, history }),
+    });
+    // A busy key stays in the backlog, and would have all its later versions set aside.
+    if (proof === "forked" && action !== "kept") task.proof = "deleted";
+    return { action, bytes: 0 };
   }
 
   async #align(key: Key): Promise<Outcome["action"] | "again"> {
@@ -136,7 +127,7 @@ export class SiteHistories implements HistoryCopier {
     return hasNewNull;
   }
 
-  async #add(key: Key, listed: SiteVersion, options: Parameters<SiteBucket["add"]>[2]): Promise<Expected> {
+  async #add(key: Key, listed: Copy, options: Parameters<SiteBucket["add"]>[2]): Promise<Expected> {
     const { source, target } = this.#sides;
     if (listed.isMarker) return target.add(listed, undefined, options);
     const content = await source.read(listed);
@@ -156,7 +147,7 @@ export class SiteHistories implements HistoryCopier {
   }
 }
 
-function isEqual(match: Match<SiteVersion>): boolean {
+function isEqual(match: Match<Copy>): boolean {
   return (
     match.kind === "both" &&
     isSameLock(match.copy.lock, match.version.lock) &&
@@ -164,7 +155,7 @@ function isEqual(match: Match<SiteVersion>): boolean {
   );
 }
 
-async function differencesOf(histories: Histories<SiteVersion>): Promise<ReadonlySet<Match["kind"]>> {
+async function differencesOf(histories: Histories<Copy>): Promise<ReadonlySet<Match["kind"]>> {
   const kinds = new Set<Match["kind"]>();
   for await (const match of matchesOf(histories)) if (!isEqual(match)) kinds.add(match.kind);
   return kinds;

@@ -1,13 +1,12 @@
 /** A bucket at either site, version by version. Content and attributes travel as they are stored, also if encrypted. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { FileInfo, ReadResult } from "@quorumfs/client";
+import type { FileInfo, ReadResult, VersionInfo } from "@quorumfs/client";
 import {
   canKeepVersionId,
   isContentHash,
   numberOfVersionId,
   QuorumError,
-  s3ClassAttribute,
   s3EnvelopeAttribute,
   s3FactsAttribute,
   s3FactsBoundDigits,
@@ -17,13 +16,11 @@ import {
 } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
-import { History, historyOf } from "../import/history.js";
-import { type Expected, lockAndClassOf, TargetBucket, type TargetOptions } from "../import/target-bucket.js";
-import { type Copy, type SourceVersion } from "../import/version.js";
+import { History } from "../history/history.js";
+import { ClusterVersions, type Expected } from "../history/cluster-versions.js";
+import type { Copy } from "../history/version.js";
 import { ensureBucket } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
-
-export type SiteVersion = Copy & SourceVersion;
 
 /** Internal, so that only operators can read it. */
 const keptBucket = ".site-kept";
@@ -33,52 +30,43 @@ const keptPathBytesMax = 900;
 /** Ends the id of a copy whose number could not be kept. */
 const renumbered = siteVersionId("", "");
 
-export class SiteBucket {
-  readonly isVersioned: boolean;
-  readonly #options: Omit<TargetOptions, "sourceUrl">;
-  readonly #bucket: TargetBucket;
-
-  constructor(options: Omit<TargetOptions, "sourceUrl">) {
-    this.isVersioned = options.state === "versioned";
-    this.#options = options;
-    this.#bucket = new TargetBucket({ ...options, sourceUrl: "" });
-  }
-
-  async *versions(prefix: string, after = ""): AsyncGenerator<SiteVersion> {
-    for await (const copy of this.#bucket.versions(prefix, after)) yield siteVersionOf(copy);
-  }
-
-  async *filesOf(snapshot: string): AsyncGenerator<SiteVersion> {
-    const { cluster, name, call } = this.#options;
+export class SiteBucket extends ClusterVersions {
+  async *filesOf(snapshot: string): AsyncGenerator<Copy> {
+    const { cluster, name, call } = this.options;
     for await (const entry of cluster.versions(name, { ...call, snapshot }))
       if (entry.kind === "version") yield this.versionOf(entry);
   }
 
-  async history(key: string): Promise<History<SiteVersion>> {
-    if (this.isVersioned) return historyOf(key, this.versions(key));
+  override async history(key: string): Promise<History<Copy>> {
+    if (this.isVersioned) return super.history(key);
     // A listing asks every partition.
-    const { cluster, name, call } = this.#options;
+    const { cluster, name, call } = this.options;
     const found = await unlessMissing(cluster.stat(`${name}/${key}`, call));
-    const history = new History<SiteVersion>(key);
+    const history = new History<Copy>(key);
     if (found) await history.addOlder(this.versionOf(found.file));
     return history;
   }
 
-  versionOf(file: FileInfo): SiteVersion {
+  versionOf(file: FileInfo): Copy {
     const { versionId = "null", version: sequence } = file;
-    return siteVersionOf(this.#bucket.copyOf({ ...file, versionId, sequence, isLatest: true, isDeleteMarker: false }));
+    return this.copyOf({ ...file, versionId, sequence, isLatest: true, isDeleteMarker: false });
+  }
+
+  protected override copyOf(file: VersionInfo): Copy {
+    const copy = super.copyOf(file);
+    return copy.id.endsWith(renumbered) ? { ...copy, id: copy.id.slice(0, -renumbered.length) } : copy;
   }
 
   /** Asks by name, since a listing leaves out a version whose record is lost. */
   async has({ key, id, modifiedMs, isMarker }: Copy): Promise<boolean> {
-    const { cluster, name, call } = this.#options;
+    const { cluster, name, call } = this.options;
     if (!this.isVersioned || isMarker) return false;
     const found = await unlessMissing(cluster.stat(`${name}/${key}`, { ...call, versionId: id }));
     return found?.file.modifiedAt.getTime() === modifiedMs;
   }
 
   read({ key, sequence }: Copy, snapshot?: string): Promise<ReadResult> {
-    const { cluster, name, call } = this.#options;
+    const { cluster, name, call } = this.options;
     return cluster.read(`${snapshot ? snapshotBucketName({ bucket: name, snapshot }) : name}/${key}`, {
       ...call,
       ciphertext: true,
@@ -88,61 +76,49 @@ export class SiteBucket {
 
   /** @param content undefined for a marker. @returns what the next write has to expect */
   async add(
-    version: SiteVersion,
+    version: Copy,
     content: ReadResult | undefined,
     { expected, reservedIds, keepsNumber }: { expected: Expected; reservedIds: number; keepsNumber: boolean },
   ): Promise<Expected> {
-    const { cluster, name, call, random } = this.#options;
     const isKept = canKeepVersionId(version.id) && (keepsNumber || numberOfVersionId(version.id) === undefined);
     const id = isKept ? version.id : version.id + renumbered;
-    if (!content)
-      return this.#bucket.addMarker({ version: { ...version, id }, expected, reservedIds, needsTurn: false });
-    const { file } = await cluster.put(`${name}/${version.key}`, content.body, {
-      ...call,
-      ...expected,
-      ...lockAndClassOf(version, random),
-      ...storedAs(version),
-      origin: { modifiedAt: dateOf(version.modifiedMs), ...(this.isVersioned && { versionId: id, reservedIds }) },
-    });
-    return { ifVersion: file.version };
+    const origin = { modifiedAt: dateOf(version.modifiedMs), ...(this.isVersioned && { versionId: id, reservedIds }) };
+    if (!content) return this.putMarker(version, { ...expected, origin });
+    return this.put(version, content.body, { ...expected, ...storedAs(version), origin });
   }
 
   /** Sets what an arriving snapshot shows at a path: nothing, or a file, `from` another snapshot or from its bytes. */
-  graft(
-    snapshot: string,
-    path: string,
-    shown?: { file: SiteVersion; from: string | ReadResult["body"] },
-  ): Promise<unknown> {
-    const { cluster, name, call, random } = this.#options;
+  graft(snapshot: string, path: string, shown?: { file: Copy; from: string | ReadResult["body"] }): Promise<unknown> {
+    const { cluster, name, call } = this.options;
     const { id = "null", modifiedMs = 0 } = shown?.file ?? {};
     const versionId = canKeepVersionId(id) ? id : id + renumbered;
     const options = { ...call, origin: { snapshot, versionId, modifiedAt: dateOf(modifiedMs) } };
     if (!shown) return cluster.delete(`${name}/${path}`, options);
     const { file, from } = shown;
     if (typeof from === "string") return cluster.restore(`${name}/${path}`, { ...options, snapshot: from });
-    return cluster.put(`${name}/${path}`, from, { ...options, ...lockAndClassOf(file, random), ...storedAs(file) });
+    return this.put(file, from, { ...options, ...storedAs(file) });
   }
 
   /** Gives a copy the lock and the attributes of its original. Only in a versioned bucket. */
-  async amend(copy: Copy, version: SiteVersion): Promise<void> {
+  async amend(copy: Copy, version: Copy): Promise<void> {
     try {
       await this.#setAttributes(copy, version);
     } catch (thrown) {
       if (!QuorumError.from(thrown).details.locked) throw thrown;
       // A lock freezes most attributes, so the source has lifted it for this change, if only for a moment.
       const lock = copy.lock.retention?.mode === "compliance" ? { retention: copy.lock.retention } : {};
-      await this.#bucket.setLock(copy, lock);
+      await this.setLock(copy, lock);
       try {
         return await this.#setAttributes(copy, version);
       } finally {
-        await this.#bucket.setLock({ ...copy, lock }, version.lock);
+        await this.setLock({ ...copy, lock }, version.lock);
       }
     }
-    await this.#bucket.setLock(copy, version.lock);
+    await this.setLock(copy, version.lock);
   }
 
   async #setAttributes(copy: Copy, version: Copy): Promise<void> {
-    const { cluster, name, call } = this.#options;
+    const { cluster, name, call } = this.options;
     const attributes = attributesFor(version, copy.hash);
     const set = (rewrap: boolean) =>
       cluster.setAttributes(`${name}/${copy.key}`, attributes, { ...call, versionId: String(copy.sequence), rewrap });
@@ -150,13 +126,9 @@ export class SiteBucket {
     if (!hasSameAttributes(copy, version)) await set(false);
   }
 
-  purge(copy: Copy): Promise<void> {
-    return this.#bucket.purge(copy);
-  }
-
   /** Saves a version for the operator, under a name that no other version has. A marker becomes an empty file. */
   async setAside(copy: Copy): Promise<void> {
-    const { cluster, name, call } = this.#options;
+    const { cluster, name, call } = this.options;
     const { key, id, hash, attributes, isMarker } = copy;
     const modifiedAt = dateOf(copy.modifiedMs);
     const digest = createHash("sha256")
@@ -171,7 +143,7 @@ export class SiteBucket {
         : key;
     const kept = `${keptBucket}/${name}/${path}~${modifiedAt.toISOString().replaceAll(/[-:]/g, "")}-${digest}${isMarker ? ".deleted" : ""}`;
     const options = { ...call, siteTurn: undefined, origin: { modifiedAt } };
-    await ensureBucket(this.#options, keptBucket);
+    await ensureBucket(this.options, keptBucket);
     if (await unlessMissing(cluster.stat(kept, options))) return;
     if (isMarker) return void (await cluster.put(kept, "", options));
     const { body } = await this.read(copy);
@@ -181,11 +153,6 @@ export class SiteBucket {
 
 export function hasSameAttributes(a: Copy, b: Copy): boolean {
   return isDeepStrictEqual({ ...a.attributes, [s3FactsAttribute]: "" }, { ...b.attributes, [s3FactsAttribute]: "" });
-}
-
-function siteVersionOf(copy: Copy): SiteVersion {
-  const id = copy.id.endsWith(renumbered) ? copy.id.slice(0, -renumbered.length) : copy.id;
-  return { ...copy, id, storageClass: copy.attributes[s3ClassAttribute] ?? "STANDARD" };
 }
 
 function storedAs(version: Copy) {

@@ -9,9 +9,10 @@ import {
   type SourceSnapshots,
 } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
-import { isCopyOf } from "../import/version.js";
+import { inParallel } from "../in-parallel.js";
+import { type Copy, isCopyOf } from "../history/version.js";
 import { sideBySide } from "../side-by-side.js";
-import { hasSameAttributes, type SiteBucket, type SiteVersion } from "./site-bucket.js";
+import { hasSameAttributes, type SiteBucket } from "./site-bucket.js";
 
 interface SnapshotCopyOptions {
   readonly source: SiteBucket;
@@ -81,20 +82,15 @@ export class SnapshotCopy {
     // The nearest snapshot that is here has most files that have changed since, and can share their chunks.
     const arrived = this.#wanted.filter((one) => own.has(one));
     const from = (arrived.find(({ createdAtMs }) => createdAtMs > original.createdAtMs) ?? arrived.at(-1))?.name;
-    // The loops share this generator. One that fails closes it, which ends the others.
     const differences = this.#differences(original.name, from ? [hidden, from] : [hidden]);
-    const loops = Array.from({ length: parallel }, async () => {
-      for await (const [path, [file, , nearest]] of differences) {
-        if (!file) await target.graft(hidden, path);
-        else if (from && isSame(file, nearest)) await target.graft(hidden, path, { file, from });
-        else {
-          const { body } = await source.read(file, original.name);
-          await consuming(body, () => target.graft(hidden, path, { file, from: body }));
-        }
+    await inParallel(differences, { parallel }, async ([path, [file, , nearest]]) => {
+      if (!file) await target.graft(hidden, path);
+      else if (from && isSame(file, nearest)) await target.graft(hidden, path, { file, from });
+      else {
+        const { body } = await source.read(file, original.name);
+        await consuming(body, () => target.graft(hidden, path, { file, from: body }));
       }
-    });
-    await Promise.allSettled(loops);
-    await Promise.all(loops).catch((thrown: unknown) => {
+    }).catch((thrown: unknown) => {
       // A file can be grafted only once. If that went wrong, the check has the snapshot start over.
       if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
     });
@@ -117,11 +113,11 @@ export class SnapshotCopy {
   async *#differences(original: string, copies: readonly string[]) {
     const { source, target } = this.#options;
     const listings = [source.filesOf(original), ...copies.map((name) => target.filesOf(name))];
-    for await (const row of sideBySide<SiteVersion[]>(listings, ({ key }) => key))
+    for await (const row of sideBySide<Copy[]>(listings, ({ key }) => key))
       if (!isSame(row[1][0], row[1][1])) yield row;
   }
 }
 
-function isSame(a: SiteVersion | undefined, b: SiteVersion | undefined): boolean {
+function isSame(a: Copy | undefined, b: Copy | undefined): boolean {
   return a && b ? isCopyOf(b, a) && hasSameAttributes(a, b) : a === b;
 }

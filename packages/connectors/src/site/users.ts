@@ -6,8 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { AccessKeyInfo, ExportedAccessKey, QuorumFs } from "@quorumfs/client";
 import { parseAccessRule, QuorumError, Semaphore, type SiteLink } from "@quorumfs/core";
 import { digestOf } from "../import/ledger.js";
-import type { TargetOptions } from "../import/target-bucket.js";
-import { StoredJson } from "../stored-json.js";
+import { type Destination, StoredJson } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
 import { progressBucket } from "./site-bucket.js";
 
@@ -15,7 +14,7 @@ interface UserCopyOptions {
   readonly here: QuorumFs;
   readonly there: () => Promise<QuorumFs>;
   readonly link: SiteLink;
-  readonly call: TargetOptions["call"];
+  readonly call: Destination["call"];
 }
 
 /** By title, such as `key alice`: hashes of what was copied last, and of the buckets' roles at that time. */

@@ -3,7 +3,13 @@ import assert from "node:assert/strict";
 import { setMaxListeners } from "node:events";
 import { noop } from "@quorumfs/core";
 import { formatCursor, parseCursor } from "@quorumfs/test-support/client-internals";
-import { ClusterBucket, Replicator, Retries, startingPoint } from "@quorumfs/test-support/connectors-internals";
+import {
+  ClusterBucket,
+  fileCopier,
+  Replicator,
+  Retries,
+  startingPoint,
+} from "@quorumfs/test-support/connectors-internals";
 import { play } from "../recovery/disaster.js";
 
 /** Replicates the bucket `box` to a map. */
@@ -71,7 +77,10 @@ class Mirror {
     try {
       const start = await startingPoint(options, { stored: this.state, nowMs: clock.wallMs() });
       const save = async () => void (this.state = structuredClone(replicator.checkpoint));
-      replicator = new Replicator({ ...options, save, retries: new Retries(options) }, start);
+      replicator = new Replicator(
+        { ...options, save, copier: fileCopier(options), retries: new Retries(options) },
+        start,
+      );
       await this.#disaster.world.sleep(feedDelayMs);
       await replicator.run();
       ended = replicator.status.state;

@@ -16,10 +16,10 @@ interface Version {
   readonly size: number;
   /** S3's ETag without quotes; empty for a marker. */
   readonly etag: string;
+  readonly storageClass: string;
 }
 
 export interface SourceVersion extends Version {
-  readonly storageClass: string;
   /** Why the cluster cannot store its key. */
   readonly keyFault?: string | undefined;
   /** What only MinIO's listing tells. */
@@ -36,7 +36,7 @@ export interface SourceVersion extends Version {
 /** A version in the cluster. */
 export interface Copy extends Version {
   /** Whether an import of this source has written it, and not an application. */
-  readonly isImported: boolean;
+  readonly isImported?: boolean;
   /** The SDK's `sequence`, `version` and `etag`. */
   readonly sequence: number;
   readonly revision: number;
@@ -112,7 +112,7 @@ export function sortedTags(text: string | undefined): string {
 }
 
 /** How far the clocks of the DataNodes may be behind ours. */
-const clockLeewayMs = 3_600_000;
+export const clockLeewayMs = 3_600_000;
 const yearMs = retentionMsMax / 100;
 
 /** The latest end of a retention that the cluster accepts. A later one, which stands for "forever", gets this end. */

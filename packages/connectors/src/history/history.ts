@@ -1,5 +1,5 @@
 /**
- * Stores list the versions of a key newest first, and an import must write them oldest first. A key can have any number
+ * Stores list the versions of a key newest first, and a copy must get them oldest first. A key can have any number
  * of versions, so a long history waits in a temporary file.
  */
 import { PageFile } from "./adapters/page-file.js";
@@ -45,6 +45,10 @@ export class History<Version extends Listed> {
 
   async close(): Promise<void> {
     await this.#file?.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }
 
