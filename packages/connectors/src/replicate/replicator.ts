@@ -253,9 +253,12 @@ export class Replicator {
     try {
       // The feed may name a path before the pass has reached it.
       if (this.#position.pass?.proof === "forked") entry.proof = "forked";
-      const evidence = { history: this.#history, downtimes: this.#downtimes, wasKept: this.#kept.has(entry.path) };
+      // Any path may be among those that a full list has left out. So a site's list stays full until its next resync.
+      const hasOverflowed = () => copier.copiesHistory === true && this.#kept.size >= keptMax;
+      const wasKept = this.#kept.has(entry.path) || hasOverflowed();
+      const evidence = { history: this.#history, downtimes: this.#downtimes, wasKept };
       const { action, bytes } = await copier.reconcile(entry, evidence);
-      this.#kept.delete(entry.path);
+      if (!hasOverflowed()) this.#kept.delete(entry.path);
       if (action !== "kept") this.#totals[action] += 1;
       else if (this.#kept.size < keptMax) this.#kept.add(entry.path);
       this.#totals.bytes += bytes;

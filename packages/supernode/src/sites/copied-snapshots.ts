@@ -19,6 +19,7 @@ export function copiedSnapshots(
   const idOf = (own: Snapshot) => snapshotIdOf(own, state.clusterId);
   const isCopyOf = (own: Snapshot, { id, name }: SourceSnapshot) =>
     (own.arrivesAs ?? own.name) === name && idOf(own) === id;
+  const has = (original: SourceSnapshot) => current().some((own) => !own.arrivesAs && isCopyOf(own, original));
   const edit = (change: (before: BucketSnapshots) => BucketSnapshots) => snapshots.editCopy(bucket, turn, change);
   const record = (what: "created" | "deleted", snapshot: string) => snapshots.record(what, { bucket, snapshot, by });
 
@@ -40,7 +41,10 @@ export function copiedSnapshots(
   async function follow(own: Snapshot, { list, deleted }: SourceSnapshots): Promise<void> {
     const original = list.find((one) => isCopyOf(own, one));
     const isLocked = own.lockedUntilMs > Math.max(0, expiryTimeMs(clock));
-    if (!original && (own.arrivesAs || (deleted.includes(idOf(own)) && !isLocked))) {
+    // A promotion should find one moment to go back to, so the last one waits for its successor.
+    const isLast = current().findLast((one) => one.ready && !one.arrivesAs)?.epoch === own.epoch;
+    const isNeeded = isLast && list.length > 0 && !list.some(has);
+    if (!original && (own.arrivesAs || (deleted.includes(idOf(own)) && !isLocked && !isNeeded))) {
       await edit((before) => without(before, ({ epoch }) => epoch === own.epoch));
       if (!own.arrivesAs) record("deleted", own.name);
     } else if (!own.arrivesAs) {
@@ -52,7 +56,7 @@ export function copiedSnapshots(
   }
 
   return {
-    has: (original) => current().some((own) => !own.arrivesAs && isCopyOf(own, original)),
+    has,
 
     async follow(theirs) {
       for (const own of current()) if (own.ready) await follow(own, theirs);

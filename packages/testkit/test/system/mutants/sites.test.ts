@@ -46,6 +46,10 @@ const rules = {
   "a version that the source lacks for no reason outlasts the next write": [
     ["a known difference is set aside", histories, "wasKept && ", "false && "],
   ],
+  "so does one that a full list of such files has left out": [
+    ["a full list stands for all files", "connectors/src/replicate/replicator.ts", " || hasOverflowed()", ""],
+  ],
+  "the last snapshot waits for its successor": [["a rotation leaves a snapshot", list, " && !isNeeded", ""]],
   "versions, markers, locks and purges arrive with their ids and times": [
     ["the feed reports changes of history", "datanode/src/store/feed/change-log.ts", "withHistory || ", ""],
     ["ids name their site", "core/src/versions/change.ts", "history.siteId && ", "false && "],

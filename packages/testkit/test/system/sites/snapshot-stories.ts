@@ -110,6 +110,18 @@ export const snapshotStories = {
     },
   ),
 
+  "the last snapshot waits for its successor": story({ before: (a) => a.snapshot("one") }, async (a, b, world) => {
+    // The copy cannot give the successor its name while this bucket exists.
+    await b.fs.buckets.create("box--two");
+    await a.snapshot("two");
+    await a.fs.snapshots.delete("box", "one");
+    await world.sleep(5000);
+    assert.deepEqual(await b.snapshotNames(), ["one"]);
+    await b.fs.buckets.delete("box--two");
+    await b.equals(a);
+    assert.deepEqual(await b.snapshotNames(), ["two"]);
+  }),
+
   "users cannot change the snapshots of a copy": story({ before: (a) => a.snapshot("one") }, async (a, b) => {
     await a.write({ old: "new" });
     await b.equals(a);

@@ -243,6 +243,20 @@ export const stories = {
     assert.deepEqual(await b.kept(), ["only copy"]);
   }),
 
+  "so does one that a full list of such files has left out": story(versioned, async (a, b) => {
+    const origin = { modifiedAt: new Date(0), versionId: "lost-at-the-source" };
+    await b.fs.put("box/old", "only copy", { origin, siteTurn: (await b.status()).site.turn });
+    const [[path, text]] = Object.entries(await b.files(".site-progress"));
+    const full = JSON.stringify(Array.from({ length: 1000 }, (_, index) => String(index)));
+    await b.fs.put(`.site-progress/${path}`, text.replace('"kept":[]', `"kept":${full}`));
+    await b.until(({ diverged }) => diverged === 1000);
+    await a.write({ old: "next" });
+    while ((await b.read("box/old")) !== "next") await b.world.sleep(500);
+    assert.deepEqual(await b.kept(), ["only copy"]);
+    await b.fs.sites.follow("box");
+    await b.equals(a);
+  }),
+
   "both sites have written files": story({}, splitBrain),
   "both sites have written versions": story(versioned, splitBrain),
 
