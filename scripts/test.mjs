@@ -54,6 +54,7 @@ const suites = {
       flags: ["--passWithNoTests"],
     },
     unit: { title: "other unit tests with all seeds", varied: true, workers: 1 },
+    integration: { title: "all variants of integration tests", varied: true, workers: 1 },
     soak: { title: "minutes of load and of faults", workers: 1 },
     alone: { title: "all variants of tests that need the machine for themselves", varied: true, workers: 1 },
     faults: { title: "all variants of faults and of the browser", varied: true, workers: 1 },

@@ -8,6 +8,7 @@ import { QuorumError } from "@quorumfs/core";
 import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
 import { seededRandom } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { errnoOf } from "../../src/errno.js";
 import { caller, Machine, outcome } from "./machine.js";
 
@@ -554,7 +555,7 @@ describe("one mount", () => {
         expect(listed).toEqual((await local.readdir(root)).sort());
       },
     ];
-    const count = process.env.QUORUMFS_TEST_SUITE === "soak" ? 5000 : 250;
+    const count = isSoak ? 5000 : 250;
     for (let step = 0; step < count; step += 1) await pick(steps)();
     for (const [file, model] of open) await agree(a.close(file), model.close());
     for (const path of ["f", "g", "d/f", "d/g"]) {

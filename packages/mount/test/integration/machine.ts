@@ -2,7 +2,7 @@
 import { silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { scratchDirectory } from "../../src/adapters/scratch-directory.js";
-import { errnoOf } from "../../src/errno.js";
+import { errnoOf, SystemError } from "../../src/errno.js";
 import { FileSystem } from "../../src/file-system.js";
 
 const owner = { uid: 1000, gid: 1000 };
@@ -56,6 +56,8 @@ export class Machine {
       truncates: flags.startsWith("w"),
     };
     const isExclusive = flags.includes("x");
+    // The kernel itself refuses a name that it has just created, and that the cluster does not have yet.
+    if (isExclusive && this.fs.inodes.at(path)?.isDirty) throw new SystemError("EEXIST");
     const inode = isExclusive
       ? undefined
       : await this.inode(path).catch((error) => {
