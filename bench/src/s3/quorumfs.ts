@@ -34,6 +34,10 @@ export interface PlaintextOptions extends QuorumFsOptions, ServerOptions {
   readonly keyFor?: (client: QuorumFs) => Promise<Credentials>;
 }
 
+interface TlsOptions extends QuorumFsOptions, Pick<ServerOptions, "clone"> {
+  readonly isOneProcess?: boolean;
+}
+
 /** One SuperNode, three DataNodes and the gateways, on loopback. The gateways come first in `pids`. */
 export async function startPlaintext(options: PlaintextOptions): Promise<Store> {
   const { directory, profile, clone, scheme } = options;
@@ -70,7 +74,8 @@ export async function startPlaintext(options: PlaintextOptions): Promise<Store> 
 }
 
 /** Three machines as the manual sets them up, each with an address of its own in the benchmark's namespace. */
-export async function startWithTls({ directory: parent, scheme }: QuorumFsOptions): Promise<Store> {
+export async function startWithTls(options: TlsOptions): Promise<Store> {
+  const { directory: parent, scheme, clone, isOneProcess } = options;
   const directory = await mkdtemp(join(parent, "quorumfs-bench-"));
   const secretFile = join(directory, "secret");
   await writeFile(secretFile, randomBytes(32).toString("hex"), { mode: 0o600 });
@@ -79,8 +84,9 @@ export async function startWithTls({ directory: parent, scheme }: QuorumFsOption
       const args = [
         ...["--peers", namespaceHosts.join(), "--host", host, "--secret-file", secretFile],
         ...["--data-dir", join(directory, host), "--log-format", "none"],
+        ...(isOneProcess ? ["--one-process"] : []),
       ];
-      return ServerProcess.start(host, "server", args);
+      return ServerProcess.start(host, "server", args, { clone });
     }),
   );
   const servers = started.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));

@@ -25,6 +25,8 @@ const allRatios: readonly Ratio[] = [
   { title: "2+1 / MinIO", ours: "QuorumFS-2+1", others: ["MinIO"] },
   { title: "copies / MinIO", ours: "QuorumFS-TLS", others: ["MinIO-TLS"] },
   { title: "2+1 / MinIO", ours: "QuorumFS-2+1-TLS", others: ["MinIO-TLS"] },
+  { title: "one process / default", ours: "One-process-TLS", others: ["QuorumFS-TLS"] },
+  { title: "/ baseline", ours: "QuorumFS-TLS", others: ["Baseline-TLS"] },
   { title: "/ MinIO", ours: "QuorumFS-alone", others: ["MinIO-alone"] },
   { title: "/ baseline", ours: "QuorumFS-alone", others: ["Baseline-alone"] },
 ];

@@ -29,7 +29,7 @@ export type PeerName = keyof typeof peers;
 
 export const storeNames = [
   ...["QuorumFS", "QuorumFS-2+1", "QuorumFS-KMS", "Baseline", "MinIO", "Garage", "SeaweedFS"],
-  ...["QuorumFS-TLS", "QuorumFS-2+1-TLS", "MinIO-TLS"],
+  ...["QuorumFS-TLS", "QuorumFS-2+1-TLS", "One-process-TLS", "Baseline-TLS", "MinIO-TLS"],
   ...["QuorumFS-alone", "Baseline-alone", "MinIO-alone"],
 ] as const;
 export type StoreName = (typeof storeNames)[number];
@@ -82,8 +82,8 @@ function startPeer(name: PeerName, { directory, hasSpare }: StartOptions): Promi
 
 function startQuorumFs(name: StoreName, { directory, profile, gateways = 1, baseline }: StartOptions): Promise<Store> {
   const scheme = name.includes("2+1") ? "2+1" : undefined;
-  if (hasTls(name)) return startWithTls({ directory, scheme });
   const clone = name.startsWith("Baseline") ? baseline : undefined;
+  if (hasTls(name)) return startWithTls({ directory, scheme, clone, isOneProcess: name === "One-process-TLS" });
   if (isAlone(name)) return startAlone({ directory, clone });
   return startPlaintext({
     encrypts: name === "QuorumFS-KMS",
