@@ -48,6 +48,7 @@ const commands = [
     isServer: true,
     // It can run these in its own process, so they share its files.
     forks: {
+      "quorumfs-storage": "storage/bin.js",
       "quorumfs-supernode": "supernode/bin.js",
       "quorumfs-datanode": "../../datanode/dist/bin.js",
       "quorumfs-s3": "../../s3-gateway/dist/bin.js",

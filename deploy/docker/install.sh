@@ -20,6 +20,8 @@ node -p 'Object.entries(require("./package.json").bin).join("\n")' | while IFS=,
   [ -e "bytecode/$command" ] || ln -s quorumfs-server "bytecode/$command"
   NODE_OPTIONS=--require=/opt/quorumfs/deploy/docker/bytecode.cjs "$script" --version
 done
+# Not a command, so the loop leaves it out. It loads the roles from the same files.
+ln -s quorumfs-server bytecode/quorumfs-storage
 
 # At the paths that they have in MinIO's images.
 for script in deploy/docker/bin/*; do ln -s "/opt/quorumfs/$script" "$root/usr/bin/"; done

@@ -58,6 +58,8 @@ export interface ServerConfig extends LogConfig {
   readonly isOneProcess: boolean;
   /** Whether the gateway runs in the server's process, even if the other roles do not. */
   readonly hostsGateway: boolean;
+  /** Whether the SuperNode and the DataNode start in one child process. */
+  readonly sharesStorageProcess: boolean;
   /** The number of copies for a new cluster, and the number that `--rebalance` raises it to. */
   readonly replicas: number;
   readonly rebalances: boolean;
@@ -151,16 +153,19 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   // The gateway's own default has the scheme https, and the host name, which nobody knows of a container.
   const publicUrl =
     values["public-url"] || (minio && urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host }));
+  const superNodes = peers.slice(0, supernodes);
+  const bothUseOneDisk = superNodes.includes(self) && !values["metadata-dir"];
   return {
     self,
     peers,
-    superNodes: peers.slice(0, supernodes),
+    superNodes,
     listen: listen ?? (self.host === "localhost" ? "127.0.0.1" : isIP(self.host) === 0 ? "0.0.0.0" : self.host),
     s3Port,
     s3Processes: values["s3-processes"],
     // A DataNode reads its records on the main thread. If its disk hangs, a gateway there could not turn to other machines.
     isOneProcess: values["one-process"] ?? (isAlone && !hasSeveralProcesses),
     hostsGateway: values["one-process"] ?? !hasSeveralProcesses,
+    sharesStorageProcess: values["one-process"] === undefined && !isAlone && !hasSeveralProcesses && bothUseOneDisk,
     replicas,
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),

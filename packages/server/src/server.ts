@@ -14,7 +14,7 @@ import { type Supervised, Supervisor } from "@quorumfs/service/process";
 import { redirectToConsole } from "./adapters/console-redirect.js";
 import type { DataDirectory } from "./adapters/data-directory.js";
 import { askPeer } from "./adapters/handshake.js";
-import { type Place, startRole } from "./adapters/role-process.js";
+import { ownProcess, type Place, startRole, thisProcess } from "./adapters/role-process.js";
 import { Changes } from "./changes.js";
 import { ClusterAccess } from "./cluster-access.js";
 import { addressAt, endpointsOf, type ServerConfig } from "./config.js";
@@ -28,6 +28,7 @@ import { isCurrentRoot, type RootUser } from "./minio/root-user.js";
 import { deliverEvents } from "./minio/webhooks.js";
 import { dataNodeObstacle, readinessObstacle, runsOnMachine, shortTimeout } from "./readiness.js";
 import { rebalanceIfNew } from "./rebalance.js";
+import { storageProcess } from "./storage/adapters/storage-process.js";
 
 export interface ServerOptions {
   readonly config: ServerConfig;
@@ -62,6 +63,7 @@ export class Server {
   readonly #changes = new Changes();
   /** In the order in which they were started. */
   readonly #supervisors: Supervisor<Supervised>[] = [];
+  readonly #storageProcess = storageProcess();
   readonly #states = new Map<Role, ProcessState>();
   /** Aborted when the access key and the buckets in the settings have been created. */
   readonly #bootstrap = new AbortController();
@@ -199,7 +201,7 @@ export class Server {
     });
     this.#supervisors.push(supervisor);
     this.#states.set(role, "starting");
-    let place: Place = this.#firstPlaceOf(role);
+    let place = this.#firstPlaceOf(role);
     supervisor.keepRunning(() => {
       const child = startRole(role, place, async (signal) => {
         const launch = await prepareLaunch(
@@ -211,7 +213,7 @@ export class Server {
         return launch;
       });
       // A role that has failed may do so again, on a bad disk, and must then not take the others with it.
-      place = "own process";
+      place = ownProcess;
       child.ready.then(() => this.#onServing(role), noop);
       return child;
     });
@@ -220,9 +222,11 @@ export class Server {
 
   #firstPlaceOf(role: Role): Place {
     const { config, directory } = this.#options;
-    if (role === "s3" && config.hostsGateway) return "this process";
+    if (role === "s3" && config.hostsGateway) return thisProcess;
     // Once it has run with --processes, a DataNode starts one for each of its stores.
-    return config.isOneProcess && !directory.has(role, "process-2") ? "this process" : "own process";
+    if (directory.has(role, "process-2")) return ownProcess;
+    if (config.isOneProcess) return thisProcess;
+    return config.sharesStorageProcess ? this.#storageProcess : ownProcess;
   }
 
   #onServing(role: Role): void {

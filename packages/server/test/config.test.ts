@@ -45,6 +45,18 @@ test.each([
   });
 });
 
+test.each([
+  ["n1,n2", true],
+  ["n2", false],
+  ["n1,n2 --supernodes 1", false],
+  ["n1,n2 --metadata-dir ssd", false],
+  ["n1,n2 --disks a", false],
+  ["n1,n2 --processes 2", false],
+  ["n1,n2 --no-one-process", false],
+])("with --peers %s, the SuperNode and the DataNode share a child process: %s", async (line, sharesStorageProcess) => {
+  expect(await configOf(`--secret-file s --peers ${line}`)).toMatchObject({ sharesStorageProcess });
+});
+
 test("in a container without a name, only the DataNodes use its id, and those with a former id are still its own", async () => {
   const config = await configOf("--listen 0.0.0.0", {}, "0123456789ab");
   const roles = ["supernode", "datanode", "s3"] as const;

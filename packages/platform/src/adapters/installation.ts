@@ -12,6 +12,7 @@ const commands = {
   "quorumfs-local": "local-cluster",
   "quorumfs-s3": "s3-gateway",
   "quorumfs-server": "server",
+  "quorumfs-storage": "server",
   "quorumfs-supernode": "server",
   "quorumfs-workload": "workload-generator",
 } as const;

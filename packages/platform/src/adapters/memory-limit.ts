@@ -1,6 +1,6 @@
 /** Lets buffers and heaps follow the memory limit of a container or a systemd unit. */
 
-/** The budgets in the code are made for a machine's four processes within this limit, or without one. */
+/** The budgets in the code are made for all of a machine's processes within this limit, or without one. */
 const ampleBytes = 2 ** 30;
 /** The processes need most of a smaller limit for their code. */
 const shareMin = 1 / 4;

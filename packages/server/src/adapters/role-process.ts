@@ -9,6 +9,7 @@ export const stopGraceMs = 16_000;
 
 export interface Launch {
   readonly args: readonly string[];
+  /** Only a gateway has any. */
   readonly environment?: Readonly<Record<string, string>>;
   /** The value of `--join`, which may contain a token. Empty: none. Never rejects. */
   readonly join: Promise<string>;
@@ -16,18 +17,17 @@ export interface Launch {
   readonly mayServe: Promise<void>;
 }
 
-export type Place = "this process" | "own process";
-
-type Start = Omit<SharedStart, "clock">;
+/** Where a role runs. It loads the code that this process needs for that, and returns what starts the role. */
+export type Place = (role: Role) => Promise<(launch: Launch) => Supervised>;
 
 /** @param prepare gets a signal that is aborted when the role is stopped or has exited */
 export function startRole(role: Role, place: Place, prepare: (signal: AbortSignal) => Promise<Launch>): Supervised {
   const stopping = new AbortController();
   let running: Supervised | undefined;
-  const started = prepare(stopping.signal).then(async ({ args, environment, join, mayServe }) => {
-    const run = place === "this process" ? await load(role) : (start: Start) => spawn(role, start);
+  const started = prepare(stopping.signal).then(async (launch) => {
+    const run = await place(role);
     stopping.signal.throwIfAborted();
-    running = run({ args, environment: join.then((value) => ({ ...environment, QUORUMFS_JOIN: value })), mayServe });
+    running = run(launch);
     void running.exited.then(() => stopping.abort());
     return running;
   });
@@ -47,28 +47,39 @@ export function startRole(role: Role, place: Place, prepare: (signal: AbortSigna
 }
 
 /** Each role decides for itself when it rests. What belongs to the whole process rests with the DataNode. */
-async function load(role: Role): Promise<(start: Start) => Supervised> {
+export const thisProcess: Place = async (role) => {
   const clock = { ...systemClock(), pace: new Pace(systemClock()) };
   switch (role) {
     case "supernode": {
       const { superNodeRole } = await import("../supernode/adapters/role.js");
-      return (start) => startInProcess(superNodeRole, { ...start, clock });
+      return (launch) => startInProcess(superNodeRole, { ...startOf(launch), clock });
     }
     case "datanode": {
       const { dataNodeRole } = await import("@quorumfs/datanode/role");
-      return (start) => startInProcess(dataNodeRole, { ...start, clock: processClock() });
+      return (launch) => startInProcess(dataNodeRole, { ...startOf(launch), clock: processClock() });
     }
     case "s3": {
       const { gatewayRole } = await import("@quorumfs/s3-gateway/role");
-      return (start) => startInProcess(gatewayRole, { ...start, clock });
+      return (launch) => startInProcess(gatewayRole, { ...startOf(launch), clock });
     }
   }
+};
+
+export const ownProcess: Place = (role) => Promise.resolve((launch) => spawn(role, launch));
+
+export function passOnLine(line: string): void {
+  process.stderr.write(`${line}\n`);
 }
 
-function spawn(role: Role, { args, environment, mayServe }: Start): Supervised {
+function startOf({ args, environment, join, mayServe }: Launch): Omit<SharedStart, "clock"> {
+  return { args, environment: join.then((value) => ({ ...environment, QUORUMFS_JOIN: value })), mayServe };
+}
+
+function spawn(role: Role, launch: Launch): Supervised {
+  const { args, environment, mayServe } = startOf(launch);
   const child = startChild(commandScript(`quorumfs-${role}`), args, {
     later: environment.then((variables) => ({ environment: variables, mayServe })),
-    onLine: (line) => process.stderr.write(`${line}\n`),
+    onLine: passOnLine,
   });
   return {
     ready: child.ready.then(() => role),

@@ -8,7 +8,7 @@ import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, formatLogin } from "@quorumfs/security";
-import { binary, buildOnce, buildTimeoutMs, Program, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, isAlive, Program, waitUpTo } from "@quorumfs/test-support";
 import { type FreezableVolume, freezableVolume } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
 
@@ -19,8 +19,11 @@ const portsEach = 182;
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
 const until = waitUpTo(180_000);
 
+type ProcessName = "supernode" | "storage" | "s3";
+
 class Machine {
   readonly data: string;
+  readonly address: string;
   readonly #port: number;
   readonly #args: readonly string[];
   readonly #s3: S3Client;
@@ -29,6 +32,7 @@ class Machine {
   constructor(options: { readonly directory: string; readonly port: number; readonly args: readonly string[] }) {
     const { directory, port, args } = options;
     this.data = join(directory, `machine-${port}`);
+    this.address = `127.0.0.1:${port}`;
     this.#port = port;
     const own = { port, "s3-port": port + 181, machine: `m${port}`, "data-dir": this.data, "log-dir": directory };
     this.#args = [...Object.entries(own).map(([name, value]) => `--${name}=${value}`), ...args];
@@ -89,14 +93,18 @@ class Machine {
 
   get children(): readonly string[] {
     const parent = this.program?.pid;
-    return readFileSync(`/proc/${parent}/task/${parent}/children`, "utf8").trim().split(" ");
+    return readFileSync(`/proc/${parent}/task/${parent}/children`, "utf8").match(/\d+/g) ?? [];
+  }
+
+  pidOf(name: ProcessName): number {
+    return Number(
+      this.children.find((one) => readFileSync(`/proc/${one}/cmdline`, "utf8").includes(`quorumfs-${name}.js`)),
+    );
   }
 
   /** Stops one of its processes until the result is disposed of. */
-  pause(role: "supernode" | "datanode" | "s3"): Disposable {
-    const pid = Number(
-      this.children.find((one) => readFileSync(`/proc/${one}/cmdline`, "utf8").includes(`quorumfs-${role}.js`)),
-    );
+  pause(name: ProcessName): Disposable {
+    const pid = this.pidOf(name);
     process.kill(pid, "SIGSTOP");
     return { [Symbol.dispose]: () => void process.kill(pid, "SIGCONT") };
   }
@@ -300,10 +308,9 @@ describe("three machines", () => {
     const keys = Array.from({ length: 30 }, (_, index) => `missed-${index}`);
     for (const key of keys) await second.put(key);
     {
-      // A frozen volume still answers reads. A disk that does not would stop both processes that have a store.
-      expect(first.children).toHaveLength(2);
-      using _superNode = first.pause("supernode");
-      using _dataNode = first.pause("datanode");
+      // A frozen volume still answers reads. A disk that does not would stop the process that has the stores.
+      expect(first.children).toHaveLength(1);
+      using _storage = first.pause("storage");
       await until("its gateway uses the others", () =>
         first.put("around").then(
           () => true,
@@ -375,5 +382,60 @@ describe("three machines", () => {
     first.start();
     third.start();
     await second.ready();
+  });
+
+  // These find the processes in /proc.
+  (process.platform === "linux" ? describe : describe.skip)("whose SuperNode and DataNode share a process", () => {
+    const restart = async (): Promise<number> => {
+      await third.stop();
+      third.start();
+      await third.ready();
+      return third.pidOf("storage");
+    };
+
+    test("keep the SuperNode running while the DataNode cannot start", async () => {
+      await third.stop();
+      const drafts = join(third.data, "datanode/chunks/drafts");
+      rmSync(drafts, { recursive: true });
+      writeFileSync(drafts, "not a directory");
+      third.start();
+      await third.program?.said(/process-exited process=datanode .*drafts/);
+      await until("its console answers", async () => (await third.ask(80, "/healthz")).startsWith("200"));
+      rmSync(drafts);
+      await expectWhole("after-a-failed-start");
+      expect(third.program?.stderr).not.toContain("process-exited process=supernode");
+    });
+
+    test("run them apart after a crash", async () => {
+      process.kill(await restart(), "SIGKILL");
+      for (const role of ["supernode", "datanode"]) await third.program?.said(`process-exited process=${role}`);
+      await expectWhole("after-a-crash");
+      expect(third.children).toHaveLength(2);
+    });
+
+    (isSoak ? test : test.skip)(
+      "end that process when the server is killed, or is stopped while it hangs",
+      async () => {
+        const orphan = await restart();
+        third.program?.signal("SIGKILL");
+        await until("it has followed the server", () => !isAlive(orphan));
+
+        const hanging = await restart();
+        process.kill(hanging, "SIGSTOP");
+        third.program?.signal("SIGTERM");
+        expect(await third.program?.ended).toMatchObject({ code: 0 });
+        expect(isAlive(hanging)).toBe(false);
+      },
+    );
+
+    (isSoak ? test : test.skip)("keep the DataNode running when the SuperNode is removed", async () => {
+      const pid = await restart();
+      await threeVoters();
+      await admin.superNodes.remove(third.address);
+      await third.program?.said("process-left process=supernode");
+      await third.ready();
+      await third.expectAlive();
+      expect(third.children).toEqual([String(pid)]);
+    });
   });
 });

@@ -7,7 +7,7 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { type ErrorCode, errorCodes, exitCodeOf, QuorumError } from "@quorumfs/core";
+import { assert, type ErrorCode, errorCodes, exitCodeOf, QuorumError } from "@quorumfs/core";
 import { frugalRuntime, isMemoryScarce, serverRuntime } from "@quorumfs/platform";
 import { exitWithParentVariable, waitForParentVariable } from "./parent.js";
 
@@ -29,6 +29,8 @@ export interface Child {
   /** Whether the child's service stopped by itself, for example because the node was removed from its cluster. */
   readonly hasEnded: boolean;
   kill(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT"): void;
+  /** Needs `onMessage`. A message to a child that has exited is dropped. */
+  send(message: object): void;
   /** Asks the child to stop, and kills it if that takes longer than `graceMs`. Resolves when it has exited. */
   stop(graceMs: number): Promise<void>;
 }
@@ -43,6 +45,8 @@ export interface ChildOptions {
   }>;
   /** Called with each line that the child writes to stderr. */
   readonly onLine?: (line: string) => void;
+  /** Gives the child `process.send`, and is called with what it sends. */
+  readonly onMessage?: (message: unknown) => void;
 }
 
 /** What a SuperNode prints before `ready`. */
@@ -59,7 +63,7 @@ export function startChild(script: string, args: readonly string[], options: Chi
   const runtime = isMemoryScarce ? frugalRuntime : serverRuntime;
   const child = spawn(process.execPath, [...runtime.nodeOptions, script, ...args], {
     detached: true,
-    stdio: ["pipe", "pipe", "pipe"],
+    stdio: ["pipe", "pipe", "pipe", options.onMessage ? "ipc" : "ignore"],
     env: {
       ...runtime.environment,
       ...inheritedEnvironment(),
@@ -68,18 +72,21 @@ export function startChild(script: string, args: readonly string[], options: Chi
       ...(options.later && { [waitForParentVariable]: "1" }),
     },
   });
+  const { stdin, stdout, stderr } = child;
+  assert(stdin !== null && stdout !== null && stderr !== null, "a child has its pipes");
+  if (options.onMessage) child.on("message", options.onMessage);
   // The pipe breaks when the child exits.
-  child.stdin.on("error", () => undefined);
+  stdin.on("error", () => undefined);
   void options.later?.then(async ({ environment, mayServe }) => {
-    child.stdin.write(`${JSON.stringify(environment)}\n`);
+    stdin.write(`${JSON.stringify(environment)}\n`);
     await mayServe;
-    child.stdin.write("\n");
+    stdin.write("\n");
   });
   if (liveChildren.size === 0) process.prependListener("exit", killAll);
   liveChildren.add(child);
   let running = true;
   let lastLine: string | undefined;
-  createInterface({ input: child.stderr }).on("line", (line) => {
+  createInterface({ input: stderr }).on("line", (line) => {
     if (line.trim() !== "") lastLine = line;
     options.onLine?.(line);
   });
@@ -100,7 +107,7 @@ export function startChild(script: string, args: readonly string[], options: Chi
   let consoleUrl: string | undefined;
   let hasEnded = false;
   const printedReady = new Promise<void>((resolve) => {
-    createInterface({ input: child.stdout }).on("line", (line) => {
+    createInterface({ input: stdout }).on("line", (line) => {
       if (line.startsWith(consolePrefix)) consoleUrl = line.slice(consolePrefix.length);
       if (line.startsWith("ready")) resolve();
       if (line === "ended") hasEnded = true;
@@ -126,6 +133,7 @@ export function startChild(script: string, args: readonly string[], options: Chi
     kill: (signal) => {
       if (running) child.kill(signal);
     },
+    send: (message) => void child.send(message, () => undefined),
     async stop(graceMs) {
       if (!running) return;
       child.kill("SIGTERM");

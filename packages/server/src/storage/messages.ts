@@ -1,0 +1,15 @@
+/** What the server and its storage process tell each other. Each role runs there at most once. */
+import type { ErrorCode } from "@quorumfs/core";
+import type { Role } from "../flags.js";
+
+export type Command = { readonly role: Role } & (
+  | { readonly kind: "start"; readonly args: readonly string[] }
+  /** Follows `start`, so that the code loads while the join token is on the way. */
+  | { readonly kind: "join"; readonly join: string }
+  | { readonly kind: "stop" }
+);
+
+export type Report = { readonly role: Role } & (
+  | { readonly kind: "ready" | "left" }
+  | { readonly kind: "exited"; readonly code: ErrorCode; readonly message: string }
+);
