@@ -116,7 +116,13 @@ export class Reconciler {
 
   /** Goes round the lanes. Constant writes keep a few chunks in the first ones, which must not starve the others. */
   async *#batches(): AsyncGenerator<Batch> {
+    const { owed } = this.#options.chunks;
     for (;;) {
+      const urgent = await owed.first("no-spare", workChunksMax);
+      if (urgent.length === workChunksMax) {
+        yield { tasks: urgent, isRanked: true };
+        continue;
+      }
       let rankedMax = 0;
       for (const lane of waitingLanes) {
         const tasks = await this.#dueIn(lane);
@@ -126,7 +132,7 @@ export class Reconciler {
       // Until all are ranked, only the work is done that no other can outrank.
       const served = rankedMax < findChunksMax ? workLanes : workLanes.slice(0, 1);
       const tasks: ChunkDebt[] = [];
-      for (const lane of served) tasks.push(...(await this.#options.chunks.owed.first(lane, workChunksMax)));
+      for (const lane of served) tasks.push(...(await owed.first(lane, workChunksMax)));
       if (tasks.length > 0) yield { tasks: tasks.slice(0, workChunksMax), isRanked: true };
       else if (rankedMax === 0) return;
     }

@@ -66,6 +66,14 @@ test.each([10, 600])("of %d owed chunks, those with one copy are fetched first, 
   expect(calls.finds + calls.reads).toBeLessThanOrEqual(40);
 });
 
+test("a full batch of chunks with one copy does not wait for more chunks to be ranked", async () => {
+  const findsBefore: number[] = [];
+  const calls = await owe(600, () => findsBefore.push(calls.finds));
+  await pass(1000);
+  // The second batch asks its two holders, and nothing else happens in between.
+  expect(findsBefore[64] - findsBefore[63]).toBe(2);
+});
+
 test("a chunk that cannot be fetched stays owed across a restart, says why, and holds up no other", async () => {
   let isFailing = true;
   const restore = (index: number) => {
