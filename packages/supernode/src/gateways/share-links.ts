@@ -11,6 +11,7 @@ import {
   invalidArgument,
   isAllowed,
   type Log,
+  maySee,
   notAllowed,
   parseAccessRule,
   parseFileName,
@@ -55,7 +56,9 @@ export async function createLink(
   const { principal, signal } = call;
   const { state, gatewayList, log, clock } = options;
   const { upload, validMs, versionId } = request;
-  const original = upload ? undefined : state.snapshotReadAs(request.bucket)?.bucket.name;
+  const shown = upload ? undefined : state.snapshotReadAs(request.bucket)?.bucket.name;
+  // A refusal must not tell a stranger that the snapshot exists.
+  const original = shown !== undefined && maySee(principal, shown) ? shown : undefined;
   const action = upload ? "s3:PutObject" : original ? "s3:GetObjectVersion" : "s3:GetObject";
   const target = { bucket: original ?? request.bucket, path: request.path };
   // The gateway decides again when the link is used, and knows the rest of the request then.
