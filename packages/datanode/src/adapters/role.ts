@@ -188,7 +188,9 @@ async function startRun(
   const ended = new Promise<RunEnd>((resolve) => (endRun = resolve));
   const spare = {
     dataDirectory: config.dataDirectory,
+    spareStore,
     storesDirectory,
+    mainStore,
     keys: keyRing?.keys,
     log,
   };

@@ -11,7 +11,6 @@ import {
   syncDirectory,
 } from "@quorumfs/storage";
 import type { EarlierEvent } from "../../../observe/event-outbox.js";
-import { mainStore, spareStore } from "../../../machine/adapters/machine-directory.js";
 import { voteRowChecks } from "../../../store/records/row-checks.js";
 import { restoreFromSpare } from "../restore.js";
 import type { SpareDirectory } from "../spare-records.js";
@@ -25,12 +24,16 @@ const opensTables = ["records", "contents", "holdings", "node", "spare"];
 
 export interface SpareOptions {
   readonly dataDirectory: string;
+  /** The name of the spare in `dataDirectory`. */
+  readonly spareStore: string;
   readonly storesDirectory: string;
+  /** The name of the node's own store in `storesDirectory`. */
+  readonly mainStore: string;
   readonly keys: KeyRing["keys"] | undefined;
   readonly log: Log;
 }
 
-export function spareDirectoryAt({ dataDirectory, keys, log }: SpareOptions): SpareDirectory {
+export function spareDirectoryAt({ dataDirectory, spareStore, keys, log }: SpareOptions): SpareDirectory {
   const directory = join(dataDirectory, spareStore);
   // Half of a spare must not pass for a whole one.
   const removed = `${directory}.removed`;
@@ -56,7 +59,7 @@ export function spareDirectoryAt({ dataDirectory, keys, log }: SpareOptions): Sp
  * @throws QuorumError `unavailable`: the records may be on a volume that is not mounted, or the spare is unusable
  */
 export async function restoreIfLost(options: SpareOptions): Promise<readonly EarlierEvent[]> {
-  const { dataDirectory, storesDirectory, log } = options;
+  const { dataDirectory, spareStore, storesDirectory, mainStore, log } = options;
   const records = join(storesDirectory, mainStore);
   const spareDirectory = join(dataDirectory, spareStore);
   if (hasTables(records) || !existsSync(spareDirectory)) return [];
