@@ -75,7 +75,8 @@ test("the manual's commands work as typed", async () => {
 });
 
 test("a restore that is killed together with the server can be repeated and undone, and copies no content", async () => {
-  const storedBytes = () => 1024 * parseInt(execFileSync("du", ["-sk", `${directory}/data`], { encoding: "utf8" }));
+  const chunks = `${directory}/data/datanode/chunks`;
+  const storedBytes = () => 1024 * parseInt(execFileSync("du", ["-sk", chunks], { encoding: "utf8" }));
   const putAll = (text) => Promise.all(Array.from({ length: 300 }, (_, at) => fs.put(`many/${at}`, text)));
   const [large, emptyBytes] = [randomBytes(64 * mebibyte), storedBytes()];
   await Promise.all([putAll("old"), fs.put("many/large", large)]);
