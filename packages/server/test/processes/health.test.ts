@@ -413,22 +413,19 @@ describe("three machines", () => {
       expect(third.children).toHaveLength(2);
     });
 
-    (isSoak ? test : test.skip)(
-      "end that process when the server is killed, or is stopped while it hangs",
-      async () => {
-        const orphan = await restart();
-        third.program?.signal("SIGKILL");
-        await until("it has followed the server", () => !isAlive(orphan));
+    test("end that process when the server is killed, or is stopped while it hangs", async () => {
+      const orphan = await restart();
+      third.program?.signal("SIGKILL");
+      await until("it has followed the server", () => !isAlive(orphan));
 
-        const hanging = await restart();
-        process.kill(hanging, "SIGSTOP");
-        third.program?.signal("SIGTERM");
-        expect(await third.program?.ended).toMatchObject({ code: 0 });
-        expect(isAlive(hanging)).toBe(false);
-      },
-    );
+      const hanging = await restart();
+      process.kill(hanging, "SIGSTOP");
+      third.program?.signal("SIGTERM");
+      expect(await third.program?.ended).toMatchObject({ code: 0 });
+      expect(isAlive(hanging)).toBe(false);
+    });
 
-    (isSoak ? test : test.skip)("keep the DataNode running when the SuperNode is removed", async () => {
+    test("keep the DataNode running when the SuperNode is removed", async () => {
       const pid = await restart();
       await threeVoters();
       await admin.superNodes.remove(third.address);
