@@ -92,7 +92,7 @@ async function fill(cluster: SecureCluster) {
 
   // DataNode 3 dies with its last write in its encrypted journal only, and misses one more.
   await client.put("with.dots/journal", "only in the journal of node 3");
-  await cluster.servers.get("datanode-3").stop("SIGKILL");
+  await cluster.servers.programs.get("datanode-3").stop("SIGKILL");
   await client.put("with.dots/missed", "written while node 3 was away");
 
   const { clusterId, replicas, nodes, buckets, layout: number } = await client.status();

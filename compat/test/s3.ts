@@ -10,7 +10,7 @@ import type { Shape } from "./shape.js";
 /** Sends a signed request to the gateway, over TLS and with a check of its certificate. */
 export async function askS3(cluster: SecureCluster, [route, given = {}, body = ""]: Request, key = cluster.login.key) {
   const [method, path] = route.split(" ");
-  const [hostname, port] = cluster.servers.get("s3").address.split(":");
+  const [hostname, port] = cluster.servers.programs.get("s3").address.split(":");
   const headers = {
     "Content-Type": "application/octet-stream",
     ...given,

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
-import { localPorts, type Program, Servers } from "@quorumfs/test-support";
+import { type Cluster, localPorts, type Program, startCluster } from "@quorumfs/test-support";
 import { background, type BinaryName, binaryScript, compatDirectory } from "./clone.js";
 import { recordedPorts, redirectPorts } from "./redirect-ports.cjs";
 import { until, untilInSync } from "./until.js";
@@ -18,7 +18,7 @@ const century = "36500d";
  */
 export class SecureCluster {
   readonly endpoints = ids.map((id) => `127.0.0.1:${id}`);
-  readonly servers: Servers;
+  servers: Cluster<"manual">;
   /** What other processes need to reach the recorded addresses. */
   environment: Readonly<Record<string, string>> = {};
   login: Login;
@@ -30,11 +30,11 @@ export class SecureCluster {
 
   constructor(directory: string) {
     this.#directory = directory;
-    this.servers = new Servers(directory);
   }
 
   /** Resolves when every node is up and in sync. Call `close` even if it fails. */
   async start(): Promise<void> {
+    this.servers = await startCluster({ kind: "manual", directory: this.#directory });
     this.#basePort = await localPorts(recordedPorts);
     this.#endRedirection = redirectPorts(this.#basePort);
     this.environment = {
@@ -53,7 +53,7 @@ export class SecureCluster {
       // Only the patched release takes such a lease; a stored one is never shortened.
       for (const id of ids)
         await this.#startDataNode(id, ["--upload-lease", century, ...(await this.#join(client.security))]);
-      await this.servers.get("supernode-1").stop();
+      await this.servers.programs.get("supernode-1").stop();
       await this.#startSuperNode(1, []);
       await untilInSync(client);
       await this.#startGateway(await this.#join(client.security));
@@ -76,7 +76,7 @@ export class SecureCluster {
 
   async leader(): Promise<Program> {
     const { address } = (await this.client.superNodes.list()).find(({ leader }) => leader);
-    return this.servers.get(`supernode-${this.endpoints.indexOf(address) + 1}`);
+    return this.servers.programs.get(`supernode-${this.endpoints.indexOf(address) + 1}`);
   }
 
   metricsUrl(of: keyof typeof metricsPort): string {
@@ -85,7 +85,7 @@ export class SecureCluster {
 
   async close(): Promise<void> {
     await this.client?.close();
-    await this.servers.close();
+    await this.servers?.close();
     this.#endRedirection();
   }
 
@@ -118,7 +118,7 @@ export class SecureCluster {
   }
 
   async #start(binary: BinaryName, name: string, args: readonly string[]): Promise<void> {
-    await this.servers.start(binaryScript(binary), name, args, { ...background, ...this.environment });
+    await this.servers.run(binaryScript(binary), name, args, { ...background, ...this.environment });
   }
 
   #port(recorded: number): string {

@@ -1,5 +1,5 @@
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { localPorts, Servers } from "@quorumfs/test-support";
+import { type Cluster, localPorts, startCluster } from "@quorumfs/test-support";
 import { until, untilInSync } from "./until.js";
 import { background, binaryScript } from "./clone.js";
 
@@ -12,10 +12,10 @@ export class ServerCluster {
   /** The SuperNode's `host:port`. */
   readonly endpoint: string;
   readonly consoleUrl: string;
-  readonly #servers: Servers;
+  readonly #servers: Cluster<"manual">;
 
-  private constructor(client: QuorumFs, servers: Servers) {
-    const { address, consoleUrl } = servers.get("supernode");
+  private constructor(client: QuorumFs, servers: Cluster<"manual">) {
+    const { address, consoleUrl } = servers.programs.get("supernode");
     this.client = client;
     this.endpoint = address;
     this.consoleUrl = consoleUrl;
@@ -28,9 +28,9 @@ export class ServerCluster {
     readonly nodes: readonly number[];
   }): Promise<ServerCluster> {
     const { directory, nodes } = options;
-    const servers = new Servers(directory);
+    const servers = await startCluster({ kind: "manual", directory });
     const args = ["--port", "0", "--console-port", "0", "--initial-nodes", String(nodes.length)];
-    const superNode = await servers.start(binaryScript("quorumfs-supernode"), "supernode", args, background);
+    const superNode = await servers.run(binaryScript("quorumfs-supernode"), "supernode", args, background);
     const cluster = new ServerCluster(await connect({ endpoints: [superNode.address] }), servers);
     try {
       await Promise.all(nodes.map((id) => cluster.startNode(id)));
@@ -43,17 +43,17 @@ export class ServerCluster {
   }
 
   async startNode(id: number, capacity = "1GiB"): Promise<void> {
-    const port = this.#servers.get(`datanode-${id}`)?.address.split(":")[1] ?? String(await localPorts(1));
+    const port = this.#servers.programs.get(`datanode-${id}`)?.address.split(":")[1] ?? String(await localPorts(1));
     const args = [
       ...["--supernode", this.endpoint, "--node-id", String(id), "--port", port, "--metrics-port", "0"],
       ...["--zone", `rack-${id}`, "--capacity", capacity],
     ];
-    await this.#servers.start(binaryScript("quorumfs-datanode"), `datanode-${id}`, args, background);
+    await this.#servers.run(binaryScript("quorumfs-datanode"), `datanode-${id}`, args, background);
   }
 
   /** Resolves when the other nodes have noticed. */
   async stopNode(id: number): Promise<void> {
-    await this.#servers.get(`datanode-${id}`)?.stop();
+    await this.#servers.programs.get(`datanode-${id}`)?.stop();
     await until(`DataNode ${id} is down`, async () =>
       (await this.client.nodes()).some((node) => node.id === id && node.state === "down"),
     );

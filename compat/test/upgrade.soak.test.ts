@@ -11,7 +11,7 @@ import { afterAll, expect, test } from "@jest/globals";
 import * as newSdk from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { buildOnce, ownEnvironment, Servers } from "@quorumfs/test-support";
+import { buildOnce, ownEnvironment, startCluster } from "@quorumfs/test-support";
 import { contentOf, Load, sizes, throughGateway, throughSdk } from "@quorumfs/test-support/upgrade-load";
 import { background, binaryScript, compatDirectory, patienceMs } from "./clone.js";
 import { until, untilInSync } from "./until.js";
@@ -21,7 +21,7 @@ const ids = [1, 2, 3];
 
 const run = promisify(execFile);
 const directory = mkdtempSync(join(tmpdir(), "quorumfs-upgrade-"));
-const servers = new Servers(directory);
+const servers = await startCluster({ kind: "manual", directory });
 const sdkClients = [];
 
 afterAll(async () => {
@@ -64,7 +64,7 @@ test(
     try {
       load.add("old-sdk", throughSdk(oldClient));
       load.add("new-sdk", throughSdk(newClient));
-      load.add("old-gateway", throughGateway(servers.get("s3-2").address, login));
+      load.add("old-gateway", throughGateway(servers.programs.get("s3-2").address, login));
       await load.progress();
       for (const id of ids) {
         if (id === 1) await superNode(newRoot);
@@ -110,7 +110,7 @@ test(
       return coding.shards === 6 && coding.waitingBytes + coding.convertingBytes + coding.leavingBytes === 0;
     });
     for (const id of [undefined, ...ids]) {
-      await servers.get(`datanode-${id}`)?.stop("SIGKILL");
+      await servers.programs.get(`datanode-${id}`)?.stop("SIGKILL");
       expect(coded.equals((await oldClient.get("coded/a")).content)).toBe(true);
       const range = await oldClient.get("coded/a", { offset: 2_000_000, length: 2_400_000 });
       expect(coded.subarray(2_000_000, 4_400_000).equals(range.content)).toBe(true);
@@ -134,6 +134,6 @@ async function builtRelease() {
 
 /** Stops the server of this name if it runs, and starts the version in `root` on the same data. */
 async function restart(root, name, args) {
-  await servers.get(name)?.stop();
-  return servers.start(binaryScript(`quorumfs-${name.split("-")[0]}`, root), name, args.map(String), background);
+  await servers.programs.get(name)?.stop();
+  return servers.run(binaryScript(`quorumfs-${name.split("-")[0]}`, root), name, args.map(String), background);
 }

@@ -9,9 +9,9 @@ import {
   buildOnce,
   buildTimeoutMs,
   clone,
-  type ProcessCluster,
+  type Cluster,
   Program,
-  startProcesses,
+  startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
@@ -54,7 +54,7 @@ describe.each(versions)("promtool $major", (programs) => {
 
 describe("a real Prometheus scraping a real cluster", () => {
   let directory: TemporaryDirectory;
-  let cluster: ProcessCluster;
+  let cluster: Cluster<"processes">;
   let workload: Program;
   const servers = new Map<number, Prometheus>();
 
@@ -65,7 +65,8 @@ describe("a real Prometheus scraping a real cluster", () => {
     const workloadPort = await freePorts({ host, count: 1, random });
     const s3Port = await freePorts({ host, count: 1, random });
     const zones = ["rack-1", "rack-2", "rack-3"];
-    cluster = await startProcesses({
+    cluster = await startCluster({
+      kind: "processes",
       nodes,
       port,
       dataDir: directory.path,

@@ -1,11 +1,10 @@
 export { debianRoot, isInstalled, pathOf } from "../../../scripts/test-programs.mjs";
 export { seededRandom } from "../../local-cluster/src/cluster/seeded-random.js";
 export * from "./clusters/changes.js";
-export * from "./clusters/console-cluster.js";
 export * from "./clusters/moves.js";
-export * from "./clusters/process-cluster.js";
-export * from "./clusters/secure-cluster.js";
-export * from "./clusters/servers.js";
+export { connectAs } from "./clusters/machine.js";
+export { localPorts } from "./clusters/process-cluster.js";
+export * from "./clusters/start-cluster.js";
 export * from "./clusters/workers.js";
 export * from "./otlp-receiver.js";
 export * from "./processes/built.js";

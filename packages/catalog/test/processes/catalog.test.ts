@@ -2,17 +2,18 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { commandScript, crc32c } from "@quorumfs/platform";
 import {
   buildOnce,
   buildTimeoutMs,
   clone,
+  type Cluster,
   mebibyte,
   moved,
   Program,
   sample,
   seededRandom,
+  startCluster,
 } from "@quorumfs/test-support";
 import { hasPostgres, Postgres } from "./postgres.js";
 
@@ -21,7 +22,7 @@ const outageMs = 1000 * Number(process.env["QUORUMFS_TEST_OUTAGE_SECONDS"] ?? 0)
 const video = sample(5 * mebibyte, 1);
 const total = video.length + 10;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let postgres: Postgres;
 

@@ -8,9 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { commandScript } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, localPorts, Program } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, type Cluster, localPorts, Program, startCluster } from "@quorumfs/test-support";
 import { connectPostgres } from "../../src/adapters/postgres.js";
 import { hasPostgres, Postgres } from "./postgres.js";
 
@@ -19,7 +18,7 @@ jest.setTimeout(buildTimeoutMs);
 const host = "127.0.0.1";
 const freePort = () => localPorts(1);
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 /** The current primary. */
 let postgres: Postgres;

@@ -1,7 +1,7 @@
 /** `quorumfs apply` and `export`, and the commands for keys, against a cluster in this process. */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
 

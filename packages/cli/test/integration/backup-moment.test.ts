@@ -1,7 +1,7 @@
 /** `backup create` reads each bucket from a snapshot. The first test needs a cluster that has had none. */
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
 

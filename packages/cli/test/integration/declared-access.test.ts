@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
 
@@ -11,7 +11,7 @@ jest.setTimeout(120_000);
 const example =
   /## Policies, groups and roles.*?```yaml\n(.*?)```/s.exec(readFileSync("docs/APPLY.md", "utf8"))?.[1] ?? "";
 const denial = { Effect: "Deny", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::docs/secret/*" };
-let clusters: LocalCluster[];
+let clusters: Cluster[];
 let fs: QuorumFs;
 let other: QuorumFs;
 let bench: CliBench;

@@ -1,9 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
+import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 test("a rate reaches a node that was down, whose catch-up shows its backlog and resumes after a restart", async () => {

@@ -3,10 +3,10 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { AccessKeys, attributeOfEnvelope, envelopeOf, silentLog, withAddedWrapping } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { S3 } from "@aws-sdk/client-s3";
+import { startCluster } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 const lineOf = (name: string) => `${name}:${randomBytes(32).toString("base64")}`;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { ListEntry, ListOptions, QuorumFs } from "@quorumfs/client";
 import { comparePaths } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 const bucket = "odd.names-1.example";
@@ -33,7 +33,7 @@ const odd = [
 ];
 const inOrder = [...odd].sort(comparePaths);
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let cli: CliBench;
 

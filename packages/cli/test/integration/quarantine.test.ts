@@ -3,9 +3,8 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
-import { waitUntil } from "@quorumfs/test-support";
+import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 test("the operator sees what a restored node has set aside, and deletes only what no file needs", async () => {

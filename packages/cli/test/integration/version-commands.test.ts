@@ -1,7 +1,7 @@
 /** The commands for versions and locks, and backups of them, against a cluster in this process. */
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { publicAccessBlock } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
 

@@ -4,13 +4,13 @@ import { readFile, writeFile } from "node:fs/promises";
 import { relative } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, formatLogin, parseLogin } from "@quorumfs/client";
-import { binary, type ConsoleCluster, Program, startSecureCluster, waitUntil } from "@quorumfs/test-support";
+import { binary, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 jest.setTimeout(120_000);
 
-let cluster: ConsoleCluster;
+let cluster: Cluster<"secure">;
 let provider: Awaited<ReturnType<typeof startProvider>>;
 let bench: CliBench;
 let fingerprint: string;
@@ -57,7 +57,7 @@ async function age(path: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  [cluster, provider] = await Promise.all([startSecureCluster(), startProvider()]);
+  [cluster, provider] = await Promise.all([startCluster({ kind: "secure", nodes: 1, console: true }), startProvider()]);
   const { endpoint, authority, adminKey: key } = cluster;
   bench = new CliBench(cluster.admin);
   const { clusterId } = await cluster.admin.status();
@@ -270,7 +270,7 @@ test("a token is sent only to a known cluster, and its session can be revoked wh
   await using fs = await connect({ endpoints: [cluster.endpoint], login, timeoutMs: 60_000 });
   await fs.put("docs/by-job", "x");
   expect(await as("operator", `login --file ${bench.path("admin.json")}`)).toMatchObject({ code: 0 });
-  await cluster.superNode[Symbol.asyncDispose]();
+  await cluster.program("supernode")[Symbol.asyncDispose]();
   expect(await as("operator", `session revoke ${login.key?.accessKey} --timeout 2s`)).toMatchObject({
     code: 0,
     err: expect.stringContaining("Not reached: the SuperNode"),

@@ -1,10 +1,10 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { binary, buildOnce, buildTimeoutMs, Program } from "@quorumfs/test-support";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let directory: TemporaryDirectory;
 
 beforeAll(async () => {

@@ -8,10 +8,10 @@ import {
   binary,
   buildOnce,
   buildTimeoutMs,
+  type Cluster,
   localPorts,
-  type ProcessCluster,
   Program,
-  startProcesses,
+  startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
@@ -33,20 +33,12 @@ beforeAll(async () => {
 afterAll(() => directory.remove());
 
 const keyFile = (index: number): string => join(directory.path, `key-${index}`);
-const nodeDirectory = (cluster: ProcessCluster): string => cluster.dataNodes[0]?.directory ?? "";
+const nodeDirectory = (cluster: Cluster<"processes">): string => cluster.dataNodes[0]?.directory ?? "";
 
 async function started(...dataNodeArgs: readonly string[]) {
   const dataDir = join(directory.path, "cluster");
-  const cluster = await startProcesses({ nodes: 1, port, dataDir, dataNodeArgs });
-  const client = await connect({ endpoints: cluster.endpoints });
-  return {
-    cluster,
-    client,
-    close: async () => {
-      await client.close();
-      await cluster.close();
-    },
-  };
+  const cluster = await startCluster({ kind: "processes", nodes: 1, port, dataDir, dataNodeArgs });
+  return { cluster, client: cluster.admin, close: () => cluster.close() };
 }
 
 /**
@@ -70,7 +62,7 @@ async function expectAllFiles(client: QuorumFs): Promise<void> {
 }
 
 /** The parts of the node's store in which the test's contents or paths appear in plaintext. */
-async function plaintextParts(cluster: ProcessCluster): Promise<readonly string[]> {
+async function plaintextParts(cluster: Cluster<"processes">): Promise<readonly string[]> {
   const parts = new Set<string>();
   for (const entry of await readdir(nodeDirectory(cluster), { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
@@ -86,14 +78,14 @@ async function plaintextParts(cluster: ProcessCluster): Promise<readonly string[
   return [...parts].sort();
 }
 
-async function untilComplete(cluster: ProcessCluster): Promise<void> {
+async function untilComplete(cluster: Cluster<"processes">): Promise<void> {
   const path = join(nodeDirectory(cluster), "data-keys.json");
   const condition = async (): Promise<boolean> => (await readFile(path, "utf8")).includes('"isComplete": true');
   await waitUntil("everything is encrypted", condition);
 }
 
 /** The error output of a DataNode that refuses to start on this store. */
-async function refusal(cluster: ProcessCluster, ...args: readonly string[]) {
+async function refusal(cluster: Cluster<"processes">, ...args: readonly string[]) {
   await using node = new Program(binary("datanode"), [
     ...["--data-dir", nodeDirectory(cluster), "--log-dir", join(directory.path, "logs"), "--metrics-port", "off"],
     ...["--supernode", `${host}:${port}`, "--port", "0", ...args],
@@ -147,7 +139,8 @@ describe("encryption at rest", () => {
   }, 180_000);
 
   test("each node encrypts its shards, and a missing one is decoded from the others", async () => {
-    await using cluster = await startProcesses({
+    await using cluster = await startCluster({
+      kind: "processes",
       nodes: 3,
       dataDir: join(directory.path, "coded"),
       dataNodeArgs: ["--encrypt-with", keyFile(0)],

@@ -1,10 +1,9 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { binary, buildOnce, buildTimeoutMs, Program } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 
 beforeAll(async () => {
   buildOnce();

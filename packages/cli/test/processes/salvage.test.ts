@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { startCluster } from "@quorumfs/local-cluster";
 import {
   binary,
   buildOnce,
@@ -16,7 +15,7 @@ import {
   localPorts,
   Program,
   salvaged,
-  startProcesses,
+  startCluster,
   stateOf,
   waitUntil,
 } from "@quorumfs/test-support";
@@ -45,7 +44,7 @@ const named = (written: Record<string, string>) =>
 
 async function withCluster(port: number, action: (client: QuorumFs) => Promise<void>): Promise<void> {
   const options = { nodes: 3, port, dataDir: join(source, "cluster") };
-  await using cluster = await startProcesses({ ...options, dataNodeArgs: ["--metadata-dir", ssd] });
+  await using cluster = await startCluster({ kind: "processes", ...options, dataNodeArgs: ["--metadata-dir", ssd] });
   await using client = await connect({ endpoints: cluster.endpoints });
   nodes = cluster.dataNodes.map(({ directory }) => directory);
   await action(client);

@@ -3,12 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs, canRun, clone, Shell } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, canRun, clone, type Cluster, Shell, startCluster } from "@quorumfs/test-support";
 
 // The pseudo-terminal needs `script` of util-linux, which macOS and Windows lack.
 (canRun("bash") ? describe : describe.skip)("quorumfs on a terminal", () => {
-  let cluster: LocalCluster;
+  let cluster: Cluster;
   let fs: QuorumFs;
   let home: string;
   let shell: Shell;

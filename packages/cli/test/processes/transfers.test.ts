@@ -7,35 +7,28 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
   binary,
-  buildOnce,
   buildTimeoutMs,
+  type Cluster,
   mebibyte,
-  type ProcessCluster,
   Program,
   same,
   sample,
   sha256,
-  startProcesses,
+  startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
 
 const seed = Number(process.env["SEED"] ?? 1);
 
-let data: TemporaryDirectory;
-let cluster: ProcessCluster;
+let cluster: Cluster<"processes">;
 let work: TemporaryDirectory;
 let environment: Readonly<Record<string, string>>;
 
 beforeAll(async () => {
-  buildOnce();
-  data = await temporaryDirectory("quorumfs-test-");
-  cluster = await startProcesses({ nodes: 1, dataDir: data.path });
+  cluster = await startCluster({ kind: "processes", nodes: 1 });
 }, buildTimeoutMs);
 
-afterAll(async () => {
-  await cluster.close();
-  await data.remove();
-});
+afterAll(() => cluster.close());
 
 beforeEach(async () => {
   work = await temporaryDirectory("quorumfs-test-");
@@ -137,7 +130,7 @@ describe("large files", () => {
 
   test("put --resume does not resend durable chunks after a kill", async () => {
     const chunkFiles = (): number =>
-      readdirSync(data.path, { recursive: true, encoding: "utf8" }).filter((path) =>
+      readdirSync(cluster.directory, { recursive: true, encoding: "utf8" }).filter((path) =>
         /chunks\/.*\/[0-9a-f]{64}/.test(path),
       ).length;
     // A larger file leaves more time to interrupt the put.

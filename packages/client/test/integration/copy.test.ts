@@ -3,13 +3,13 @@ import { connect, type QuorumFs } from "@quorumfs/client";
 import { type Network, QuorumError, silentLog } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 
 const { copyChunk, readChunk, writeChunk } = ChunkServiceService;
 const pieces = [Buffer.alloc(5_000_000, "0123456789a"), Buffer.alloc(4_500_000, "abcdefg")] as const;
 const content = Buffer.concat(pieces);
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let fs: QuorumFs;
 
 beforeAll(async () => {

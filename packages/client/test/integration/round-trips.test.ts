@@ -2,12 +2,11 @@ import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, TransferProgress } from "@quorumfs/client";
 import { chunkBytesMax, inlineBytesMax, mix32 } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { inPieces, mebibyte, readAll, same, sample, sha256 } from "@quorumfs/test-support";
+import { type Cluster, inPieces, mebibyte, readAll, same, sample, sha256, startCluster } from "@quorumfs/test-support";
 
 const seed = Number(process.env["SEED"] ?? 1);
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {

@@ -2,10 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, UploadedPart } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { inPieces, mebibyte, same, sample, sha256 } from "@quorumfs/test-support";
+import { type Cluster, inPieces, mebibyte, same, sample, sha256, startCluster } from "@quorumfs/test-support";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let uploadId: string;
 

@@ -1,10 +1,9 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "@jest/globals";
 import { isCursorExpired, type QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { changesSince } from "@quorumfs/test-support";
+import { changesSince, type Cluster, startCluster } from "@quorumfs/test-support";
 import { parseCursor } from "../../src/feed/cursor.js";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let buckets = 0;
 let bucket: string;

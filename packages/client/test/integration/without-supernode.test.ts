@@ -1,7 +1,7 @@
 /** Tests clients that start while the SuperNode is down. */
 import { join } from "node:path";
 import { expect, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 
 test("a client with a cache file connects and works without a SuperNode", async () => {
   await using cluster = await startCluster({ nodes: 3 });

@@ -10,18 +10,17 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
-import { connect, type QuorumFs } from "@quorumfs/client";
+import type { QuorumFs } from "@quorumfs/client";
 import { chunkBytesMax, mix32, QuorumError } from "@quorumfs/core";
-import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
   buildOnce,
   buildTimeoutMs,
+  type Cluster,
   mebibyte,
-  type ProcessCluster,
   Program,
   sample,
   samplePieces,
-  startProcesses,
+  startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
 import { chunkFiles, flipBit } from "@quorumfs/test-support/disks";
@@ -32,30 +31,18 @@ const seed = Number(process.env["SEED"] ?? 1);
 
 const transfer = fileURLToPath(new URL("transfer.mjs", import.meta.url));
 
-let directory: TemporaryDirectory;
-let cluster: ProcessCluster;
+let cluster: Cluster<"processes">;
 let client: QuorumFs;
 
 beforeAll(buildOnce, buildTimeoutMs);
 
 beforeEach(async () => {
-  directory = await temporaryDirectory("quorumfs-test-");
   const dataNodeArgs = ["--upload-lease", "20s", "--retire-after", "1s"];
-  cluster = await startProcesses({ nodes: 3, dataDir: directory.path, dataNodeArgs });
-  client = await connect({ endpoints: cluster.endpoints });
+  cluster = await startCluster({ kind: "processes", nodes: 3, dataNodeArgs });
+  client = cluster.admin;
 });
 
-afterEach(async () => {
-  await client.close();
-  await cluster.close();
-  await directory.remove();
-});
-
-const memberOf = (id: number) => {
-  const member = cluster.dataNodes.find(({ party }) => party === id);
-  if (!member) throw new Error(`no DataNode ${id}`);
-  return member;
-};
+afterEach(() => cluster.close());
 
 /** The SHA-256 of the downloaded content, checked against the file's metadata. */
 async function digestOf(name: string): Promise<string> {
@@ -113,9 +100,9 @@ describe("kill -9 in the middle of an upload", () => {
       ]);
       await program.reached(atBytes);
       if (victim === "client") program.signal("SIGKILL");
-      else await memberOf(node).kill();
+      else await cluster.dataNode(node).kill();
       const { code } = await program.ended;
-      if (victim !== "client") await cluster.start(memberOf(node));
+      if (victim !== "client") await cluster.start(cluster.dataNode(node));
       const found = await digestOf(name);
       const what = `round ${round}: ${victim} (${node}) killed at ${atBytes} bytes, client ended with ${code}`;
       expect([what, found === next || found === digest]).toEqual([what, true]);
@@ -176,7 +163,7 @@ function peakBytes(pid: number | undefined): number {
 
 describe("one flipped bit in a store of a DataNode that was killed", () => {
   test(`is repaired or reported as corruption, and no reader sees a wrong byte (seed ${seed})`, async () => {
-    const victim = memberOf(2);
+    const victim = cluster.dataNode(2);
     const sizes = [0, 500, 60_000, 5 * mebibyte + 7];
     const outcomes = new Map<string, number>();
     for (let round = 0; round < 8; round += 1) {
@@ -220,7 +207,7 @@ describe("a frozen DataNode", () => {
     const content = sample(48 * mebibyte, seed);
     const { replicas } = await client.put("files/frozen", "x");
     const frozen = replicas[1] ?? 1;
-    const { pid = 0 } = memberOf(frozen);
+    const { pid = 0 } = cluster.dataNode(frozen);
     let stopped = false;
     const stop = (): void => {
       if (!stopped) process.kill(pid, "SIGSTOP");

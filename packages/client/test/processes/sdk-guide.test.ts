@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { buildOnce, buildTimeoutMs, clone, type Cluster, startCluster } from "@quorumfs/test-support";
 
 const guide = readFileSync(join(clone, "packages/client/README.md"), "utf8");
 const [connecting, ...examples] = guide
@@ -13,7 +13,7 @@ const [connecting, ...examples] = guide
     [...section.matchAll(/^```js\n(.*?)^```/gms)].map(([, code = ""]) => ({ title: section.split("\n", 1)[0], code })),
   );
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let directory: TemporaryDirectory;
 
 beforeAll(async () => {

@@ -1,11 +1,11 @@
 /** Tests uploads and downloads while nodes die or stall and files are overwritten. */
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Fault, type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { inPieces, mebibyte, readAll, same, sample } from "@quorumfs/test-support";
+import type { Fault } from "@quorumfs/local-cluster";
+import { type Cluster, inPieces, mebibyte, readAll, same, sample, startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeEach(async () => {

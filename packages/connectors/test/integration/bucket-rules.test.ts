@@ -8,10 +8,10 @@ import { S3Client } from "@aws-sdk/client-s3";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
 import { AccessKeys, dayMs, noop, ruleForChange, silentLog } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { startCluster } from "@quorumfs/test-support";
 import { send } from "@quorumfs/test-support/s3";
 import { CliBench } from "@quorumfs/test-support/cli";
 

@@ -13,7 +13,7 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 import { binaryScript } from "@quorumfs/local-cluster";
-import { binary, buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { CuttingProxy, describeProgram, startOtherStore } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(2 * buildTimeoutMs);
@@ -25,7 +25,7 @@ const clients: S3[] = [];
 
 /** A cluster with TLS, one DataNode and a gateway. */
 async function startSite() {
-  const cluster = await SecureCluster.create();
+  const cluster = await startCluster({ kind: "manual" });
   started.push(cluster);
   await cluster.startSuperNode("--tls", "required", "--replicas", "1");
   await cluster.startNode(1, "--join", cluster.joinToken);

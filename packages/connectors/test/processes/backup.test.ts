@@ -5,7 +5,7 @@ import { gunzipSync } from "node:zlib";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
 
@@ -14,9 +14,9 @@ jest.setTimeout(180_000);
 const mebibyte = 1024 * 1024;
 const minuteMs = 60_000;
 
-let source: LocalCluster;
+let source: Cluster;
 /** The restore target. Its replication factor differs from the source's. */
-let target: LocalCluster;
+let target: Cluster;
 let fs: QuorumFs;
 let restored: QuorumFs;
 let bench: CliBench;
@@ -44,7 +44,7 @@ beforeEach(async () => {
 afterEach(() => bench.close());
 
 interface RunOptions {
-  readonly on?: LocalCluster;
+  readonly on?: Cluster;
   /** False: as if a DataNode ran an earlier release. */
   readonly keepsTimes?: boolean;
   /** Runs before each read and put of the command. */

@@ -2,10 +2,9 @@
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { AccessKeys, type KeyPair, publicAccessBlock, silentLog } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
-import { buildOnce, buildTimeoutMs, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
 import {
   allowedRequests,
   describeProgram,
@@ -14,10 +13,8 @@ import {
   minioKeys,
   type OtherStore,
   settingsBuckets,
-  startGateway,
   startOtherStore,
   statement,
-  urlOf,
 } from "@quorumfs/test-support/s3";
 import { type Remark, SettingsImport } from "../../src/import/settings.js";
 
@@ -29,15 +26,13 @@ let gatewayUrl: string;
 
 beforeAll(async () => {
   buildOnce();
-  const cluster = await SecureCluster.create();
+  const cluster = await startCluster({ kind: "manual" });
   started.push(cluster);
   await cluster.startSuperNode("--tls", "required", "--replicas", "1");
   await cluster.startNode(1, "--join", cluster.joinToken);
   fs = await cluster.client(await cluster.login());
   await waitUntil("the cluster is ready", async () => (await fs.status()).ready);
-  const gateway = await startGateway(cluster.directory, cluster.joinToken);
-  started.push(gateway);
-  gatewayUrl = urlOf(gateway);
+  gatewayUrl = (await cluster.startGateway()).url;
 });
 
 afterAll(async () => {

@@ -6,15 +6,22 @@ import { createHash } from "node:crypto";
 import { GetObjectCommand, HeadObjectCommand, paginateListObjectsV2, PutObjectCommand } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { decodeWords } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, isInstalled, Program } from "@quorumfs/test-support";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  type Cluster,
+  isInstalled,
+  Program,
+  startCluster,
+} from "@quorumfs/test-support";
 import { type OtherStore, startOtherStore, startProxy } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(buildTimeoutMs);
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let fs: QuorumFs;
 let store: OtherStore;
 let bucket: string;

@@ -6,10 +6,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { mix32, pause } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
-import { binary, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
-import { S3Cluster } from "@quorumfs/test-support/s3";
+import { binary, type Cluster, Program, startCluster, waitUpTo } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 /** How long the target stays down. Set it to 600 for an outage of ten minutes. */
@@ -23,13 +21,13 @@ const oddPaths = ["a b+c%20&?#", "/lead", "a//b", "a/../b", "dir/", "line\n\u000
 const kinds = ["cluster", "s3"] as const;
 type Kind = (typeof kinds)[number];
 
-let source: LocalCluster;
+let source: Cluster;
 let fs: QuorumFs;
 /** The target, reached directly or through its gateway. */
-let remote: S3Cluster;
+let remote: Cluster<"processes">;
 
 beforeAll(async () => {
-  remote = await S3Cluster.start({ nodes: 1 });
+  remote = await startCluster({ kind: "processes", s3: true, nodes: 1 });
   source = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
   fs = await source.client();
 });
@@ -41,16 +39,16 @@ function quorumfs(...args: string[]): Program {
     QUORUMFS_ENDPOINT: source.endpoints.join(","),
     XDG_STATE_HOME: remote.directory,
     XDG_CONFIG_HOME: remote.directory,
-    AWS_ENDPOINT_URL_S3: remote.url,
-    AWS_ACCESS_KEY_ID: remote.key.accessKey,
-    AWS_SECRET_ACCESS_KEY: remote.key.secretKey,
+    AWS_ENDPOINT_URL_S3: remote.s3Url,
+    AWS_ACCESS_KEY_ID: remote.adminKey.accessKey,
+    AWS_SECRET_ACCESS_KEY: remote.adminKey.secretKey,
     AWS_SESSION_TOKEN: "",
   });
 }
 
 /** Replicates a bucket to `files/KIND/BUCKET/` of the target. */
 function replicate(kind: Kind, bucket: string, ...flags: string[]): Program {
-  const server = kind === "s3" ? "s3:/" : `quorumfs://${remote.processes.endpoints.join(",")}`;
+  const server = kind === "s3" ? "s3:/" : `quorumfs://${remote.endpoints.join(",")}`;
   return quorumfs(
     "replicate",
     bucket,
@@ -86,7 +84,7 @@ async function contentsOf(client: QuorumFs, bucket: string, prefix = ""): Promis
 }
 
 async function expectEqual(kind: Kind, bucket: string): Promise<void> {
-  expect(await contentsOf(remote.fs, "files", `${kind}/${bucket}/`)).toEqual(await contentsOf(fs, bucket));
+  expect(await contentsOf(remote.admin, "files", `${kind}/${bucket}/`)).toEqual(await contentsOf(fs, bucket));
 }
 
 async function createBucket(bucket: string, paths: readonly string[]): Promise<void> {
@@ -113,10 +111,10 @@ describe.each(kinds)("replication to %s", (kind) => {
   });
 
   test("--verify repairs wrong and missing files, and only --resync deletes extra ones", async () => {
-    const { attributes } = (await remote.fs.stat(`${copy}/a/../b`)).file;
-    await remote.fs.put(`${copy}/a/../b`, "forged", { attributes });
-    await remote.fs.delete(`${copy}/empty`);
-    await remote.fs.put(`${copy}/extra +\u0002`, "");
+    const { attributes } = (await remote.admin.stat(`${copy}/a/../b`)).file;
+    await remote.admin.put(`${copy}/a/../b`, "forged", { attributes });
+    await remote.admin.delete(`${copy}/empty`);
+    await remote.admin.put(`${copy}/extra +\u0002`, "");
     expect(await catchUp(kind, bucket, "--verify")).toMatchObject({ code: 9, copied: 2, deleted: 0, kept: 1 });
     expect(await catchUp(kind, bucket, "--resync")).toMatchObject({ code: 0, copied: 0, deleted: 1 });
     await expectEqual(kind, bucket);
@@ -128,7 +126,7 @@ test("text in attributes comes back intact through the gateway", async () => {
   await createBucket("text", []);
   await fs.put("text/file", "content", { attributes });
   expect(await catchUp("s3", "text", "--verify")).toMatchObject({ code: 0, copied: 1 });
-  expect((await remote.fs.stat("files/s3/text/file")).file.attributes).toMatchObject(attributes);
+  expect((await remote.admin.stat("files/s3/text/file")).file.attributes).toMatchObject(attributes);
 });
 
 test("an expired cursor leads to a full pass that deletes nothing, and the advice copies back", async () => {
@@ -159,7 +157,7 @@ test("a file that the target rejects does not block others, and shows in the met
     stderr: expect.stringContaining("already running"),
   });
   await fs.delete(`rejected/${tooLong}`);
-  await remote.fs.delete("files/s3/rejected/b");
+  await remote.admin.delete("files/s3/rejected/b");
   await running.said("copied rejected/b");
   await until("no file is failing", () => statusOf(running).failing === 0);
 });
@@ -167,7 +165,7 @@ test("a file that the target rejects does not block others, and shows in the met
 test("does not touch a target that has other files, or whose source was replaced", async () => {
   const refused = (text: string) => ({ code: 4, stderr: expect.stringContaining(text) });
   await createBucket("guarded", []);
-  await remote.fs.put("files/cluster/guarded/theirs", "");
+  await remote.admin.put("files/cluster/guarded/theirs", "");
   expect(await catchUp("cluster", "guarded", "--overwrite")).toMatchObject(refused("the source is empty"));
   await fs.put("guarded/a", "a");
   expect(await catchUp("cluster", "guarded")).toMatchObject(refused("add --overwrite"));
@@ -178,7 +176,7 @@ test("does not touch a target that has other files, or whose source was replaced
   expect(await catchUp("cluster", "guarded", "--overwrite")).toMatchObject(
     refused("not the bucket that was replicated"),
   );
-  expect(await contentsOf(remote.fs, "files", "cluster/guarded/")).toHaveLength(2);
+  expect(await contentsOf(remote.admin, "files", "cluster/guarded/")).toHaveLength(2);
   expect(await quorumfs("replicate", "guarded", "guarded/inside", "--once").ended).toMatchObject({ code: 2 });
 });
 
@@ -187,7 +185,7 @@ test("a new process continues a large upload to S3 after its last whole part", a
   await fs.put("large/file", Buffer.alloc(17 * mebibyte, "0123456789a"));
   let [sent, limit] = [0, 16.5 * mebibyte];
   const proxy = createServer((socket) => {
-    const gateway = connect(Number(new URL(remote.url).port), "127.0.0.1");
+    const gateway = connect(Number(new URL(remote.s3Url).port), "127.0.0.1");
     socket.on("data", (bytes) => void ((sent += bytes.length) < limit && gateway.write(bytes)));
     socket.on("close", () => gateway.destroy());
     for (const side of [socket, gateway]) side.on("error", () => socket.destroy());
@@ -216,7 +214,7 @@ test("a new process continues a large upload to S3 after its last whole part", a
 });
 
 test("replicates to and from a cluster with TLS, using a key for one prefix", async () => {
-  await using secure = await SecureCluster.start({ nodes: 1 });
+  await using secure = await startCluster({ kind: "secure", nodes: 1 });
   const login = await secure.login();
   const admin = await secure.client(login);
   const { accessKey, secretKey } = await admin.keys.create("copier", { allow: ["read,write,delete,list:files/copy/"] });
@@ -262,7 +260,7 @@ test("both copies equal the source after every process has been killed under loa
     await moreWrites();
     await source.restart(2);
 
-    const targets = [remote.gateway, ...remote.processes.dataNodes];
+    const targets = [remote.gateway, ...remote.dataNodes];
     await Promise.all(targets.map((member) => member.kill()));
     await until(
       "the lag shows the outage",
@@ -303,7 +301,7 @@ test("both copies equal the source after every process has been killed under loa
     for (const kind of kinds) {
       await until(
         `the copy in ${kind} equals the source`,
-        async () => (await contentsOf(remote.fs, "files", `${kind}/busy/`).catch(() => [])).join() === expected,
+        async () => (await contentsOf(remote.admin, "files", `${kind}/busy/`).catch(() => [])).join() === expected,
       );
     }
     await until("both replicators report that they are in sync", () =>

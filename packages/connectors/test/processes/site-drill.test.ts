@@ -1,48 +1,12 @@
 /** Loses a site and gets it back, with the commands of the manual, between two single machines with TLS. */
 import { execFile } from "node:child_process";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "@jest/globals";
-import { connect, formatLogin, logIn } from "@quorumfs/client";
+import { formatLogin } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
-import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { ClusterSecret } from "@quorumfs/security";
-import { binary, buildOnce, Program, waitUntil } from "@quorumfs/test-support";
-
-async function startMachine() {
-  const directory = await mkdtemp(join(tmpdir(), "quorumfs-site-"));
-  const secret = join(directory, "secret");
-  await writeFile(secret, (await promisify(execFile)(process.execPath, [binary("client"), "secret"])).stdout, {
-    mode: 0o600,
-  });
-  const port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
-  const flags = [
-    `--port=${port}`,
-    `--s3-port=${port + 181}`,
-    `--data-dir=${directory}/data`,
-    `--secret-file=${secret}`,
-  ];
-  const server = new Program(binary("server"), flags);
-  await server.said(/^ready /m);
-  const clients = [];
-  return {
-    directory,
-    server,
-    login: () => logIn(`127.0.0.1:${port}`, ClusterSecret.read(secret).key),
-    async client(login) {
-      clients.push(await connect({ endpoints: login.endpoints, login }));
-      return clients.at(-1);
-    },
-    async [Symbol.asyncDispose]() {
-      await Promise.all(clients.map((client) => client.close()));
-      await server[Symbol.asyncDispose]();
-      await rm(directory, { recursive: true, force: true });
-    },
-  };
-}
+import { binary, buildOnce, startCluster, waitUntil } from "@quorumfs/test-support";
 
 test("a site is destroyed under load, the other takes over, and hands back to the rebuilt one", async () => {
   const manual = await readFile(new URL("../../../../docs/SITES.md", import.meta.url), "utf8");
@@ -51,8 +15,8 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   );
   expect(others).toEqual([]);
   buildOnce();
-  await using main = await startMachine();
-  await using backup = await startMachine();
+  await using main = await startCluster({ kind: "machine" });
+  await using backup = await startCluster({ kind: "machine" });
   const type = async (block) => {
     let output = "";
     for (const line of block.split("\n")) {
@@ -129,7 +93,7 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   await type(goBack);
   expect(await contentsOf(survivor, "photos")).toEqual(nightly);
 
-  await using rebuilt = await startMachine();
+  await using rebuilt = await startCluster({ kind: "machine" });
   await type("quorumfs context remove main");
   await operate("main", rebuilt);
   await type(rebuild);

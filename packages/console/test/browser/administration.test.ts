@@ -8,14 +8,13 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
 import {
   binary,
   buildOnce,
   buildTimeoutMs,
-  type ConsoleCluster,
+  type Cluster,
   Program,
-  startSecureCluster,
+  startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
 import { ask } from "@quorumfs/test-support/console-requests";
@@ -35,14 +34,14 @@ import { openPage } from "./watched-page.js";
 jest.setTimeout(isSoak ? 600_000 : 180_000);
 
 let browser: Browser;
-let cluster: ConsoleCluster;
+let cluster: Cluster<"secure">;
 let admin: QuorumFs;
 let page: Page;
 let problems: string[];
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startSecureCluster([], ["disk-a", "disk-b"]);
+  cluster = await startCluster({ kind: "secure", nodes: 1, console: true, disks: ["disk-a", "disk-b"] });
   ({ admin } = cluster);
   await admin.keys.set("admin", { allow: ["all,bypass,observe,operate:*"] });
   browser = await launchChromium();
@@ -76,7 +75,7 @@ const soakTest = isSoak ? test : test.skip;
 const textOf = (name: string) => dialog().locator(`[aria-label="${name}"] pre`).innerText();
 const contentOf = async (name: string) => Buffer.from((await admin.get(name)).content).toString();
 
-async function open(view: string, url = cluster.url): Promise<void> {
+async function open(view: string, url = cluster.consoleUrl): Promise<void> {
   await page.goto(`${url}/#/${view}`);
   // A failed test may have left a dialog open.
   await page.evaluate("document.querySelector('dialog')?.close()");
@@ -108,7 +107,7 @@ async function command(name: string, entry: string): Promise<void> {
 
 async function logIn({ accessKey, secretKey }: KeyPair): Promise<void> {
   await page.context().clearCookies();
-  await page.goto(cluster.url);
+  await page.goto(cluster.consoleUrl);
   await field("Access key").fill(accessKey);
   await field("Secret key").fill(secretKey);
   await waitUntil("the key is logged in", async () => {
@@ -402,7 +401,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
   test("a key limited to a prefix starts in that folder, and sees only the controls and pages it may use", async () => {
     await logIn(key);
     await see("plan.txt");
-    expect(page.url()).toBe(`${cluster.url}/#/files/${bucket}/2026/`);
+    expect(page.url()).toBe(`${cluster.consoleUrl}/#/files/${bucket}/2026/`);
     expect(await page.getByRole("button", { name: /^(Delete|Rename)/ }).count()).toBe(0);
     expect((await row("quarterly").locator(".name").boundingBox())?.height).toBeLessThan(48);
     await look("limited-folder");

@@ -2,8 +2,7 @@ import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { buildOnce } from "@quorumfs/test-support";
+import { buildOnce, type Cluster, startCluster } from "@quorumfs/test-support";
 import type { Browser, Locator, Page, Request } from "playwright-core";
 import { expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
@@ -27,7 +26,7 @@ const views = [
   ["events", "has joined the cluster"],
 ] as const;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let browser: Browser;
 let watched: WatchedPage;

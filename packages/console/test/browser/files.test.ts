@@ -4,8 +4,8 @@ import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { Semaphore } from "@quorumfs/core";
-import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { buildOnce, waitUntil } from "@quorumfs/test-support";
+import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { buildOnce, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { unzipSync } from "fflate";
 import type { Browser, CDPSession, Locator, Page } from "playwright-core";
@@ -22,7 +22,7 @@ const flat = Array.from({ length: 2500 }, (_, index) => `flat/${nameOf(index)}`)
 const nested = flat.slice(0, 500).map((_, index) => `nested/${oddNames[index % 5]}/${index % 7}/${nameOf(index)}`);
 
 let local: TemporaryDirectory;
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let browser: Browser;
 let page: Page;

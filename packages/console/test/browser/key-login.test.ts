@@ -10,11 +10,11 @@ import {
   buildOnce,
   buildTimeoutMs,
   clone,
-  type ConsoleCluster,
+  type Cluster,
   isInstalled,
   localPorts,
   Program,
-  startSecureCluster,
+  startCluster,
 } from "@quorumfs/test-support";
 import type { Browser, Page } from "playwright-core";
 import { expectAccessible, expectAccessibleOnAllScreens } from "./accessibility.js";
@@ -27,7 +27,7 @@ const secret = `qfs-secret-${"0123456789abcdef".repeat(4)}`;
 /** The user's directory, with the file `secret`. */
 let home: TemporaryDirectory;
 let port: number;
-let cluster: ConsoleCluster;
+let cluster: Cluster<"secure">;
 let browser: Browser;
 
 beforeAll(async () => {
@@ -38,7 +38,10 @@ beforeAll(async () => {
   // The ports are laid out as those of quorumfs-server are.
   port = await localPorts(182);
   const flags = ["--port", `${port}`, "--console-port", `${port + 80}`, "--secret-file", secretFile];
-  [cluster, browser] = await Promise.all([startSecureCluster(flags), launchChromium()]);
+  [cluster, browser] = await Promise.all([
+    startCluster({ kind: "secure", nodes: 1, console: true, superNodeArgs: flags }),
+    launchChromium(),
+  ]);
 }, buildTimeoutMs + chromiumTimeoutMs);
 
 afterAll(async () => {
@@ -60,7 +63,7 @@ test("over TLS, the page shows only what a key may see, explains what is hidden,
   // The browser does not trust the cluster's CA.
   const { page, problems } = await openPage(browser, { ignoreHTTPSErrors: true });
   page.setDefaultTimeout(15_000);
-  await page.goto(`${cluster.url.replace("http:", "https:")}/#/overview`);
+  await page.goto(`${cluster.consoleUrl.replace("http:", "https:")}/#/overview`);
   await logIn(page, { ...ci, secretKey: "another-secret" });
   await page.getByText(/secret is wrong/).waitFor();
   await expectAccessibleOnAllScreens(page, "login");
@@ -95,7 +98,7 @@ test("over TLS, the page shows only what a key may see, explains what is hidden,
 test("a view-only key gets no controls for deleting, downloading or changing the cluster", async () => {
   await cluster.admin.put("builds/logs/one", "1");
   const { page } = await openPage(browser);
-  await page.goto(`${cluster.url}/#/files/builds/`);
+  await page.goto(`${cluster.consoleUrl}/#/files/builds/`);
   await logIn(page, await cluster.keyFor("onlooker", "list:builds", "observe:*"));
   const dialog = page.getByRole("dialog");
   await page.getByRole("link", { name: "logs/" }).waitFor();
@@ -116,7 +119,7 @@ test("a view-only key gets no controls for deleting, downloading or changing the
 
 test("without a gateway, a share link leads to the console, and can last a month", async () => {
   const { page } = await openPage(browser);
-  await page.goto(`${cluster.url}/#/files/builds/logs/one`);
+  await page.goto(`${cluster.consoleUrl}/#/files/builds/logs/one`);
   await logIn(page, cluster.adminKey);
   await page.getByRole("button", { name: "Share" }).click();
   await page.getByLabel("The link ends after").fill("30");
@@ -124,7 +127,7 @@ test("without a gateway, a share link leads to the console, and can last a month
   await expectAccessible(page, "share-console");
   await page.getByRole("button", { name: "Create link" }).click();
   const link = await page.getByRole("group", { name: "Link" }).locator("pre").innerText();
-  expect([new URL(link).origin, await (await fetch(link)).text()]).toEqual([cluster.url, "1"]);
+  expect([new URL(link).origin, await (await fetch(link)).text()]).toEqual([cluster.consoleUrl, "1"]);
   await page.close();
 });
 
@@ -132,7 +135,7 @@ test("shows the login form when the key is revoked", async () => {
   const key = await cluster.keyFor("leaver", "read:builds");
   const { page } = await openPage(browser);
   page.setDefaultTimeout(15_000);
-  await page.goto(`${cluster.url}/#/overview`);
+  await page.goto(`${cluster.consoleUrl}/#/overview`);
   await logIn(page, key);
   await page.getByText("1 of 1").waitFor();
   await cluster.admin.keys.revoke("leaver");
@@ -174,7 +177,7 @@ test("shows the login form when the key is revoked", async () => {
   test("the cluster's secret logs in as the administrator, and stays in the browser", async () => {
     const sent: string[] = [];
     page.on("request", (request) => sent.push(`${request.url()} ${request.postData()}`));
-    await page.goto(`${cluster.url.replace("http:", "https:")}/#/nodes`);
+    await page.goto(`${cluster.consoleUrl.replace("http:", "https:")}/#/nodes`);
     await press("Use the cluster's secret");
     await page.getByLabel("Cluster secret").fill(`${secret}0`);
     await press("Log in");

@@ -5,8 +5,7 @@
  */
 import { join } from "node:path";
 import { expect, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
-import { buildOnce } from "@quorumfs/test-support";
+import { buildOnce, startCluster } from "@quorumfs/test-support";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 

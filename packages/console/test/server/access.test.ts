@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { ask, askJson, askRaw, openSocket } from "@quorumfs/test-support/console-requests";
 import { isQuorumErrorOf } from "../support/errors.js";
 import type { About } from "../../src/api/index.js";
@@ -99,7 +99,7 @@ describe("access: on loopback, without a token", () => {
 });
 
 describe("access: with a token", () => {
-  let cluster: LocalCluster;
+  let cluster: Cluster;
   let page: Console;
   let url: string;
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import type {
   About,
@@ -16,7 +16,7 @@ import type {
   StoredFile,
 } from "../../src/api/index.js";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let url: string;
 
 beforeAll(async () => {

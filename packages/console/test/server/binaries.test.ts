@@ -8,10 +8,10 @@ import {
   binary,
   buildOnce,
   buildTimeoutMs,
-  type ConsoleCluster,
+  type Cluster,
   localPorts,
   Program,
-  startSecureCluster,
+  startCluster,
   waitUpTo,
 } from "@quorumfs/test-support";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
@@ -140,13 +140,13 @@ describe("quorumfs-local", () => {
 const until = waitUpTo(40_000);
 
 describe("a cluster with TLS", () => {
-  let cluster: ConsoleCluster;
+  let cluster: Cluster<"secure">;
   let url: string;
   let ci: KeyPair;
 
   beforeAll(async () => {
-    cluster = await startSecureCluster();
-    ({ url } = cluster);
+    cluster = await startCluster({ kind: "secure", nodes: 1, console: true });
+    ({ consoleUrl: url } = cluster);
     for (const bucket of ["builds", "secrets"]) {
       await cluster.admin.buckets.create(bucket);
       await cluster.admin.put(`${bucket}/a`, bucket);
@@ -256,7 +256,7 @@ describe("a cluster with TLS", () => {
     const logs = join(cluster.directory, "logs");
     const names = (await readdir(logs, { recursive: true, withFileTypes: true })).filter((entry) => entry.isFile());
     const texts = await Promise.all(names.map(({ parentPath, name }) => readFile(join(parentPath, name), "utf8")));
-    const all = [...texts, cluster.superNode.stdout, cluster.superNode.stderr].join("\n");
+    const all = [...texts, cluster.program("supernode").stdout, cluster.program("supernode").stderr].join("\n");
     expect(all).toContain("console.login");
     for (const { secretKey } of [ci, cluster.adminKey]) expect(all).not.toContain(secretKey);
   });

@@ -23,7 +23,7 @@ function browser() {
   const send = async (line: string, body?: unknown, localAddress = "127.0.0.1") => {
     const [method = "", path = ""] = line.split(" ");
     const headers = { ...cookieHeader(), "Content-Type": "application/json" };
-    const answer = await ask(cluster.url, path, { method, headers, body: JSON.stringify(body), localAddress });
+    const answer = await ask(cluster.consoleUrl, path, { method, headers, body: JSON.stringify(body), localAddress });
     for (const cookie of answer.headers["set-cookie"] ?? []) cookies.set(cookie.split("=")[0], cookie.split(";")[0]);
     return answer as typeof answer & { json };
   };
@@ -77,8 +77,9 @@ test("a condition on the address must hold for the browser, for its cookie elsew
   expect(await upload()).toBe(200);
   const uploadFor = async (client: string) => {
     const headers = { ...send.cookieHeader(), "Content-Type": "application/json", "X-Forwarded-For": client };
-    return (await ask(cluster.url, "/api/files/content?bucket=office&path=a", { method: "PUT", headers, body: "x" }))
-      .status;
+    return (
+      await ask(cluster.consoleUrl, "/api/files/content?bucket=office&path=a", { method: "PUT", headers, body: "x" })
+    ).status;
   };
   expect([await uploadFor("127.0.0.1"), await uploadFor("192.0.2.1")]).toEqual([200, 403]);
 
@@ -96,7 +97,7 @@ test("a person logs in at the provider, returns to the same view, and is led to 
   expect((await send("GET /api/login/roles")).json).toEqual({ roles: ["company"] });
   const begun = await send("POST /api/login/begin", { role: "company" });
   expect(begun.headers["set-cookie"]?.[0]).toMatch(/; HttpOnly; SameSite=Lax; Path=\/; Max-Age=600$/);
-  expect(new URL(begun.json.url).searchParams.get("redirect_uri")).toBe(`${cluster.url}/login/callback`);
+  expect(new URL(begun.json.url).searchParams.get("redirect_uri")).toBe(`${cluster.consoleUrl}/login/callback`);
   const { status, headers } = await send(await visitProvider(send, "u1", { page: "#/files/home/" }));
   expect([status, headers.location]).toEqual([303, "/#/files/home/"]);
   expect(headers["set-cookie"]?.[0]).toMatch(/^quorumfs-console=.*; HttpOnly; SameSite=Strict/);
@@ -152,8 +153,8 @@ test("a failed login says why once, and a callback counts only in the browser th
 
 test("a session that is revoked with its id from the audit log ends, and the person's others with the person", async () => {
   const [first, second] = [await signedOn("u4"), await signedOn("u4")];
-  await using firstStream = await EventStream.open(cluster.url, first.cookieHeader());
-  await using secondStream = await EventStream.open(cluster.url, second.cookieHeader());
+  await using firstStream = await EventStream.open(cluster.consoleUrl, first.cookieHeader());
+  await using secondStream = await EventStream.open(cluster.consoleUrl, second.cookieHeader());
   expect((await first("PUT /api/files/content?bucket=home&path=u4/a", "x")).status).toBe(200);
   const entry = async () => (await operator("GET /api/audit?bucket=home&person=u4@example.com")).json.entries[0];
   await until("the log has the upload", async () => (await entry()) !== undefined);
@@ -282,9 +283,9 @@ test("a Deny on aws:SecureTransport goes by the browser's connection", async () 
   };
   await until(
     "an upload with TLS succeeds",
-    async () => (await upload(cluster.url.replace("http:", "https:"))) === 200,
+    async () => (await upload(cluster.consoleUrl.replace("http:", "https:"))) === 200,
   );
-  expect(await upload(cluster.url)).toBe(403);
+  expect(await upload(cluster.consoleUrl)).toBe(403);
 });
 
 async function newUser(name: string, grants: object) {
@@ -437,7 +438,7 @@ test("the console serves links of any lifetime, under its published port, and on
   const send = await withKey(key);
   const share = (request: object, file = "shelf&path=page.html", by = send) => {
     const headers = { ...by.cookieHeader(), "Content-Type": "application/json", Host: "localhost:19001" };
-    return ask(cluster.url, `/api/files/share?bucket=${file}`, {
+    return ask(cluster.consoleUrl, `/api/files/share?bucket=${file}`, {
       method: "POST",
       headers,
       body: JSON.stringify(request),
@@ -448,12 +449,12 @@ test("the console serves links of any lifetime, under its published port, and on
     expect(url).toMatch(/^http:\/\/localhost:19001\/shared\?link=[\w-]+$/);
     return url.slice(url.indexOf("/shared"));
   };
-  const status = async (link: string, options = {}) => (await askRaw(cluster.url, link, options)).status;
+  const status = async (link: string, options = {}) => (await askRaw(cluster.consoleUrl, link, options)).status;
   const validMs = 400 * 86_400_000;
   const [brief, link] = [await linkOf({ validMs: 1000 }), await linkOf({ validMs })];
   expect(Buffer.from(link.slice(link.indexOf("=") + 1), "base64url").toString()).not.toContain(key.secretKey);
   await until("the DataNode knows the key", async () => (await status(link)) === 200);
-  expect(await askRaw(cluster.url, `${link}&path=other`)).toMatchObject({
+  expect(await askRaw(cluster.consoleUrl, `${link}&path=other`)).toMatchObject({
     text: "<p>shared",
     headers: {
       "content-type": "application/octet-stream",
@@ -473,7 +474,7 @@ test("the console serves links of any lifetime, under its published port, and on
     await status(link, { localAddress: elsewhere }),
   ]).toEqual([403, 403, 403]);
   await until("the brief link has expired", async () =>
-    (await askRaw(cluster.url, brief)).text.includes("has expired"),
+    (await askRaw(cluster.consoleUrl, brief)).text.includes("has expired"),
   );
 
   expect((await share({ validMs }, "home&path=common")).status).toBe(403);

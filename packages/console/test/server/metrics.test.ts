@@ -1,7 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
 import { Metrics } from "@quorumfs/service/metrics";
-import { localPorts } from "@quorumfs/test-support";
+import { localPorts, startCluster } from "@quorumfs/test-support";
 import { askRaw } from "@quorumfs/test-support/console-requests";
 import { turnUntil } from "@quorumfs/test-support/fakes";
 import { consoleFor, noCluster } from "../support/own-console.js";

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 import { EventStream } from "../support/event-stream.js";
 
 test("retries that the SDK makes by itself stay out of the error chart", async () => {

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { askJson } from "@quorumfs/test-support/console-requests";
 import { unzipSync } from "fflate";
 import type { ArchiveTicket } from "../../src/api/index.js";
 
 const large = Buffer.alloc(20 * 2 ** 20, "0123456");
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let url: string;
 

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import { serviceProblems } from "../../src/health/services.js";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let url: string;
 
 beforeAll(async () => {

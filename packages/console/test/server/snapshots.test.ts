@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 import { askJson } from "@quorumfs/test-support/console-requests";
 
 jest.setTimeout(120_000);

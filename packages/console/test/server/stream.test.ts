@@ -1,14 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type Channel, type Network, silentLog } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { waitUpTo } from "@quorumfs/test-support";
+import { type Cluster, startCluster, waitUpTo } from "@quorumfs/test-support";
 import { ask } from "@quorumfs/test-support/console-requests";
 import { tabsMax } from "../../src/live/hub.js";
 import { EventStream } from "../support/event-stream.js";
 import { consoleFor, noCluster } from "../support/own-console.js";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let url: string;
 
 beforeAll(async () => {

@@ -3,15 +3,14 @@ import { type ClientRequest, get, type IncomingMessage, request } from "node:htt
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { waitUpTo } from "@quorumfs/test-support";
+import { type Cluster, startCluster, waitUpTo } from "@quorumfs/test-support";
 import { ask, openSocket } from "@quorumfs/test-support/console-requests";
 import type { StoredFile } from "../../src/api/index.js";
 import { downloadsMax, readRange, uploadsMax } from "../../src/routes/content.js";
 
 const MiB = 2 ** 20;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let url: string;
 
 beforeAll(async () => {

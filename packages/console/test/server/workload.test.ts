@@ -1,12 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs, waitUpTo } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, type Cluster, startCluster, waitUpTo } from "@quorumfs/test-support";
 import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import type { ApiError, WorkloadRun, WorkloadView } from "../../src/api/index.js";
 import { EventStream } from "../support/event-stream.js";
 import { consoleFor } from "../support/own-console.js";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let url: string;
 
 beforeAll(async () => {

@@ -1,15 +1,15 @@
-import { startSecureCluster } from "@quorumfs/test-support";
+import { startCluster } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 
 /** A cluster whose role `company` gives each member of `/employees` a folder in the bucket `home`. */
 export async function startSignOnCluster(superNodeArgs: readonly string[] = []) {
-  const cluster = await startSecureCluster(superNodeArgs);
+  const cluster = await startCluster({ kind: "secure", nodes: 1, console: true, superNodeArgs });
   // For a browser, this is another site than the provider's 127.0.0.1.
-  const site = cluster.url.replace("127.0.0.1", "localhost");
-  const provider = await startProvider([cluster.url, site].map((origin) => `${origin}/login/callback`));
+  const site = cluster.consoleUrl.replace("127.0.0.1", "localhost");
+  const provider = await startProvider([cluster.consoleUrl, site].map((origin) => `${origin}/login/callback`));
   const close = async (): Promise<void> => {
     await provider[Symbol.asyncDispose]();
-    await cluster[Symbol.asyncDispose]();
+    await cluster.close();
   };
   const Condition = { StringLike: { "s3:prefix": "${jwt:sub}/*" } };
   const Statement = [
@@ -26,5 +26,5 @@ export async function startSignOnCluster(superNodeArgs: readonly string[] = []) 
     await close();
     throw error;
   }
-  return { ...cluster, site, provider, trust, [Symbol.asyncDispose]: close };
+  return Object.assign(cluster, { site, provider, trust, [Symbol.asyncDispose]: close });
 }

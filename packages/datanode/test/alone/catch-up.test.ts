@@ -1,14 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, SyncInfo } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { mebibyte, sample } from "@quorumfs/test-support";
+import { type Cluster, mebibyte, sample, startCluster } from "@quorumfs/test-support";
 
 // 10,000 files take too long for a test; docs/RELIABILITY.md has those figures.
 const files = Number(process.env["QUORUMFS_TEST_SYNC_FILES"] ?? 400);
 const atOnce = 64;
 const patienceMs = 120_000;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {

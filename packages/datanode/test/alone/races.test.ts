@@ -1,7 +1,7 @@
 import { describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const clients = 32;
@@ -32,7 +32,7 @@ function race(contenders: readonly QuorumFs[], name: string): Promise<readonly O
   );
 }
 
-function connect(cluster: LocalCluster, count: number): Promise<readonly QuorumFs[]> {
+function connect(cluster: Cluster, count: number): Promise<readonly QuorumFs[]> {
   return Promise.all(Array.from({ length: count }, () => cluster.client({ timeoutMs })));
 }
 

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 
 const files = 60;
 const patienceMs = 60_000;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { QuorumError, type QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const generations = 3;
 const partitions = isSoak ? 1_024 : 64;
 const filesPerGeneration = 1.5 * partitions;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 
 // Deletes and collects files in every partition, several times over.
 beforeAll(async () => {

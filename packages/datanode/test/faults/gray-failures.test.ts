@@ -4,7 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { countOver, timedLoad } from "./timed-load.js";
 
@@ -13,7 +13,7 @@ const inFlight = 8;
 // After a slow answer, a client waits up to about 3 s for that node. The delay must be clearly longer than that.
 const delayMs = 5_000;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {

@@ -3,9 +3,9 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { ErrorCode, FileRequest, FileServiceService, type SessionResponse } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { silentLog } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 
 afterEach(() => cluster.close());
 

@@ -2,12 +2,11 @@
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { mebibyte, same, sample } from "@quorumfs/test-support";
+import { type Cluster, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { KeepNotices } from "../../src/content/files/keep-notices.js";
 
 const content = sample(4 * mebibyte + 200_000, 1);
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {

@@ -2,7 +2,7 @@ import { existsSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "@jest/globals";
 import { bucketId, type QuorumError } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 import { countBit, flipInFile, inMemory, pathTo, readStore } from "@quorumfs/test-support/disks";
 import { recordKey } from "../../src/store/records/record-key.js";
 

@@ -11,9 +11,9 @@ import { openContentFiles, openLmdbDisk } from "@quorumfs/storage";
 import { dataNodeConfig, isStoreUseless, startDataNode } from "@quorumfs/datanode";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { startSuperNode, superNodeConfig } from "@quorumfs/supernode";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let scratch: string;
 

@@ -1,17 +1,18 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import {
   chunksPlaced,
+  type Cluster,
   expectFilled,
   fill,
   moved,
   movedSome,
   recordsPlaced,
   slowUpload,
+  startCluster,
   Workers,
 } from "@quorumfs/test-support";
 
-let cluster: LocalCluster | undefined;
+let cluster: Cluster | undefined;
 afterEach(() => cluster?.close());
 
 describe("partitions that move under load", () => {

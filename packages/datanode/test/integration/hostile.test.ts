@@ -19,14 +19,13 @@ import {
   type SessionResponse,
 } from "@quorumfs/proto";
 import { errorFromDetail, grpcNetwork } from "@quorumfs/rpc";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { waitUpTo } from "@quorumfs/test-support";
+import { type Cluster, startCluster, waitUpTo } from "@quorumfs/test-support";
 
 // No test here is about speed, so the limits are only against hanging.
 const timeoutMs = 60_000;
 jest.setTimeout(5 * timeoutMs);
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let clusterId: string;
 const channels: Channel[] = [];

@@ -1,7 +1,7 @@
 /** Files with the largest possible attributes, and more of them than fit in one message. */
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 
 const names = Array.from({ length: 300 }, (_, index) => `files/${String(index).padStart(4, "0")}`);
 /** 16 KiB each: one value of three-byte characters, and 128 separate pairs. */
@@ -14,7 +14,7 @@ const attributesOf = (index: number) => (index % 2 === 0 ? long : many);
 const timeoutMs = 120_000;
 jest.setTimeout(3 * timeoutMs);
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {

@@ -3,7 +3,7 @@ import { describe, expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import { FileServiceService, PutRequest } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 
 describe("a delayed first attempt", () => {
   test("is not applied again after its retry and many other writes", async () => {

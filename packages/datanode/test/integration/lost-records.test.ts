@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { bucketId, entryPath, twinBucketId } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { recordKey } from "../../src/store/records/record-key.js";
 import { all, codeOf, destroyRow, isReported, lostFiles, noise, overwriteSector } from "../support/bad-sectors.js";

@@ -1,6 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
-import { same, sample, Workers } from "@quorumfs/test-support";
+import { same, sample, startCluster, Workers } from "@quorumfs/test-support";
 
 test("a cluster goes from one copy to three, five and three again, while clients read and write", async () => {
   await using cluster = await startCluster({ nodes: 1, replicas: 1, superNode: { partitions: 16 } });

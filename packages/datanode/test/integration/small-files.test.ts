@@ -1,8 +1,7 @@
 /** Fills a real volume of a few MiB with files that are stored inline. */
 import { afterEach, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
-import { mebibyte, same, sample } from "@quorumfs/test-support";
+import { mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { smallVolume } from "@quorumfs/test-support/disks";
 
 const cleanUp: (() => Promise<void> | void)[] = [];

@@ -2,12 +2,11 @@
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { same, sample } from "@quorumfs/test-support";
+import { type Cluster, same, sample, startCluster } from "@quorumfs/test-support";
 import { chunkFiles } from "@quorumfs/test-support/disks";
 import { Coordinator } from "../../src/vote/coordinator/coordinator.js";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {

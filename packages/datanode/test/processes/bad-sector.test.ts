@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
-import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { inMemory, pathTo } from "@quorumfs/test-support/disks";
 import { all, lostFiles, noise, overwriteSector } from "../support/bad-sectors.js";
 
@@ -29,7 +29,7 @@ const places = {
 test.each(["plain", "encrypted"] as const)(
   "the node starts by itself, serves what is intact and names the rest: %s",
   async (kind) => {
-    await using cluster = await SecureCluster.create({ nodes: 1 });
+    await using cluster = await startCluster({ kind: "manual", nodes: 1 });
     const keyPath = join(cluster.directory, "key");
     writeFileSync(keyPath, randomBytes(32).toString("hex"), { mode: 0o600 });
     const flags = kind === "plain" ? [] : ["--encrypt-with", keyPath];

@@ -7,17 +7,16 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { DamageInfo, QuorumFs } from "@quorumfs/client";
 import { chunksOf, silentLog } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { FileServiceService } from "@quorumfs/proto";
 import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
-import { mebibyte, same, sample } from "@quorumfs/test-support";
+import { type Cluster, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
 import { chunkDamage, chunkFiles, damageTable, flipByte } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const victim = 2;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let bucket: number;
 

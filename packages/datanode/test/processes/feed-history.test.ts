@@ -1,7 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { isCursorExpired } from "@quorumfs/client";
-import { startCluster } from "@quorumfs/local-cluster";
-import { changesSince, moved } from "@quorumfs/test-support";
+import { changesSince, moved, startCluster } from "@quorumfs/test-support";
 
 const patienceMs = 120_000;
 

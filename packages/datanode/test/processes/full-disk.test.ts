@@ -2,8 +2,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "@jest/globals";
-import { startCluster, temporaryDirectory } from "@quorumfs/local-cluster";
-import { inPieces, mebibyte, same, sample } from "@quorumfs/test-support";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { inPieces, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { smallVolume } from "@quorumfs/test-support/disks";
 
 const cleanUp: (() => Promise<void> | void)[] = [];

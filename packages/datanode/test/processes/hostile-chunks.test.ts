@@ -14,16 +14,15 @@ import {
   QuorumError,
   silentLog,
 } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { crc32c } from "@quorumfs/platform";
 import { ChunkServiceService, FileServiceService } from "@quorumfs/proto";
 import { encodeManifest, grpcNetwork } from "@quorumfs/rpc";
-import { mebibyte, same, sample, sha256 } from "@quorumfs/test-support";
+import { type Cluster, mebibyte, same, sample, sha256, startCluster } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
 
 const network = grpcNetwork({ log: silentLog });
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 let bucket: number;
 const channels: Channel[] = [];

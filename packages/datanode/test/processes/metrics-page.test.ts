@@ -6,7 +6,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/
 import { connect } from "@quorumfs/client";
 import { binaryScript, freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, Program, startProcesses, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, Program, startCluster, waitUpTo } from "@quorumfs/test-support";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;
@@ -106,7 +106,7 @@ describe("an S3 gateway's metrics page", () => {
   test("counts client requests by the worker that served them", async () => {
     const random = systemRandom();
     const dataDir = join(directory.path, "data");
-    await using cluster = await startProcesses({ nodes: 1, dataDir });
+    await using cluster = await startCluster({ kind: "processes", nodes: 1, dataDir });
     await using client = await connect({ endpoints: cluster.endpoints });
     await client.keys.create("anonymous", { allow: ["read,list:files"] });
     await client.put("files/small", "content");

@@ -9,9 +9,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
 import { commandScript } from "@quorumfs/platform";
-import { buildOnce, isInstalled } from "@quorumfs/test-support";
+import { buildOnce, isInstalled, startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const timeoutMs = 300_000;

@@ -6,11 +6,11 @@ import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
 import { AccessKeys, noop, publicAccessBlock, silentLog } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { AdminServiceService } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { startCluster } from "@quorumfs/test-support";
 import { send } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 

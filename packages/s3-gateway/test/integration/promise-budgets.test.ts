@@ -14,9 +14,9 @@ import { setTimeout } from "node:timers/promises";
 import { promiseHooks } from "node:v8";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { AccessKeys, noop, parseAccessRule, silentLog } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { startCluster } from "@quorumfs/test-support";
 
 const roundsMax = 12;
 /** The test fails if this many rounds without a slow request miss the budget, and none meets it. */

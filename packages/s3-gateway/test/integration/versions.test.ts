@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { S3Client } from "@aws-sdk/client-s3";
 import { AccessKeys, silentLog } from "@quorumfs/core";
-import { startCluster } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { startCluster } from "@quorumfs/test-support";
 import { send } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 

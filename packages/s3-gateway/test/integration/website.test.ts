@@ -5,9 +5,10 @@ import { text } from "node:stream/consumers";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { AccessKeys, silentLog } from "@quorumfs/core";
-import { freePorts, startCluster } from "@quorumfs/local-cluster";
+import { freePorts } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { startCluster } from "@quorumfs/test-support";
 import { send } from "@quorumfs/test-support/s3";
 
 const host = "127.0.0.1";

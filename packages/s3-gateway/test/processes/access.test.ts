@@ -20,27 +20,27 @@ import {
 } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import type { KeyPair } from "@quorumfs/core";
+import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
 import { arn, deny, textOf } from "@quorumfs/test-support/policies";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 
 const Bucket = "files";
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let owner: S3Client;
 /** A client with all rights under `mine/`, and none elsewhere. */
 let guest: S3Client;
 let guestKey: Promise<KeyPair>;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start({ nodes: 1 });
-  owner = cluster.client();
-  guestKey = cluster.fs.keys.create("guest", { allow: [`read,write,delete,list:${Bucket}/mine/`] });
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  owner = cluster.s3Client();
+  guestKey = cluster.admin.keys.create("guest", { allow: [`read,write,delete,list:${Bucket}/mine/`] });
   const { accessKey: accessKeyId, secretKey: secretAccessKey } = await guestKey;
-  guest = cluster.client({ credentials: { accessKeyId, secretAccessKey } });
-  await cluster.fs.buckets.create("secrets");
+  guest = cluster.s3Client({ credentials: { accessKeyId, secretAccessKey } });
+  await cluster.admin.buckets.create("secrets");
   await owner.send(new PutObjectCommand({ Bucket, Key: "theirs/a", Body: "secret" }));
   await owner.send(new PutObjectCommand({ Bucket, Key: "mine/a", Body: "mine" }));
-}, startTimeoutMs);
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -120,7 +120,7 @@ describe("a browser form upload", () => {
     const signed = isSigned ? { ...fields, ...signature } : {};
     for (const [name, value] of Object.entries({ key, ...signed })) form.append(name, value);
     form.append("file", new Blob(["from a form"]), "a.txt");
-    const { status } = await fetch(`${cluster.url}/${bucket}`, { method: "POST", body: form });
+    const { status } = await fetch(`${cluster.s3Url}/${bucket}`, { method: "POST", body: form });
     return status;
   };
 
@@ -141,14 +141,14 @@ test("a presigned SigV2 URL for an upload cannot set the object's retention", as
   const path = `/${Bucket}/mine/linked`;
   const Signature = createHmac("sha1", secretKey).update(`PUT\n\n\n${Expires}\n${path}`).digest("base64");
   const query = new URLSearchParams({ AWSAccessKeyId: accessKey, Expires, Signature }).toString();
-  const url = `${cluster.url}${path}?${query}`;
+  const url = `${cluster.s3Url}${path}?${query}`;
   expect((await fetch(url, { method: "PUT" })).status).toBe(200);
   expect((await fetch(`${url}&retention`, { method: "PUT" })).status).toBe(403);
 });
 
 describe("the gateways' internal bucket", () => {
   test("is inaccessible, whatever the key's permissions", async () => {
-    const inside = await cluster.clientThatMay("inside", "all:*", "read,write,delete,list:.s3-uploads");
+    const inside = await cluster.s3ClientThatMay("inside", "all:*", "read,write,delete,list:.s3-uploads");
     const Internal = ".s3-uploads";
     const none = { name: "NoSuchBucket" };
     await expect(inside.send(new ListObjectsV2Command({ Bucket: Internal }))).rejects.toMatchObject(none);
@@ -169,7 +169,7 @@ describe("unknown subresources", () => {
     ["PUT", `/${Bucket}/mine/a`],
     ["DELETE", `/${Bucket}/mine/a`],
   ])("%s %s?futureSetting does not affect the bucket or object", async (method, path) => {
-    const later = changing(cluster.client(), (sent) =>
+    const later = changing(cluster.s3Client(), (sent) =>
       Object.assign(sent, { method, path, query: { futureSetting: "" } }),
     );
     const sent = later.send(new PutObjectCommand({ Bucket, Key: "mine/a", Body: "<Setting/>" }));
@@ -186,7 +186,7 @@ describe("hostile requests", () => {
       ["constructor", "b"],
     ]);
     await owner.send(new PutObjectCommand({ Bucket, Key: "odd", Body: "x", Metadata }));
-    const { file } = await cluster.fs.stat(`${Bucket}/odd`);
+    const { file } = await cluster.admin.stat(`${Bucket}/odd`);
     expect(Object.entries(file.attributes)).toEqual(expect.arrayContaining(Object.entries(Metadata)));
     const answer = await fetch(await getSignedUrl(owner, new GetObjectCommand({ Bucket, Key: "odd" })));
     expect(answer.headers.get("x-amz-meta-__proto__")).toBe("a");
@@ -194,7 +194,7 @@ describe("hostile requests", () => {
 
   test("attributes that would inject a header are omitted or encoded", async () => {
     const attributes = { "content-type": "text/plain\r\nSet-Cookie: a=b", note: "x\ny", fine: "ü" };
-    await cluster.fs.put(`${Bucket}/split`, "x", { attributes });
+    await cluster.admin.put(`${Bucket}/split`, "x", { attributes });
     const answer = await fetch(await getSignedUrl(owner, new GetObjectCommand({ Bucket, Key: "split" })));
     expect(answer.status).toBe(200);
     expect(answer.headers.get("set-cookie")).toBeNull();
@@ -203,7 +203,7 @@ describe("hostile requests", () => {
   });
 
   test("the endless body of a refused request is cut off", async () => {
-    const { hostname, port } = new URL(cluster.url);
+    const { hostname, port } = new URL(cluster.s3Url);
     const socket = connect({ host: hostname, port: Number(port) });
     const piece = Buffer.alloc(256 * 1024);
     let sent = 0;
@@ -238,7 +238,7 @@ test.each([`/${Bucket}/top%20secret/a`, `${Bucket}/top+secret/a`])(
 
 /** Sends an anonymous request, and returns the status and body. */
 function answerTo({ path, host }: { readonly path: string; readonly host: string }): Promise<string> {
-  const { hostname, port } = new URL(cluster.url);
+  const { hostname, port } = new URL(cluster.s3Url);
   return new Promise((resolve, reject) => {
     request({ host: hostname, port, path, headers: { Host: host } }, (response) => {
       let body = "";

@@ -2,25 +2,24 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { HeadObjectCommand, PutObjectCommand, type PutObjectCommandInput, type S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { mebibyte, sample, sha256 } from "@quorumfs/test-support";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, type Cluster, mebibyte, sample, sha256, startCluster } from "@quorumfs/test-support";
 import { changing } from "../support/changed-requests.js";
 
 const Bucket = "files";
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
-  client = cluster.client();
-}, startTimeoutMs);
+  cluster = await startCluster({ kind: "processes", s3: true });
+  client = cluster.s3Client();
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 const put = (Key: string, Body: string | Uint8Array, more: Partial<PutObjectCommandInput> = {}, by = client) =>
   by.send(new PutObjectCommand({ Bucket, Key, Body, ...more }));
 const head = (Key: string) => client.send(new HeadObjectCommand({ Bucket, Key }));
-const stored = async (key: string) => Buffer.from((await cluster.fs.get(`${Bucket}/${key}`)).content);
+const stored = async (key: string) => Buffer.from((await cluster.admin.get(`${Bucket}/${key}`)).content);
 
 test("an append adds to the end, keeps metadata and tags, and gives the object a new ETag", async () => {
   const settings = { Metadata: { owner: "ann" }, Tagging: "a=b" };
@@ -66,7 +65,7 @@ test.each<[string, number, Partial<PutObjectCommandInput>]>([
 test.each([3, 200_000])(
   "exactly one of several racing appends of %d bytes through two gateways succeeds",
   async (size) => {
-    const other = cluster.client({ endpoint: (await cluster.startGateway(`other-${size}`)).url });
+    const other = cluster.s3Client({ endpoint: (await cluster.startGateway(`other-${size}`)).url });
     await put("raced", "start");
     const bodies = [..."abcdef"].map((letter) => letter.repeat(size));
     const outcomes = await Promise.all(
@@ -84,7 +83,7 @@ test.each([3, 200_000])(
 
 test.each([3, 200_000])("a repeated append of %d bytes reports the success of its first attempt", async (size) => {
   let attempts = 0;
-  const repeating = changing(cluster.client(), ({ headers }) => {
+  const repeating = changing(cluster.s3Client(), ({ headers }) => {
     attempts += 1;
     Object.assign(headers, { "amz-sdk-invocation-id": `of-${size}`, "amz-sdk-request": `attempt=${attempts}; max=3` });
   });
@@ -107,14 +106,14 @@ test("an append works through a presigned URL", async () => {
 
 test("the SDK's append with ifVersion succeeds only on that version", async () => {
   const name = `${Bucket}/by-sdk`;
-  const { file } = await cluster.fs.put(name, "a");
-  await cluster.fs.append(name, "b", { ifVersion: file.version });
-  const late = cluster.fs.append(name, "c", { ifVersion: file.version });
+  const { file } = await cluster.admin.put(name, "a");
+  await cluster.admin.append(name, "b", { ifVersion: file.version });
+  const late = cluster.admin.append(name, "c", { ifVersion: file.version });
   await expect(late).rejects.toMatchObject({
     code: "precondition_failed",
     details: { currentVersion: file.version + 1 },
   });
-  const unsafe = cluster.fs.append(name, "d", { requestId: "1".repeat(32) });
+  const unsafe = cluster.admin.append(name, "d", { requestId: "1".repeat(32) });
   await expect(unsafe).rejects.toMatchObject({ code: "invalid_argument" });
   expect(String(await stored("by-sdk"))).toBe("ab");
 });

@@ -13,31 +13,30 @@ import {
   PutObjectCommand,
 } from "@aws-sdk/client-s3";
 import type { AuditEntry } from "@quorumfs/client";
-import { otlpReceiver } from "@quorumfs/test-support";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, type Cluster, otlpReceiver, startCluster, waitUntil } from "@quorumfs/test-support";
 import { changing } from "../support/changed-requests.js";
 
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start({ nodes: 1 });
-}, startTimeoutMs);
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 test("the audit log names the S3 user, not the gateway", async () => {
-  await cluster.fs.buckets.create("builds", { audit: "all" });
-  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await cluster.fs.keys.create("alice", {
+  await cluster.admin.buckets.create("builds", { audit: "all" });
+  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await cluster.admin.keys.create("alice", {
     allow: ["all:builds"],
   });
-  const alice = cluster.client({ credentials: { accessKeyId, secretAccessKey } });
+  const alice = cluster.s3Client({ credentials: { accessKeyId, secretAccessKey } });
   const file = { Bucket: "builds", Key: "a" };
   await alice.send(new PutObjectCommand({ ...file, Body: "hers" }));
   await (await alice.send(new GetObjectCommand(file))).Body?.transformToString();
-  await cluster.client().send(new DeleteObjectCommand(file));
+  await cluster.s3Client().send(new DeleteObjectCommand(file));
 
   const told: string[] = [];
-  for await (const { operation, key, outcome } of cluster.fs.audit.entries({ bucket: "builds", prefix: "a" })) {
+  for await (const { operation, key, outcome } of cluster.admin.audit.entries({ bucket: "builds", prefix: "a" })) {
     if (outcome === "ok") told.push(`${key} ${operation}`);
   }
   expect(told[0]).toBe("alice put");
@@ -47,35 +46,35 @@ test("the audit log names the S3 user, not the gateway", async () => {
 
 async function entriesOf(bucket: string): Promise<readonly AuditEntry[]> {
   const entries: AuditEntry[] = [];
-  for await (const entry of cluster.fs.audit.entries({ bucket })) entries.push(entry);
+  for await (const entry of cluster.admin.audit.entries({ bucket })) entries.push(entry);
   return entries;
 }
 
 test("a form upload is logged under the key that signed the form", async () => {
-  await cluster.fs.buckets.create("forms", { audit: "writes" });
-  const { accessKey, secretKey } = await cluster.fs.keys.create("signer", { allow: ["write:forms"] });
+  await cluster.admin.buckets.create("forms", { audit: "writes" });
+  const { accessKey, secretKey } = await cluster.admin.keys.create("signer", { allow: ["write:forms"] });
   const document = { expiration: "2100-01-01T00:00:00Z", conditions: [{ bucket: "forms" }, { key: "a" }] };
   const policy = Buffer.from(JSON.stringify(document)).toString("base64");
   const signature = createHmac("sha1", secretKey).update(policy).digest("base64");
   const body = new FormData();
   const fields = { key: "a", AWSAccessKeyId: accessKey, policy, signature, file: new Blob(["x"]) };
   for (const [name, value] of Object.entries(fields)) body.append(name, value);
-  expect((await fetch(`${cluster.url}/forms`, { method: "POST", body })).status).toBe(204);
+  expect((await fetch(`${cluster.s3Url}/forms`, { method: "POST", body })).status).toBe(204);
   const puts = (await entriesOf("forms")).filter(({ operation }) => operation === "put");
   expect(puts).toMatchObject([{ key: "signer", path: "a", outcome: "ok" }]);
 });
 
 test("each request that the gateway refuses is logged once", async () => {
-  const owner = await cluster.clientThatMay("owner", "all:vault");
+  const owner = await cluster.s3ClientThatMay("owner", "all:vault");
   await owner.send(new CreateBucketCommand({ Bucket: "vault" }));
-  await cluster.fs.buckets.setAudit("vault", "writes");
-  const [created] = (await cluster.fs.events({ kinds: ["bucket.created"] })).events.filter(({ message }) =>
+  await cluster.admin.buckets.setAudit("vault", "writes");
+  const [created] = (await cluster.admin.events({ kinds: ["bucket.created"] })).events.filter(({ message }) =>
     message.includes("vault"),
   );
   expect(created?.message).toContain("was created by access key owner through a gateway");
 
-  const intern = await cluster.clientThatMay("intern", "read,write:vault/public/");
-  const credentials = { accessKeyId: cluster.key.accessKey, secretAccessKey: "not the secret" };
+  const intern = await cluster.s3ClientThatMay("intern", "read,write:vault/public/");
+  const credentials = { accessKeyId: cluster.adminKey.accessKey, secretAccessKey: "not the secret" };
   const file = { Bucket: "vault", Key: "plans" };
   const denied = { $metadata: { httpStatusCode: 403 } };
   await expect(intern.send(new GetObjectCommand(file))).rejects.toMatchObject(denied);
@@ -84,11 +83,11 @@ test("each request that the gateway refuses is logged once", async () => {
   const copy = new CopyObjectCommand({ Bucket: "vault", Key: "public/copy", CopySource: "vault/plans" });
   await expect(intern.send(copy)).rejects.toMatchObject(denied);
   await intern.send(new DeleteObjectsCommand({ Bucket: "vault", Delete: { Objects: [{ Key: "plans" }] } }));
-  await expect(cluster.client({ credentials }).send(new DeleteObjectCommand(file))).rejects.toMatchObject(denied);
-  expect((await fetch(`${cluster.url}/vault/plans`, { method: "HEAD" })).status).toBe(403);
+  await expect(cluster.s3Client({ credentials }).send(new DeleteObjectCommand(file))).rejects.toMatchObject(denied);
+  expect((await fetch(`${cluster.s3Url}/vault/plans`, { method: "HEAD" })).status).toBe(403);
 
   const refusals = async () => (await entriesOf("vault")).filter(({ outcome }) => outcome === "permission_denied");
-  await cluster.until("all refusals are recorded", async () => (await refusals()).length >= 7);
+  await waitUntil("all refusals are recorded", async () => (await refusals()).length >= 7);
   const entries = await refusals();
   expect(entries.map(({ key, operation, path, reason }) => `${key} ${operation} ${path} ${reason}`)).toEqual([
     "intern get plans AccessDenied",
@@ -103,7 +102,7 @@ test("each request that the gateway refuses is logged once", async () => {
 }, 60_000);
 
 test("unauthenticated callers get a limited number of entries, and further requests are only counted", async () => {
-  await cluster.fs.buckets.create("flooded", { audit: "writes" });
+  await cluster.admin.buckets.create("flooded", { audit: "writes" });
   const { url, program } = await cluster.startGateway("flooded");
   await Promise.all(Array.from({ length: 100 }, (_, index) => fetch(`${url}/flooded/${index}`, { method: "HEAD" })));
   await program[Symbol.asyncDispose]();
@@ -115,21 +114,24 @@ test("unauthenticated callers get a limited number of entries, and further reque
 }, 60_000);
 
 test("no audit entry, trace or debug log has a customer's key, whether its request succeeds or fails", async () => {
-  await cluster.fs.buckets.create("keyed", { audit: "all" });
+  await cluster.admin.buckets.create("keyed", { audit: "all" });
   await using collector = await otlpReceiver();
   process.env["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector.endpoint;
   const { url, program } = await cluster
     .startGateway("traced", "--trusted-proxy=127.0.0.1", "--log-level=debug")
     .finally(() => delete process.env["OTEL_EXPORTER_OTLP_ENDPOINT"]);
   const viaProxy = (options = {}) =>
-    changing(cluster.client({ endpoint: url, ...options }), ({ headers }) => (headers["x-forwarded-proto"] = "https"));
+    changing(
+      cluster.s3Client({ endpoint: url, ...options }),
+      ({ headers }) => (headers["x-forwarded-proto"] = "https"),
+    );
   const [right, wrong] = [randomBytes(32), randomBytes(32)];
   const withKey = (SSECustomerKey) => ({ Bucket: "keyed", Key: "a", SSECustomerAlgorithm: "AES256", SSECustomerKey });
   const read = async (client, key) => (await client.send(new GetObjectCommand(withKey(key)))).Body.transformToString();
   await viaProxy().send(new PutObjectCommand({ ...withKey(right), Body: "hidden" }));
   expect(await read(viaProxy(), right)).toBe("hidden");
   await expect(read(viaProxy(), wrong)).rejects.toThrow("another key");
-  const credentials = { accessKeyId: cluster.key.accessKey, secretAccessKey: "mistyped" };
+  const credentials = { accessKeyId: cluster.adminKey.accessKey, secretAccessKey: "mistyped" };
   await expect(read(viaProxy({ credentials }), right)).rejects.toMatchObject({ name: "SignatureDoesNotMatch" });
   await program[Symbol.asyncDispose]();
 

@@ -2,22 +2,23 @@
 import { appendFile, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { describeProgram, S3Cluster, S3Program, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
+import { describeProgram, S3Program } from "@quorumfs/test-support/s3";
 import { modifiedAt, readTree, writeTree } from "../support/local-tree.js";
 
 // Each test starts a dozen programs, most in Python. That takes seconds, or minutes on a busy machine.
 jest.setTimeout(180_000);
 
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let source: string;
 let tree: Awaited<ReturnType<typeof readTree>>;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start({ nodes: 1 });
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
   source = join(cluster.directory, "source");
   await writeTree(source);
   tree = await readTree(source);
-}, startTimeoutMs);
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -25,7 +26,7 @@ describeProgram("aws")("aws", () => {
   let aws: S3Program;
   const s3 = (...args: readonly string[]) => aws.run("s3", ...args);
   beforeAll(() => {
-    aws = new S3Program(cluster, "aws", { args: ["--endpoint-url", cluster.url] });
+    aws = new S3Program(cluster, "aws", { args: ["--endpoint-url", cluster.s3Url] });
   });
 
   test("mb, ls, and sync in both directions work", async () => {
@@ -72,9 +73,9 @@ describeProgram("rclone")("rclone", () => {
       environment: {
         RCLONE_CONFIG_Q_TYPE: "s3",
         RCLONE_CONFIG_Q_PROVIDER: "Other",
-        RCLONE_CONFIG_Q_ENDPOINT: cluster.url,
-        RCLONE_CONFIG_Q_ACCESS_KEY_ID: cluster.key.accessKey,
-        RCLONE_CONFIG_Q_SECRET_ACCESS_KEY: cluster.key.secretKey,
+        RCLONE_CONFIG_Q_ENDPOINT: cluster.s3Url,
+        RCLONE_CONFIG_Q_ACCESS_KEY_ID: cluster.adminKey.accessKey,
+        RCLONE_CONFIG_Q_SECRET_ACCESS_KEY: cluster.adminKey.secretKey,
       },
     });
   });
@@ -140,7 +141,7 @@ describeProgram("s3cmd")("s3cmd", () => {
 describeProgram("restic")("restic", () => {
   test("init, two backups, a check of all data, restore, forget and prune work", async () => {
     const restic = new S3Program(cluster, "restic", {
-      args: ["--repo", `s3:${cluster.url}/restic/repository`],
+      args: ["--repo", `s3:${cluster.s3Url}/restic/repository`],
       environment: { RESTIC_PASSWORD: "of this test" },
     });
     const saved = join(cluster.directory, "saved");

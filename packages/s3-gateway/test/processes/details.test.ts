@@ -12,34 +12,34 @@ import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, type S3Client }
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { Client as MinioClient } from "minio";
 import { pack } from "tar-stream";
-import { sample, sha256, waitUntil } from "@quorumfs/test-support";
-import { describeProgram, S3Cluster, S3Program, send, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, type Cluster, sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
+import { describeProgram, S3Program, send } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 
 jest.setTimeout(180_000);
 
 /** Publicly readable. */
 const Bucket = "open";
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
-  client = cluster.client();
+  cluster = await startCluster({ kind: "processes", s3: true });
+  client = cluster.s3Client();
   await s3("CreateBucket", {});
-  await cluster.fs.keys.create("anonymous", { allow: [`read:${Bucket}`] });
-}, startTimeoutMs);
+  await cluster.admin.keys.create("anonymous", { allow: [`read:${Bucket}`] });
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 const s3 = (operation: string, input: object, by = client) => send(by, operation, { Bucket, ...input });
 const put = (Key: string, Body: string | Uint8Array, more: object = {}) => s3("PutObject", { Key, Body, ...more });
-const stored = async (key: string) => Buffer.from((await cluster.fs.get(`${Bucket}/${key}`)).content).toString();
-const urlOf = (key: string) => `${cluster.url}/${Bucket}/${key}`;
+const stored = async (key: string) => Buffer.from((await cluster.admin.get(`${Bucket}/${key}`)).content).toString();
+const urlOf = (key: string) => `${cluster.s3Url}/${Bucket}/${key}`;
 
 async function keysIn(bucket: string, prefix = ""): Promise<string[]> {
   const keys: string[] = [];
-  for await (const { path } of cluster.fs.versions(bucket, { prefix })) keys.push(path);
+  for await (const { path } of cluster.admin.versions(bucket, { prefix })) keys.push(path);
   return keys;
 }
 
@@ -73,7 +73,7 @@ describe("reads", () => {
 
   test("public and presigned links work with cache busters", async () => {
     await put("busted", "a");
-    const busting = changing(cluster.client(), ({ query }) => Object.assign(query, { v: "3", nocache: "" }));
+    const busting = changing(cluster.s3Client(), ({ query }) => Object.assign(query, { v: "3", nocache: "" }));
     const presigned = await getSignedUrl(busting, new GetObjectCommand({ Bucket, Key: "busted" }));
     expect(presigned).toContain("nocache");
     for (const url of [presigned, urlOf("busted?v=3&nocache&17")]) expect(await (await fetch(url)).text()).toBe("a");
@@ -83,7 +83,7 @@ describe("reads", () => {
     const disposition = 'attachment; filename="é.pdf"';
     const encoded = (text: string) => `=?UTF-8?B?${Buffer.from(text).toString("base64")}?=`;
     await put("named", "a", { ContentDisposition: encoded(disposition), Metadata: { owner: encoded("José") } });
-    const { file } = await cluster.fs.stat(`${Bucket}/named`);
+    const { file } = await cluster.admin.stat(`${Bucket}/named`);
     expect(file.attributes).toMatchObject({ "content-disposition": disposition, owner: "José" });
     const { headers } = await fetch(urlOf("named"));
     expect(headers.get("x-amz-meta-owner")).toBe(encoded("José"));
@@ -93,7 +93,7 @@ describe("reads", () => {
 
 describe("writes", () => {
   test("empty headers count as absent", async () => {
-    const empty = changing(cluster.client(), ({ headers }) => {
+    const empty = changing(cluster.s3Client(), ({ headers }) => {
       for (const name of ["acl", "storage-class", "server-side-encryption", "grant-read"])
         headers[`x-amz-${name}`] = "";
     });
@@ -105,9 +105,9 @@ describe("writes", () => {
     const conditions = [{ bucket: Bucket }, { key: "by form" }, ["starts-with", "$tagging", ""]];
     const policy = btoa(JSON.stringify({ expiration: "2101-01-01T00:00:00Z", conditions }));
     const body = new FormData();
-    body.set("AWSAccessKeyId", cluster.key.accessKey);
+    body.set("AWSAccessKeyId", cluster.adminKey.accessKey);
     body.set("policy", policy);
-    body.set("signature", createHmac("sha1", cluster.key.secretKey).update(policy).digest("base64"));
+    body.set("signature", createHmac("sha1", cluster.adminKey.secretKey).update(policy).digest("base64"));
     body.set("key", "by form");
     body.set("tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>");
     body.set("file", new Blob(["a"]));
@@ -125,7 +125,7 @@ describe("writes", () => {
     expect(await copy()).toBe("plus");
     await put("c  /a", "space");
     expect(await copy()).toBe("space");
-    expect(await copy(await cluster.clientThatMay("plus-only", `read,write:${Bucket}/c++/`))).toBe("plus");
+    expect(await copy(await cluster.s3ClientThatMay("plus-only", `read,write:${Bucket}/c++/`))).toBe("plus");
   });
 });
 
@@ -181,7 +181,7 @@ test.each(["SHA256", "SHA1", "CRC32C"] as const)("a presigned PUT stores any con
 });
 
 test("a bucket that drops leading slashes never has a path that begins with one", async () => {
-  const { fs } = cluster;
+  const { admin: fs } = cluster;
   await fs.buckets.create("slashes");
   const setTo = (leadingSlash) => fs.buckets.setSettings("slashes", { leadingSlash });
   await fs.put("slashes//a", "before");
@@ -226,7 +226,7 @@ describe("a Snowball upload", () => {
     const keys = ["", "deep/", "deep/é +%", "empty", "large"].map((key) => `${flags}/tree/${key}`);
     expect(await keysIn(Bucket, `${flags}/`)).toEqual(keys);
     expect(await stored(`${flags}/tree/deep/é +%`)).toBe("small");
-    expect(sha256((await cluster.fs.get(`${Bucket}/${flags}/tree/large`)).content)).toBe(sha256(large));
+    expect(sha256((await cluster.admin.get(`${Bucket}/${flags}/tree/large`)).content)).toBe(sha256(large));
     expect([...(await keysIn(Bucket, "archive")), ...(await keysIn(".s3-uploads", "parts/"))]).toEqual([]);
   });
 
@@ -261,7 +261,7 @@ describe("a Snowball upload", () => {
   });
 
   test("needs the right to write each file", async () => {
-    const by = await cluster.clientThatMay("unpacker", `write:${Bucket}/mine/`);
+    const by = await cluster.s3ClientThatMay("unpacker", `write:${Bucket}/mine/`);
     const archive = await archiveOf(["mine/a", "a"], ["theirs/b", "b"]);
     await expect(extract(archive, { by, Key: "mine/a.tar" })).rejects.toMatchObject({ name: "AccessDenied" });
     expect(await keysIn(Bucket, "mine/")).toEqual([]);
@@ -279,13 +279,13 @@ describe("the early refusal of a 50 MB request", () => {
     const date = new Date().toUTCString();
     const amzHeaders = headers.filter((line) => line.startsWith("x-amz-")).map((line) => line.replace(": ", ":"));
     const text = [method, "", "", date, ...amzHeaders, resource].join("\n");
-    const signature = createHmac("sha1", cluster.key.secretKey).update(text).digest("base64");
-    return [...headers, `Date: ${date}`, `Authorization: AWS ${cluster.key.accessKey}:${signature}`];
+    const signature = createHmac("sha1", cluster.adminKey.secretKey).update(text).digest("base64");
+    return [...headers, `Date: ${date}`, `Authorization: AWS ${cluster.adminKey.accessKey}:${signature}`];
   }
 
   /** Sends the whole request before reading the response, as Python's clients do. */
   async function answerAfterSending(start: string, headers: readonly string[], pieces: readonly (string | Buffer)[]) {
-    const socket = connect({ host: "127.0.0.1", port: Number(new URL(cluster.url).port) }).pause();
+    const socket = connect({ host: "127.0.0.1", port: Number(new URL(cluster.s3Url).port) }).pause();
     socket.on("error", () => undefined);
     try {
       for (const piece of [
@@ -334,7 +334,8 @@ describe("the early refusal of a 50 MB request", () => {
 });
 
 describeProgram("aws")("aws", () => {
-  const aws = (...args: readonly string[]) => new S3Program(cluster, "aws").run("--endpoint-url", cluster.url, ...args);
+  const aws = (...args: readonly string[]) =>
+    new S3Program(cluster, "aws").run("--endpoint-url", cluster.s3Url, ...args);
 
   test("a second sync --exact-timestamps copies nothing", async () => {
     await Promise.all(["exact/a", "exact/b"].map((key) => put(key, key)));
@@ -367,7 +368,7 @@ describeProgram("aws")("aws", () => {
 
 describeProgram("s5cmd")("s5cmd", () => {
   test("mv moves the object whose key has a space, not the one with a plus sign", async () => {
-    const s5cmd = new S3Program(cluster, "s5cmd", { args: ["--endpoint-url", cluster.url] });
+    const s5cmd = new S3Program(cluster, "s5cmd", { args: ["--endpoint-url", cluster.s3Url] });
     await Promise.all([put("a b", "space"), put("a+b", "plus"), put("a c", "alone")]);
     for (const [index, key] of ["a b", "a+b", "a c"].entries()) {
       await s5cmd.run("mv", `s3://${Bucket}/${key}`, `s3://${Bucket}/moved-${index}`);
@@ -380,9 +381,16 @@ describeProgram("curl")("curl", () => {
   test("--aws-sigv4 uploads, lists and downloads, but only with the right secret", async () => {
     const curl = (secret: string, ...args: string[]) =>
       new S3Program(cluster, "curl").run(
-        ...["--silent", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", `${cluster.key.accessKey}:${secret}`, ...args],
+        ...[
+          "--silent",
+          "--aws-sigv4",
+          "aws:amz:us-east-1:s3",
+          "--user",
+          `${cluster.adminKey.accessKey}:${secret}`,
+          ...args,
+        ],
       );
-    const { secretKey } = cluster.key;
+    const { secretKey } = cluster.adminKey;
     const file = join(cluster.directory, "curl");
     writeFileSync(file, "by curl");
     expect(await curl(secretKey, "-T", file, urlOf("curl/a+b"))).toBe("");
@@ -396,12 +404,12 @@ describeProgram("curl")("curl", () => {
 
 describeProgram("mc")("mc", () => {
   let mc: S3Program;
-  const mcOf = ({ accessKey, secretKey }: S3Cluster["key"]) => {
-    const MC_HOST_q = cluster.url.replace("//", `//${accessKey}:${secretKey}@`);
+  const mcOf = ({ accessKey, secretKey }: Cluster<"processes">["adminKey"]) => {
+    const MC_HOST_q = cluster.s3Url.replace("//", `//${accessKey}:${secretKey}@`);
     return new S3Program(cluster, "mc", { environment: { MC_HOST_q, MC_UPDATE: "off" } });
   };
   beforeAll(() => {
-    mc = mcOf(cluster.key);
+    mc = mcOf(cluster.adminKey);
   });
 
   test.each(["plain", "versioned"])("rm --purge removes a tree from a %s bucket, and nothing else", async (name) => {
@@ -422,7 +430,7 @@ describeProgram("mc")("mc", () => {
     await s3("DeleteBucketPolicy", {});
     expect(await keysIn(Bucket, "kept")).toEqual(["kept/a", "kept/z"]);
 
-    const deleter = mcOf(await cluster.fs.keys.create("deleter", { allow: ["delete,list:versioned"] }));
+    const deleter = mcOf(await cluster.admin.keys.create("deleter", { allow: ["delete,list:versioned"] }));
     await expect(deleter.run("rm", "--purge", "--force", "q/versioned/ab")).rejects.toThrow("Access Denied");
 
     await mc.run("mb", "--with-lock", "q/locked");
@@ -440,7 +448,7 @@ describeProgram("mc")("mc", () => {
     expect(await found(mc, "--metadata", "made-by=ann")).toEqual(["kept"]);
     await s3("PutObject", { Bucket: "versioned", Key: "tagged", Body: "a", Tagging: "keep=1" });
     expect(await mc.run("find", "q/versioned", "--versions", "--tags", "keep=1")).toContain("tagged");
-    const lister = mcOf(await cluster.fs.keys.create("lister", { allow: ["list:versioned"] }));
+    const lister = mcOf(await cluster.admin.keys.create("lister", { allow: ["list:versioned"] }));
     expect(await lister.run("find", "q/versioned", "--tags", "keep=1")).toBe("");
     expect(await lister.run("find", "q/versioned", "--metadata", "content-type=.")).toBe("");
   });
@@ -455,11 +463,11 @@ describeProgram("mc")("mc", () => {
   });
 
   test("mc watch reports writes and deletes", async () => {
-    const { accessKey, secretKey } = cluster.key;
+    const { accessKey, secretKey } = cluster.adminKey;
     const env = {
       PATH: process.env["PATH"],
       HOME: cluster.directory,
-      MC_HOST_q: cluster.url.replace("//", `//${accessKey}:${secretKey}@`),
+      MC_HOST_q: cluster.s3Url.replace("//", `//${accessKey}:${secretKey}@`),
     };
     const watch = spawn("mc", ["--json", "watch", `q/${Bucket}/watched/`], { env });
     const ended = once(watch, "close");
@@ -467,20 +475,20 @@ describeProgram("mc")("mc", () => {
     watch.stdout.on("data", (text) => (said += text));
     try {
       // Nothing shows when it has begun to listen.
-      await cluster.until(
+      await waitUntil(
         "the write is seen",
         async () => (await put("watched/a b", "abc"), said.includes("Created")),
         60_000,
       );
       await s3("DeleteObject", { Key: "watched/a b" });
-      await cluster.until("the delete is seen", async () => said.includes("s3:ObjectRemoved:Delete"), 60_000);
+      await waitUntil("the delete is seen", async () => said.includes("s3:ObjectRemoved:Delete"), 60_000);
     } finally {
       watch.kill();
       await ended;
     }
     const { events } = JSON.parse(said.split("\n")[0]);
     expect(events).toMatchObject({
-      path: `${cluster.url}/${Bucket}/watched/a b`,
+      path: `${cluster.s3Url}/${Bucket}/watched/a b`,
       size: 3,
       type: "s3:ObjectCreated:Put",
     });
@@ -501,7 +509,7 @@ describeProgram("mc")("mc", () => {
 
 describe("minio-js listens to a bucket", () => {
   const listen = ({ accessKey, secretKey }, prefix: string, events = ["s3:ObjectCreated:*"]) => {
-    const { hostname: endPoint, port } = new URL(cluster.url);
+    const { hostname: endPoint, port } = new URL(cluster.s3Url);
     const client = new MinioClient({
       endPoint,
       port: Number(port),
@@ -517,11 +525,11 @@ describe("minio-js listens to a bucket", () => {
   };
 
   test("it gets what matches, and metadata only if it may read; it is refused outside its rights", async () => {
-    const key = await cluster.fs.keys.create("listener", {
+    const key = await cluster.admin.keys.create("listener", {
       allow: [`list:${Bucket}/heard/`, `read:${Bucket}/heard/open/`],
     });
     const isKnown = () =>
-      cluster.client({ credentials: { accessKeyId: key.accessKey, secretAccessKey: key.secretKey } });
+      cluster.s3Client({ credentials: { accessKeyId: key.accessKey, secretAccessKey: key.secretKey } });
     await waitUntil("the key is known", () =>
       isKnown()
         .send(new ListBucketsCommand({}))
@@ -548,8 +556,8 @@ describe("minio-js listens to a bucket", () => {
   }, 180_000);
 
   test("the response ends when the right is taken away", async () => {
-    const key = await cluster.fs.keys.create("brief", { allow: [`list:${Bucket}`] });
-    const { hostname: endPoint, port } = new URL(cluster.url);
+    const key = await cluster.admin.keys.create("brief", { allow: [`list:${Bucket}`] });
+    const { hostname: endPoint, port } = new URL(cluster.s3Url);
     const client = new MinioClient({
       endPoint,
       port: Number(port),
@@ -562,7 +570,7 @@ describe("minio-js listens to a bucket", () => {
     let response: Response;
     await waitUntil("it listens", async () => (response = await fetch(url)).ok);
     const cut = expect(response.text()).rejects.toThrow();
-    await cluster.fs.keys.set("brief", { allow: [`read:${Bucket}`] });
+    await cluster.admin.keys.set("brief", { allow: [`read:${Bucket}`] });
     await cut;
   }, 180_000);
 });
@@ -591,7 +599,7 @@ describeProgram("chromium")("Chromium", () => {
 
 // These tests come last, because they stop DataNodes.
 describe("health", () => {
-  const status = async (path: string) => (await fetch(`${cluster.url}/minio/health/${path}`)).status;
+  const status = async (path: string) => (await fetch(`${cluster.s3Url}/minio/health/${path}`)).status;
 
   test("a signed request reaches a bucket named minio", async () => {
     await s3("CreateBucket", { Bucket: "minio" });
@@ -602,10 +610,10 @@ describe("health", () => {
   test("the cluster is healthy only while it has a quorum, but the gateway stays healthy", async () => {
     expect(await Promise.all(["live", "ready", "cluster", "cluster/read"].map(status))).toEqual([200, 200, 200, 200]);
     await Promise.all([cluster.dataNode(1).kill(), cluster.dataNode(2).kill()]);
-    await cluster.until("the cluster is unhealthy", async () => (await status("cluster")) === 503);
+    await waitUntil("the cluster is unhealthy", async () => (await status("cluster")) === 503);
     expect(await status("live")).toBe(200);
     await cluster.dataNode(1).start();
-    await cluster.until(
+    await waitUntil(
       "the cluster is healthy with two of three DataNodes",
       async () => (await status("cluster")) === 200,
       60_000,

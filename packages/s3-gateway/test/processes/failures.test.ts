@@ -13,18 +13,26 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
-import { mebibyte, sample, samplePieces, sha256 } from "@quorumfs/test-support";
-import { CuttingProxy, S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import {
+  buildTimeoutMs,
+  type Cluster,
+  mebibyte,
+  sample,
+  samplePieces,
+  sha256,
+  startCluster,
+} from "@quorumfs/test-support";
+import { CuttingProxy } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const Bucket = "files";
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
-  client = cluster.client();
-}, startTimeoutMs);
+  cluster = await startCluster({ kind: "processes", s3: true });
+  client = cluster.s3Client();
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -60,12 +68,12 @@ describe("kill -9", () => {
     for await (const piece of Body as Readable) found.update(piece as Buffer);
     expect(found.digest("hex")).toBe(hash.digest("hex"));
     await client.send(new DeleteObjectCommand({ Bucket, Key: "large" }));
-    await cluster.processes.start(cluster.dataNode(2));
+    await cluster.start(cluster.dataNode(2));
   }, 300_000);
 
   test("of a gateway during an upload lets another gateway finish it", async () => {
     const { url, program } = await cluster.startGateway("dies");
-    const first = cluster.client({ endpoint: url });
+    const first = cluster.s3Client({ endpoint: url });
     const target = { Bucket, Key: "taken-over" };
     const { UploadId } = await first.send(new CreateMultipartUploadCommand({ ...target, ContentType: "text/x-tale" }));
     const contents = [sample(5 * mebibyte, 1), sample(6 * mebibyte, 2), sample(1000, 3)];
@@ -90,7 +98,7 @@ describe("two gateways, one of them with two processes", () => {
   let second: S3Client;
   beforeAll(async () => {
     const { url } = await cluster.startGateway("second", "--processes", "2");
-    second = cluster.client({ endpoint: url });
+    second = cluster.s3Client({ endpoint: url });
   }, 60_000);
 
   test("exactly one of 64 racing `If-None-Match: *` writes wins", async () => {
@@ -142,8 +150,8 @@ describe("a lost response", () => {
   let proxy: CuttingProxy;
   let remote: S3Client;
   beforeAll(async () => {
-    proxy = await CuttingProxy.start(cluster.url);
-    remote = cluster.client({ endpoint: proxy.url });
+    proxy = await CuttingProxy.start(cluster.s3Url);
+    remote = cluster.s3Client({ endpoint: proxy.url });
   });
   afterAll(() => proxy[Symbol.asyncDispose]());
 
@@ -190,13 +198,13 @@ describe("without a SuperNode", () => {
     const { program } = await cluster.startGateway("restarted", ...args);
     program.signal("SIGTERM");
     expect(await program.ended).toMatchObject({ code: 0 });
-    await cluster.processes.superNode.kill();
+    await cluster.superNode.kill();
     await put("served", "without");
     const { url } = await cluster.startGateway("restarted", ...args);
-    const restarted = cluster.client({ endpoint: url });
+    const restarted = cluster.s3Client({ endpoint: url });
     expect((await get("served", restarted)).toString()).toBe("without");
     await put("served", "again", {}, restarted);
     expect((await get("served")).toString()).toBe("again");
-    await cluster.processes.start(cluster.processes.superNode);
+    await cluster.start(cluster.superNode);
   }, 90_000);
 });

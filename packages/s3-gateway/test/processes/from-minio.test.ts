@@ -5,18 +5,25 @@ import { join } from "node:path";
 import { GetObjectCommand, S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
-import { binary, clone, isInstalled, Program } from "@quorumfs/test-support";
+import {
+  binary,
+  buildTimeoutMs,
+  clone,
+  type Cluster,
+  isInstalled,
+  Program,
+  startCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
 import {
   allowedRequests,
   describeProgram,
   fillSettings,
   mc,
   type OtherStore,
-  S3Cluster,
   S3Program,
   startOtherStore,
   startProxy,
-  startTimeoutMs,
   statement,
 } from "@quorumfs/test-support/s3";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
@@ -32,17 +39,20 @@ const reader = { accessKey: "mover", secretKey: "may-only-read" };
 const inDays = (days: number) => new Date(Math.floor(Date.now() / 1000) * 1000 + days * 86_400_000);
 
 describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () => {
-  let cluster: S3Cluster;
+  let cluster: Cluster<"processes">;
   let minio: OtherStore;
   let source: S3;
   let target: S3;
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([S3Cluster.start({ nodes: 1 }), startOtherStore("minio")]);
+    [cluster, minio] = await Promise.all([
+      startCluster({ kind: "processes", s3: true, nodes: 1 }),
+      startOtherStore("minio"),
+    ]);
     const { AWS_ACCESS_KEY_ID: accessKey = "", AWS_SECRET_ACCESS_KEY: secretKey = "" } = minio.environment;
     source = clientOf(minio.url, { accessKey, secretKey });
-    target = clientOf(cluster.url, { accessKey, secretKey });
-  }, startTimeoutMs);
+    target = clientOf(cluster.s3Url, { accessKey, secretKey });
+  }, buildTimeoutMs);
 
   afterAll(async () => {
     source?.destroy();
@@ -52,7 +62,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
   });
 
   const environmentOfSteps = () => ({
-    QUORUMFS_ENDPOINT: cluster.processes.endpoints.join(","),
+    QUORUMFS_ENDPOINT: cluster.endpoints.join(","),
     MINIO_UPDATE: "off",
     XDG_STATE_HOME: cluster.directory,
     XDG_CONFIG_HOME: cluster.directory,
@@ -161,11 +171,11 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
     });
     const values = { MINIO_URL: proxy.url, MINIO_KEY: reader.accessKey, MINIO_SECRET: reader.secretKey };
     const has = (name: string) =>
-      cluster.fs.stat(name).then(
+      cluster.admin.stat(name).then(
         () => true,
         () => false,
       );
-    const lifecycle = async () => (await cluster.fs.buckets.settings("reports")).settings.lifecycle;
+    const lifecycle = async () => (await cluster.admin.buckets.settings("reports")).settings.lifecycle;
 
     const planned = await run(plan, values);
     expect(planned).toMatch(/^bucket photos \(new\): 9 versions .*2 delete markers[^]*^plan: /m);
@@ -173,7 +183,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
     {
       await using writer = startWriter();
       await using first = startFollowing(proxy.url);
-      await cluster.until("the import has begun", () => has("photos/report"), 120_000);
+      await waitUntil("the import has begun", () => has("photos/report"), 120_000);
       first.signal("SIGKILL");
       await first.ended;
       expect(await has("sealed/evidence")).toBe(false);
@@ -190,14 +200,14 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
       await source.deleteObject({ Bucket: "paused", Key: "a" });
       await source.createBucket({ Bucket: "late" });
       await put("late", "a");
-      await cluster.until("the changes have arrived", () => has("late/a"), 120_000);
+      await waitUntil("the changes have arrived", () => has("late/a"), 120_000);
       await second.said(/^following: .*, 3 updated/m);
       expect(await lifecycle()).toBeUndefined();
       await writer[Symbol.asyncDispose]();
       // The second pass from now begins after the writer's last deletion.
       const passes = () => second.stdout.match(/^following: /gm)?.length ?? 0;
       const passesBefore = passes();
-      await cluster.until("the deletions have arrived", async () => passes() >= passesBefore + 2, 120_000);
+      await waitUntil("the deletions have arrived", async () => passes() >= passesBefore + 2, 120_000);
       second.signal("SIGINT");
       await second.ended;
       expect(second.stderr).toContain("has not ended");
@@ -215,7 +225,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
     expect(await lifecycle()).toHaveLength(1);
     const { Buckets = [] } = await source.listBuckets();
     for (const { Name = "" } of Buckets) expect(await objectsOf(target, Name)).toEqual(await objectsOf(source, Name));
-    expect(await allowedRequests(cluster.url)).toEqual(await allowedRequests(minio.url));
+    expect(await allowedRequests(cluster.s3Url)).toEqual(await allowedRequests(minio.url));
     for (const s3 of [source, target]) {
       for (const version of [sealed, held, governed])
         await expect(s3.deleteObject(version)).rejects.toThrow(/WORM|lock|hold|retain|retention/i);
@@ -238,12 +248,13 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
     await run(`echo ${credentials.secretAccessKey} > app.secret\n${importKey}`, { APP_KEY: credentials.accessKeyId });
 
     const read = new GetObjectCommand({ Bucket: "photos", Key: "report" });
-    const { Body } = await cluster.client({ credentials }).send(read);
+    const { Body } = await cluster.s3Client({ credentials }).send(read);
     expect(await Body?.transformToString()).toBe("third");
   });
 
   (isInstalled("mc") ? test : test.skip)("mc works with buckets and objects", async () => {
-    const listed = await run(`mc alias set q ${cluster.url} ${cluster.key.accessKey} ${cluster.key.secretKey} >&2
+    const listed =
+      await run(`mc alias set q ${cluster.s3Url} ${cluster.adminKey.accessKey} ${cluster.adminKey.secretKey} >&2
       mkdir site; echo hello > site/index.html
       { mc mb q/web; mc mirror site q/web; mc cp q/web/index.html q/web/copy.html; mc rm q/web/index.html; } >&2
       mc ls q/web`);

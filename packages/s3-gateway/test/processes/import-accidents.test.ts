@@ -3,21 +3,13 @@ import { cp, mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { binary, Program } from "@quorumfs/test-support";
-import {
-  describeProgram,
-  mc,
-  type OtherStore,
-  S3Cluster,
-  startOtherStore,
-  startTimeoutMs,
-  statement,
-} from "@quorumfs/test-support/s3";
+import { binary, buildTimeoutMs, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { describeProgram, mc, type OtherStore, startOtherStore, statement } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(240_000);
 
 describeProgram("minio")("an import whose source has had an accident", () => {
-  let cluster: S3Cluster;
+  let cluster: Cluster<"processes">;
   let minio: OtherStore;
   let source: S3;
   const reader = { AWS_ACCESS_KEY_ID: "reader", AWS_SECRET_ACCESS_KEY: "reader-secret" };
@@ -30,7 +22,7 @@ describeProgram("minio")("an import whose source has had an accident", () => {
       ...key,
       XDG_STATE_HOME: cluster.directory,
       XDG_CONFIG_HOME: cluster.directory,
-      QUORUMFS_ENDPOINT: cluster.processes.endpoints.join(),
+      QUORUMFS_ENDPOINT: cluster.endpoints.join(),
     });
   }
 
@@ -41,7 +33,7 @@ describeProgram("minio")("an import whose source has had an accident", () => {
 
   /** All that the cluster has got from the source. */
   async function held() {
-    const { fs } = cluster;
+    const { admin: fs } = cluster;
     const versions = [];
     for (const bucket of ["app", "sealed"]) {
       for await (const entry of fs.versions(bucket))
@@ -71,7 +63,10 @@ describeProgram("minio")("an import whose source has had an accident", () => {
     });
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([S3Cluster.start({ nodes: 1 }), startOtherStore("minio")]);
+    [cluster, minio] = await Promise.all([
+      startCluster({ kind: "processes", s3: true, nodes: 1 }),
+      startOtherStore("minio"),
+    ]);
     const { AWS_ACCESS_KEY_ID: accessKeyId = "", AWS_SECRET_ACCESS_KEY: secretAccessKey = "" } = minio.environment;
     const credentials = { accessKeyId, secretAccessKey };
     source = new S3({ endpoint: minio.url, region: "us-east-1", forcePathStyle: true, credentials });
@@ -87,7 +82,7 @@ describeProgram("minio")("an import whose source has had an accident", () => {
     await save("backup");
     for (const key of ["x", "y", "z"]) await put("app", key);
     await save("whole");
-  }, startTimeoutMs);
+  }, buildTimeoutMs);
 
   afterAll(async () => {
     source?.destroy();
@@ -112,7 +107,7 @@ describeProgram("minio")("an import whose source has had an accident", () => {
 
     await restore("whole");
     await put("app", "later");
-    await cluster.until("the import has gone on", async () => (await held()).versions.length === 14, 120_000);
+    await waitUntil("the import has gone on", async () => (await held()).versions.length === 14, 120_000);
     await save("whole");
   });
 
@@ -121,8 +116,8 @@ describeProgram("minio")("an import whose source has had an accident", () => {
     await expectStop(/is another MinIO/, ["--accept-losses", "100"]);
 
     const name = `.imports/settings/${encodeURIComponent(new URL(minio.url).host)}.json`;
-    const entries: [string, unknown][] = JSON.parse(Buffer.from((await cluster.fs.get(name)).content).toString());
-    await cluster.fs.put(name, JSON.stringify(entries.filter(([id]) => id !== "source")));
+    const entries: [string, unknown][] = JSON.parse(Buffer.from((await cluster.admin.get(name)).content).toString());
+    await cluster.admin.put(name, JSON.stringify(entries.filter(([id]) => id !== "source")));
     await expectStop(/nothing proves that it is the store/);
   });
 

@@ -5,20 +5,14 @@ import { createServer, type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { binary, Program } from "@quorumfs/test-support";
-import {
-  describeProgram,
-  type OtherStore,
-  S3Cluster,
-  startOtherStore,
-  startTimeoutMs,
-} from "@quorumfs/test-support/s3";
+import { binary, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
+import { describeProgram, type OtherStore, startOtherStore } from "@quorumfs/test-support/s3";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
 
 jest.setTimeout(180_000);
 
 describeProgram("minio")("quorumfs import", () => {
-  let cluster: S3Cluster;
+  let cluster: Cluster<"processes">;
   let minio: OtherStore;
   let source: S3;
   let target: S3;
@@ -28,11 +22,14 @@ describeProgram("minio")("quorumfs import", () => {
   let buckets = 0;
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([S3Cluster.start({ nodes: 1 }), startOtherStore("minio")]);
+    [cluster, minio] = await Promise.all([
+      startCluster({ kind: "processes", s3: true, nodes: 1 }),
+      startOtherStore("minio"),
+    ]);
     source = clientOf(minio.url, minio.environment);
-    target = clientOf(cluster.url, environmentOf(cluster));
+    target = clientOf(cluster.s3Url, environmentOf(cluster));
     proxy = await startProxy(minio.url);
-  }, startTimeoutMs);
+  }, buildTimeoutMs);
 
   afterAll(async () => {
     source?.destroy();
@@ -57,7 +54,7 @@ describeProgram("minio")("quorumfs import", () => {
         ...environment,
         XDG_STATE_HOME: cluster.directory,
         XDG_CONFIG_HOME: cluster.directory,
-        QUORUMFS_ENDPOINT: cluster.processes.endpoints.join(),
+        QUORUMFS_ENDPOINT: cluster.endpoints.join(),
       },
     );
     const { code } = await program.ended;
@@ -85,7 +82,7 @@ describeProgram("minio")("quorumfs import", () => {
     expect(code).toBe(0);
     expect(events[0]).toMatchObject({ event: "bucket", exists: false, versions: 1, markers: 1, missing: 2 });
     expect(events[1]).toMatchObject({ event: "remark", message: expect.stringMatching(/^unfinished .* begun/) });
-    await expect(cluster.fs.buckets.info(Bucket)).rejects.toMatchObject({ code: "not_found" });
+    await expect(cluster.admin.buckets.info(Bucket)).rejects.toMatchObject({ code: "not_found" });
 
     expect(await run()).toMatchObject({ ...succeeds, last: { copied: 2 } });
     expect([...proxy.methods].filter((method) => method !== "HEAD")).toEqual(["GET"]);
@@ -113,7 +110,7 @@ describeProgram("minio")("quorumfs import", () => {
     const { Versions = [] } = await target.listObjectVersions({ Bucket });
     const { Retention } = await target.getObjectRetention({ Bucket, Key: "a", VersionId: Versions[1]?.VersionId });
     expect(Retention?.RetainUntilDate?.getTime()).toBeGreaterThan(Date.now() + 99.9 * 365.25 * 86_400_000);
-    expect((await cluster.fs.buckets.settings(Bucket)).settings.lifecycle).toMatchObject([
+    expect((await cluster.admin.buckets.settings(Bucket)).settings.lifecycle).toMatchObject([
       { prefix: "logs/", expireDays: 7 },
     ]);
     expect(await run()).toMatchObject({ ...succeeds, last: { updated: 0 } });
@@ -181,7 +178,7 @@ describeProgram("minio")("quorumfs import", () => {
     expect(first.events).toContainEqual(
       expect.objectContaining({ message: expect.stringContaining("class WARM-TIER") }),
     );
-    const { attributes, lock } = (await cluster.fs.stat(`${Bucket}/expired`)).file;
+    const { attributes, lock } = (await cluster.admin.stat(`${Bucket}/expired`)).file;
     expect(attributes).toMatchObject({ city: "Köln" });
     expect(lock?.retention?.until.getTime()).toBe(Date.UTC(2020, 0));
 
@@ -204,7 +201,7 @@ describeProgram("minio")("quorumfs import", () => {
     for (const key of ["changed", "deleted", "original"]) await put(key);
     expect(await run()).toMatchObject(succeeds);
     for (const key of ["changed", "deleted", "own"]) await put(key, "by the application", target);
-    await cluster.fs.copy(`${Bucket}/original`, `${Bucket}/duplicate`);
+    await cluster.admin.copy(`${Bucket}/original`, `${Bucket}/duplicate`);
     await put("changed", "in the source");
     for (const Key of ["deleted", "original"]) await source.deleteObject({ Bucket, Key });
 
@@ -325,12 +322,12 @@ describeProgram("minio")("quorumfs import", () => {
       await put(key);
     expect(await run()).toMatchObject(succeeds);
     await put("extra", "", target);
-    await cluster.fs.lock(`${Bucket}/hold`, { legalHold: true });
+    await cluster.admin.lock(`${Bucket}/hold`, { legalHold: true });
     const retention = { mode: "governance", until: new Date(Date.now() + 86_400_000) } as const;
-    await cluster.fs.lock(`${Bucket}/retention`, { retention });
+    await cluster.admin.lock(`${Bucket}/retention`, { retention });
     await target.putObjectTagging({ Bucket, Key: "tags", Tagging: { TagSet: [{ Key: "a", Value: "b" }] } });
-    const { versionId = "" } = (await cluster.fs.stat(`${Bucket}/purged`)).file;
-    await cluster.fs.delete(`${Bucket}/purged`, { versionId });
+    const { versionId = "" } = (await cluster.admin.stat(`${Bucket}/purged`)).file;
+    await cluster.admin.delete(`${Bucket}/purged`, { versionId });
     proxy.alter = ({ url = "" }, answer) => {
       if (url.includes("/content?versionId")) answer.body.fill("x");
       if (url.includes("/metadata?")) answer.headers["x-amz-meta-owner"] = "zoe";
@@ -373,25 +370,25 @@ describeProgram("minio")("quorumfs import", () => {
     await newBucket("plain", target);
     const refused = { events: [], stderr: expect.stringContaining("is a gateway of this cluster") };
     for (const flags of [[], ["--verify"]])
-      expect(await runFrom(cluster.url, environmentOf(cluster), ...flags)).toMatchObject(refused);
+      expect(await runFrom(cluster.s3Url, environmentOf(cluster), ...flags)).toMatchObject(refused);
   });
 
   test("a store without MinIO's extensions is imported with its ids, ACLs, locks and parts, and followed", async () => {
-    await using other = await S3Cluster.start({ nodes: 1 });
-    const s3 = clientOf(other.url, environmentOf(other));
+    await using other = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+    const s3 = clientOf(other.s3Url, environmentOf(other));
     await newBucket("locked", s3);
     const first = await put("a", "first", s3);
     await s3.deleteObject({ Bucket, Key: "a" });
     await s3.putObject({ Bucket, Key: "a", Body: "x", ACL: "public-read", ObjectLockLegalHoldStatus: "ON" });
     await putInParts(s3, { Bucket, Key: "parts", ChecksumAlgorithm: "CRC32", ChecksumType: "FULL_OBJECT" });
     await s3.putObject({ Bucket, Key: "moved", Body: "x", WebsiteRedirectLocation: "/a" });
-    const runOther = (...flags: string[]) => runFrom(other.url, environmentOf(other), "--again", ...flags);
+    const runOther = (...flags: string[]) => runFrom(other.s3Url, environmentOf(other), "--again", ...flags);
     expect(await runOther()).toMatchObject(succeeds);
     expect(await target.headObject({ Bucket, Key: "moved" })).toMatchObject({ WebsiteRedirectLocation: "/a" });
     const { Grants } = await target.getObjectAcl({ Bucket, Key: "a" });
     expect(Grants).toContainEqual(expect.objectContaining({ Permission: "READ" }));
     // The attribute with the ETag, the parts and their checksums is the one that the gateway has written.
-    const factsIn = async ({ fs }: S3Cluster) => {
+    const factsIn = async ({ admin: fs }: Cluster<"processes">) => {
       const { etag, sum, parts, partSums } = JSON.parse(
         (await fs.stat(`${Bucket}/parts`)).file.attributes["s3:content"],
       );
@@ -410,7 +407,7 @@ describeProgram("minio")("quorumfs import", () => {
   });
 });
 
-function environmentOf({ key }: S3Cluster) {
+function environmentOf({ adminKey: key }: Cluster<"processes">) {
   return { AWS_ACCESS_KEY_ID: key.accessKey, AWS_SECRET_ACCESS_KEY: key.secretKey, AWS_SESSION_TOKEN: "" };
 }
 

@@ -10,15 +10,8 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { envelopeOf } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, clone, Program } from "@quorumfs/test-support";
-import {
-  describeProgram,
-  S3Cluster,
-  S3Program,
-  send,
-  startOtherStore,
-  startTimeoutMs,
-} from "@quorumfs/test-support/s3";
+import { binary, buildTimeoutMs, clone, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { describeProgram, S3Program, send, startOtherStore } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(120_000);
 
@@ -27,13 +20,13 @@ const customerKey = randomBytes(32);
 /** Two parts, for the clients that are told to use the smallest. */
 const content = randomBytes(6 * 2 ** 20);
 const kms = { ServerSideEncryption: "aws:kms" };
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let url: string;
 const at = (name: string) => join(cluster.directory, name);
 const secureUrl = () => url.replace("http:", "https:");
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start({ nodes: 1 });
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
   writeFileSync(at("keys"), keyLine, { mode: 0o600 });
   writeFileSync(at("content"), content);
   await new S3Program(cluster, "openssl").run(
@@ -42,12 +35,12 @@ beforeAll(async () => {
   );
   const tls = ["--tls-cert", at("cert.pem"), "--tls-key", at("key.pem")];
   ({ url } = await cluster.startGateway("with-file", "--kms-key-file", at("keys"), ...tls));
-}, startTimeoutMs);
+}, buildTimeoutMs);
 
 afterAll(() => cluster?.[Symbol.asyncDispose]());
 
 async function quorumfs(args: readonly string[], environment = {}): Promise<string> {
-  const program = new Program(binary("client"), [...args, "-e", cluster.processes.endpoints.join()], environment);
+  const program = new Program(binary("client"), [...args, "-e", cluster.endpoints.join()], environment);
   if ((await program.ended).code !== 0) throw new Error(program.stdout + program.stderr);
   return program.stdout;
 }
@@ -59,7 +52,7 @@ function testClient(client: string, roundTrip: (kind: "kms" | "customer", name: 
       const name = `${client}-${kind}`;
       await roundTrip(kind, name);
       expect(readFileSync(at(name)).equals(content)).toBe(true);
-      expect(envelopeOf((await cluster.fs.stat(`files/${name}`)).file)).toMatchObject({ kind });
+      expect(envelopeOf((await cluster.admin.stat(`files/${name}`)).file)).toMatchObject({ kind });
     });
   });
 }
@@ -69,7 +62,10 @@ testClient("rclone", async (kind, name) => {
     kms: ["--s3-server-side-encryption=aws:kms", "--s3-sse-kms-key-id=main"],
     customer: ["--s3-sse-customer-algorithm=AES256", `--s3-sse-customer-key-base64=${customerKey.toString("base64")}`],
   }[kind];
-  const key = [`--s3-access-key-id=${cluster.key.accessKey}`, `--s3-secret-access-key=${cluster.key.secretKey}`];
+  const key = [
+    `--s3-access-key-id=${cluster.adminKey.accessKey}`,
+    `--s3-secret-access-key=${cluster.adminKey.secretKey}`,
+  ];
   const args = [
     "--s3-provider=Minio",
     `--s3-endpoint=${secureUrl()}`,
@@ -83,13 +79,13 @@ testClient("rclone", async (kind, name) => {
 });
 
 testClient("mc", async (kind, name) => {
-  const host = secureUrl().replace("//", `//${cluster.key.accessKey}:${cluster.key.secretKey}@`);
+  const host = secureUrl().replace("//", `//${cluster.adminKey.accessKey}:${cluster.adminKey.secretKey}@`);
   const mc = new S3Program(cluster, "mc", { environment: { MC_HOST_q: host, SSL_CERT_FILE: at("cert.pem") } });
   const flags = kind === "kms" ? ["--enc-kms", "q/files=main"] : ["--enc-c", `q/files=${customerKey.toString("hex")}`];
   await mc.run("cp", ...flags, at("content"), `q/files/${name}`);
   await mc.run("cp", ...flags, `q/files/${name}`, at(name));
   if (kind === "customer") return;
-  await cluster.fs.buckets.create("by-mc");
+  await cluster.admin.buckets.create("by-mc");
   await mc.run("encrypt", "set", "sse-kms", "main", "q/by-mc");
   expect(await mc.run("encrypt", "info", "q/by-mc")).toContain("main");
 });
@@ -129,8 +125,8 @@ describeProgram("minio")("an import from MinIO", () => {
     expect(await run("--dry-run")).toContain("import with --kms-key-file");
     await run("--kms-key-file", at("keys"));
     await run("--kms-key-file", at("keys"), "--verify");
-    expect(await cluster.fs.buckets.info(Bucket)).toMatchObject({ encryption: "aws:kms:main" });
-    const s3 = cluster.client({ endpoint: url });
+    expect(await cluster.admin.buckets.info(Bucket)).toMatchObject({ encryption: "aws:kms:main" });
+    const s3 = cluster.s3Client({ endpoint: url });
     for (const { Key, Body, ServerSideEncryption = "aws:kms" } of objects) {
       const copy = await send(s3, "GetObject", { Bucket, Key });
       expect(Body.equals(await copy.Body.transformToByteArray())).toBe(true);
@@ -166,7 +162,7 @@ describeProgram("vault")("Vault", () => {
 
   const read = async () => (await send(s3, "GetObject", object)).Body.transformToString();
   const untilReadable = () =>
-    cluster.until("the object is readable", async () => (await read().catch(String)) === "hidden");
+    waitUntil("the object is readable", async () => (await read().catch(String)) === "hidden");
 
   beforeAll(async () => {
     address = `127.0.0.1:${await freePorts({ host: "127.0.0.1", count: 2, random: systemRandom() })}`;
@@ -174,7 +170,7 @@ describeProgram("vault")("Vault", () => {
     const env = { PATH: process.env["PATH"], HOME: cluster.directory, VAULT_DEV_ROOT_TOKEN_ID: rootToken };
     vault = spawn("vault", args, { env, stdio: ["ignore", "pipe", "ignore"] });
     vault.stdout.on("data", (piece) => (output += piece));
-    await cluster.until("Vault has started", () => output.includes("Root Token"), 60_000);
+    await waitUntil("Vault has started", () => output.includes("Root Token"), 60_000);
     await post("sys/mounts/transit", { type: "transit" });
     await post("transit/keys/main");
     const manual = readFileSync(`${clone}docs/ENCRYPTION.md`, "utf8");
@@ -188,7 +184,7 @@ describeProgram("vault")("Vault", () => {
       "--kms-vault-timeout=3s",
     );
     gateway = started.program;
-    s3 = cluster.client({ endpoint: started.url, maxAttempts: 1 });
+    s3 = cluster.s3Client({ endpoint: started.url, maxAttempts: 1 });
     await send(s3, "CreateBucket", object);
     await send(s3, "PutObject", { ...object, Body: "hidden", ...kms, SSEKMSEncryptionContext: btoa('{"a":"b"}') });
   });
@@ -202,7 +198,7 @@ describeProgram("vault")("Vault", () => {
     const put = (SSEKMSKeyId: string) => send(s3, "PutObject", { ...object, Body: "x", ...kms, SSEKMSKeyId });
     await expect(put("typo")).rejects.toMatchObject({ name: "KMS.NotFoundException" });
     await expect(put("signing")).rejects.toThrow("aes256-gcm96");
-    await expect(send(cluster.client({ endpoint: url }), "GetObject", object)).rejects.toThrow(
+    await expect(send(cluster.s3Client({ endpoint: url }), "GetObject", object)).rejects.toThrow(
       "from Vault, but a different key",
     );
   });

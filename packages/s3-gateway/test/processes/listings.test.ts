@@ -8,7 +8,7 @@ import {
   ListObjectVersionsCommand,
   type S3Client,
 } from "@aws-sdk/client-s3";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
 
 const Bucket = "files";
 const long = "k".repeat(1000);
@@ -16,17 +16,17 @@ const keys = [
   ...["a", "a/", "a/1", "a/2/x", "a//y", "a0", "a/\u0001", "b\n1", "b/é", "b/\u{1f600}", "b/\uffee"],
   ...["c-d", "c/d/e", "c/d/f", "c/e", "/r", "//s", " sp", "+p", "%25", `e/${long}`, `e/${long}1`],
 ];
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start({ nodes: 1 });
-  client = cluster.client();
-  await Promise.all(keys.map((key) => cluster.fs.put(`${Bucket}/${key}`, "x")));
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  client = cluster.s3Client();
+  await Promise.all(keys.map((key) => cluster.admin.put(`${Bucket}/${key}`, "x")));
   await Promise.all(
     [...keys, "a", "c/d/e"].map((Key) => client.send(new CreateMultipartUploadCommand({ Bucket, Key }))),
   );
-}, startTimeoutMs);
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 

@@ -1,7 +1,7 @@
 /** What a client that writes one key again and again meets during a rolling upgrade. */
 import { expect, test } from "@jest/globals";
 import { ListObjectVersionsCommand, PutObjectCommand } from "@aws-sdk/client-s3";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
 
 const object = { Bucket: "history", Key: "often" };
 /** More than a file remembers. */
@@ -10,16 +10,16 @@ const earlierVersions = 12;
 test(
   "a PUT succeeds once although its gateway is new to the key, and a restarted DataNode misses the first attempt",
   async () => {
-    await using cluster = await S3Cluster.start({ nodes: 1 });
-    await cluster.fs.buckets.create(object.Bucket, { versioning: "enabled" });
-    for (let count = 0; count < earlierVersions; count += 1) await cluster.fs.put("history/often", `${count}`);
+    await using cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+    await cluster.admin.buckets.create(object.Bucket, { versioning: "enabled" });
+    for (let count = 0; count < earlierVersions; count += 1) await cluster.admin.put("history/often", `${count}`);
     const node = cluster.dataNode(1);
     await node.stop();
-    await cluster.processes.start(node);
+    await cluster.start(node);
     const { url, program } = await cluster.startGateway("new", "--log-level", "debug");
-    const client = cluster.client({ endpoint: url, maxAttempts: 1 });
+    const client = cluster.s3Client({ endpoint: url, maxAttempts: 1 });
     const put = (Key: string) => client.send(new PutObjectCommand({ ...object, Key, Body: "last" }));
-    await cluster.until("the gateway serves", () => put("other").then(Boolean, () => false), startTimeoutMs);
+    await waitUntil("the gateway serves", () => put("other").then(Boolean, () => false), buildTimeoutMs);
 
     node.pause();
     const answer = put(object.Key);
@@ -30,5 +30,5 @@ test(
     const { Versions = [] } = await client.send(new ListObjectVersionsCommand({ ...object, Prefix: object.Key }));
     expect([Versions.length, Versions[0]?.VersionId]).toEqual([earlierVersions + 1, VersionId]);
   },
-  startTimeoutMs,
+  buildTimeoutMs,
 );

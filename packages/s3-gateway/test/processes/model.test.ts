@@ -8,7 +8,8 @@ import { text } from "node:stream/consumers";
 import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { ChecksumAlgorithm, type S3Client } from "@aws-sdk/client-s3";
-import { modelOperations, type Output, S3Cluster, send, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
+import { modelOperations, type Output, send } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 
 const Bucket = "model";
@@ -18,12 +19,12 @@ const past = new Date("2001-01-01");
 const future = new Date("2101-01-01");
 const clientOptions = { maxAttempts: 1, disableHostPrefix: true, requestChecksumCalculation: "WHEN_REQUIRED" } as const;
 
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start({ nodes: 1 });
-  client = cluster.client(clientOptions);
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  client = cluster.s3Client(clientOptions);
   await send(client, "CreateBucket", { Bucket });
   await send(client, "CreateBucket", { Bucket: "configured", ObjectLockEnabledForBucket: true });
   await send(client, "PutObject", { Bucket, Key: "source", Body: content, Tagging: "from=source" });
@@ -31,7 +32,7 @@ beforeAll(async () => {
     await send(client, "PutObject", { Bucket, Key, Body: content });
     await send(client, "CreateMultipartUpload", { Bucket, Key });
   }
-}, startTimeoutMs);
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -272,9 +273,9 @@ async function outcome(operation: string, input: object, by = client): Promise<O
 
 async function expectRefused(operation: string, input: Record<string, unknown>, by = client): Promise<void> {
   const name = `${Bucket}/${String(input["Key"])}`;
-  const before = await cluster.fs.stat(name);
+  const before = await cluster.admin.stat(name);
   expect([input, await outcome(operation, input, by)]).toMatchObject([input, { error: expect.stringMatching(/^501/) }]);
-  expect((await cluster.fs.stat(name)).file).toEqual(before.file);
+  expect((await cluster.admin.stat(name)).file).toEqual(before.file);
 }
 
 async function expectEffect(operation: string, member: string, effect: Effect): Promise<void> {
@@ -321,7 +322,7 @@ describe.each(modelOperations.filter(({ name }) => name in supported))("$name", 
       { headers: { "x-amz-future": "1" } },
     ];
     for (const { query, headers } of additions) {
-      const later = changing(cluster.client(clientOptions), (request) => {
+      const later = changing(cluster.s3Client(clientOptions), (request) => {
         Object.assign(request.query, query);
         Object.assign(request.headers, headers);
       });

@@ -12,12 +12,23 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { clone, localPorts, mebibyte, type Program, sample, sha256 } from "@quorumfs/test-support";
-import { describeProgram, S3Cluster, send, startTimeoutMs } from "@quorumfs/test-support/s3";
+import {
+  buildTimeoutMs,
+  clone,
+  type Cluster,
+  localPorts,
+  mebibyte,
+  type Program,
+  sample,
+  sha256,
+  startCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
+import { describeProgram, send } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 
 const Bucket = "files";
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let certificate: string;
 let privateKey: string;
 let agent: Agent;
@@ -28,19 +39,19 @@ let firstGateway: { url: string; program: Program };
 const [insider, outsider] = ["127.0.0.2", "127.0.0.3"];
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start({ nodes: 1 });
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
   certificate = join(cluster.directory, "fullchain.pem");
   privateKey = join(cluster.directory, "privkey.pem");
   const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", privateKey];
   const names = ["-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"];
   execFileSync("openssl", ["req", "-x509", ...key, ...names, "-out", certificate], { stdio: "ignore" });
   agent = new Agent({ ca: readFileSync(certificate), family: 4, keepAlive: true });
-  await cluster.fs.buckets.create("office");
-  await cluster.fs.put("office/plan", "a");
+  await cluster.admin.buckets.create("office");
+  await cluster.admin.put("office/plan", "a");
   const Condition = { IpAddress: { "aws:SourceIp": insider }, Bool: { "aws:SecureTransport": "true" } };
   const reading = { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::office/*" };
   const policy = JSON.stringify({ Version: "2012-10-17", Statement: [{ ...reading, Condition }] });
-  await cluster.fs.buckets.setSettings("office", { policy });
+  await cluster.admin.buckets.setSettings("office", { policy });
   const trusting = ["--trusted-proxy", "127.0.0.1"];
   const [first, second] = await Promise.all([
     cluster.startGateway("first", ...trusting),
@@ -48,7 +59,7 @@ beforeAll(async () => {
   ]);
   firstGateway = first;
   secondGateway = new URL(second.url).host;
-}, startTimeoutMs);
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -118,14 +129,14 @@ async function plainRequest(url: string, { body = "", ...options }: RequestOptio
 async function uploadInParts(client: S3Client, Key: string): Promise<string | undefined> {
   const Body = sample(6 * mebibyte, 2);
   const { Location } = await new Upload({ client, params: { Bucket, Key, Body } }).done();
-  expect(sha256((await cluster.fs.get(`${Bucket}/${Key}`)).content)).toBe(sha256(Body));
+  expect(sha256((await cluster.admin.get(`${Bucket}/${Key}`)).content)).toBe(sha256(Body));
   return Location;
 }
 
 describe("without a proxy", () => {
   test("the Location of an upload over TLS begins with https", async () => {
     const endpoint = `https://localhost:${secondGateway.split(":")[1]}`;
-    const client = cluster.client({ endpoint, requestHandler: { httpsAgent: agent } });
+    const client = cluster.s3Client({ endpoint, requestHandler: { httpsAgent: agent } });
     expect(await uploadInParts(client, "direct")).toBe(`${endpoint}/${Bucket}/direct`);
   });
 
@@ -170,11 +181,11 @@ for (const [name, configure] of Object.entries(proxies)) {
       let log = "";
       proxy.stderr?.on("data", (piece) => (log += String(piece)));
       endpoint = `https://localhost:${port}`;
-      await cluster.until(`${name} is serving`, async () => {
+      await waitUntil(`${name} is serving`, async () => {
         if (proxy.exitCode !== null) throw new Error(`${name} has ended:\n${log}`);
         return (await plainRequest(`${endpoint}/minio/health/live`).catch(() => undefined))?.status === 200;
       });
-      client = cluster.client({ endpoint, maxAttempts: 1, requestHandler: { httpsAgent: agent } });
+      client = cluster.s3Client({ endpoint, maxAttempts: 1, requestHandler: { httpsAgent: agent } });
     });
 
     afterAll(async () => {
@@ -227,7 +238,7 @@ for (const [name, configure] of Object.entries(proxies)) {
         const sigV4 = await signer();
         return { sign: (request) => sigV4.sign(request, { signableHeaders: new Set(Object.keys(headers)) }) };
       };
-      const other = cluster.client({
+      const other = cluster.s3Client({
         endpoint,
         maxAttempts: 1,
         requestHandler: { httpsAgent: agent },

@@ -12,16 +12,16 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
 
 const Bucket = "files";
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
-  client = cluster.client();
-}, startTimeoutMs);
+  cluster = await startCluster({ kind: "processes", s3: true });
+  client = cluster.s3Client();
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 

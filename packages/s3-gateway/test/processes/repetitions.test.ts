@@ -14,18 +14,18 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
 import { changing } from "../support/changed-requests.js";
 
 const Bucket = "files";
 const uploadsBucket = ".s3-uploads";
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start({ nodes: 1 });
-  client = cluster.client();
-}, startTimeoutMs);
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  client = cluster.s3Client();
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -37,7 +37,7 @@ const text = async (Key: string) => {
 /** A client that marks all its requests as attempts of the same call. */
 const repeating = (id: string) => {
   let attempts = 0;
-  return changing(cluster.client(), ({ headers }) => {
+  return changing(cluster.s3Client(), ({ headers }) => {
     attempts += 1;
     Object.assign(headers, { "amz-sdk-invocation-id": id, "amz-sdk-request": `attempt=${attempts}; max=3` });
   });
@@ -94,12 +94,12 @@ describe("a multipart upload", () => {
   test("can be completed again if a gateway crashed before removing the upload's record", async () => {
     const { target, complete } = await begin("half");
     let record = "";
-    for await (const entry of cluster.fs.list(uploadsBucket, { prefix: "uploads/" })) {
+    for await (const entry of cluster.admin.list(uploadsBucket, { prefix: "uploads/" })) {
       if (entry.path.endsWith(target.UploadId ?? "?")) record = `${uploadsBucket}/${entry.path}`;
     }
-    const { content } = await cluster.fs.get(record);
+    const { content } = await cluster.admin.get(record);
     const { ETag } = await complete();
-    await cluster.fs.put(record, content);
+    await cluster.admin.put(record, content);
     expect((await complete()).ETag).toBe(ETag);
   });
 
@@ -109,7 +109,7 @@ describe("a multipart upload", () => {
     await client.send(new PutObjectCommand({ Bucket, Key: "replaced", Body: "newer" }));
     expect((await complete()).ETag).toBe(ETag);
     expect(await text("replaced")).toBe("newer");
-    await cluster.fs.delete(`${Bucket}/replaced`);
+    await cluster.admin.delete(`${Bucket}/replaced`);
     expect((await complete()).ETag).toBe(ETag);
     await expect(text("replaced")).rejects.toMatchObject({ name: "NoSuchKey" });
   });

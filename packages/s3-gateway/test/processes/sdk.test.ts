@@ -14,17 +14,26 @@ import {
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { inPieces, mebibyte, readAll, sample, sha256 } from "@quorumfs/test-support";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import {
+  buildTimeoutMs,
+  type Cluster,
+  inPieces,
+  mebibyte,
+  readAll,
+  sample,
+  sha256,
+  startCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
 
 const Bucket = "files";
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start({ nodes: 1 });
-  client = cluster.client();
-}, startTimeoutMs);
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  client = cluster.s3Client();
+}, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -46,7 +55,7 @@ describe("S3 and the native SDK share one namespace", () => {
   test("a native file appears as an object with its size, time, type, metadata and a non-MD5 ETag", async () => {
     const content = sample(200_000, 1);
     const attributes = { "content-type": "text/html", owner: "ann" };
-    const { file } = await cluster.fs.put(`${Bucket}/by-sdk/page`, content, { attributes });
+    const { file } = await cluster.admin.put(`${Bucket}/by-sdk/page`, content, { attributes });
     const found = await head("by-sdk/page");
     expect(found).toMatchObject({
       ContentLength: content.length,
@@ -68,7 +77,7 @@ describe("S3 and the native SDK share one namespace", () => {
     const content = sample(size, 2);
     const { ETag } = await put(Key, content, { ContentType: "image/png", Metadata: { owner: "bob" } });
     expect(ETag).toBe(`"${createHash("md5").update(content).digest("hex")}"`);
-    const found = await cluster.fs.get(`${Bucket}/${Key}`);
+    const found = await cluster.admin.get(`${Bucket}/${Key}`);
     expect(sha256(found.content)).toBe(sha256(content));
     expect(found.file).toMatchObject({ size, attributes: { "content-type": "image/png", owner: "bob" } });
   });
@@ -76,10 +85,10 @@ describe("S3 and the native SDK share one namespace", () => {
   test("an append and a deletion by the QuorumFS SDK are seen at once", async () => {
     await put("log", "one\n");
     const { ETag } = await head("log");
-    await cluster.fs.append(`${Bucket}/log`, "two\n");
+    await cluster.admin.append(`${Bucket}/log`, "two\n");
     expect((await get("log")).toString()).toBe("one\ntwo\n");
     expect((await head("log")).ETag).not.toBe(ETag);
-    await cluster.fs.delete(`${Bucket}/log`);
+    await cluster.admin.delete(`${Bucket}/log`);
     await expect(head("log")).rejects.toMatchObject({ name: "NotFound" });
   });
 
@@ -89,7 +98,7 @@ describe("S3 and the native SDK share one namespace", () => {
     expect(await keys("odd/")).toEqual([...names].sort());
     for (const name of names) {
       expect((await get(name)).toString()).toBe(name);
-      expect(Buffer.from((await cluster.fs.get(`${Bucket}/${name}`)).content).toString()).toBe(name);
+      expect(Buffer.from((await cluster.admin.get(`${Bucket}/${name}`)).content).toString()).toBe(name);
     }
   });
 });
@@ -145,7 +154,7 @@ describe("access keys", () => {
 
   test("a key that is limited to a prefix can read and list only there", async () => {
     await Promise.all([put("public/a", "a"), put("private/a", "secret")]);
-    const reader = await cluster.clientThatMay("reader", "read,list:files/public/");
+    const reader = await cluster.s3ClientThatMay("reader", "read,list:files/public/");
     expect((await get("public/a", reader)).toString()).toBe("a");
     expect(await keys("public/", reader)).toEqual(["public/a"]);
     await expect(get("private/a", reader)).rejects.toMatchObject(refused);
@@ -153,37 +162,37 @@ describe("access keys", () => {
     await expect(keys("", reader)).rejects.toMatchObject(refused);
     await expect(put("public/b", "b", {}, reader)).rejects.toMatchObject(refused);
     await expect(reader.send(new DeleteObjectCommand({ Bucket, Key: "public/a" }))).rejects.toMatchObject(refused);
-    const writer = await cluster.clientThatMay("writer", "read,write:files/public/");
+    const writer = await cluster.s3ClientThatMay("writer", "read,write:files/public/");
     const copy = (CopySource: string) => writer.send(new CopyObjectCommand({ Bucket, Key: "public/b", CopySource }));
     await expect(copy("files/private/a")).rejects.toMatchObject(refused);
     await copy("files/public/a");
   });
 
   test("a key that is disabled stops working, and works again once it is enabled", async () => {
-    const worker = await cluster.clientThatMay("worker", "all:files");
+    const worker = await cluster.s3ClientThatMay("worker", "all:files");
     await put("of-worker", "1", {}, worker);
-    await cluster.fs.keys.disable("worker");
+    await cluster.admin.keys.disable("worker");
     const isRefused = () =>
       head("of-worker", worker).then(
         () => false,
         ({ $metadata }: { $metadata?: { httpStatusCode?: number } }) => $metadata?.httpStatusCode === 403,
       );
-    await cluster.until("the key is refused", isRefused);
-    await cluster.fs.keys.enable("worker");
-    await cluster.until("the key works again", async () => !(await isRefused()));
+    await waitUntil("the key is refused", isRefused);
+    await cluster.admin.keys.enable("worker");
+    await waitUntil("the key works again", async () => !(await isRefused()));
   });
 
   test("anonymous requests can read exactly what the key `anonymous` may", async () => {
     await Promise.all([put("site/index.html", "<h1>", { ContentType: "text/html" }), put("drafts/1", "not yet")]);
-    const read = (key: string) => fetch(`${cluster.url}/${Bucket}/${key}`);
+    const read = (key: string) => fetch(`${cluster.s3Url}/${Bucket}/${key}`);
     expect((await read("site/index.html")).status).toBe(403);
-    await cluster.fs.keys.create("anonymous", { allow: ["read:files/site/"] });
-    await cluster.until("the page is publicly readable", async () => (await read("site/index.html")).ok);
+    await cluster.admin.keys.create("anonymous", { allow: ["read:files/site/"] });
+    await waitUntil("the page is publicly readable", async () => (await read("site/index.html")).ok);
     const page = await read("site/index.html");
     expect([page.headers.get("content-type"), await page.text()]).toEqual(["text/html", "<h1>"]);
     expect((await read("drafts/1")).status).toBe(403);
-    expect((await fetch(`${cluster.url}/${Bucket}/site/x`, { method: "PUT", body: "x" })).status).toBe(403);
-    expect((await fetch(`${cluster.url}/${Bucket}?list-type=2`)).status).toBe(403);
+    expect((await fetch(`${cluster.s3Url}/${Bucket}/site/x`, { method: "PUT", body: "x" })).status).toBe(403);
+    expect((await fetch(`${cluster.s3Url}/${Bucket}?list-type=2`)).status).toBe(403);
   });
 });
 
@@ -194,7 +203,7 @@ describe("transfers", () => {
     await new Upload({ client, params: { Bucket, Key: "stream", Body } }).done();
     expect(await head("stream")).toMatchObject({ ContentLength: content.length, ETag: expect.stringMatching(/-3"$/) });
     expect(sha256(await get("stream"))).toBe(sha256(content));
-    expect(sha256((await cluster.fs.get(`${Bucket}/stream`)).content)).toBe(sha256(content));
+    expect(sha256((await cluster.admin.get(`${Bucket}/stream`)).content)).toBe(sha256(content));
   });
 
   test("presigned URLs upload and download a file without a key", async () => {

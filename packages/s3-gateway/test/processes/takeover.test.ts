@@ -1,20 +1,19 @@
 import { expect, test } from "@jest/globals";
 import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { binaryScript } from "@quorumfs/local-cluster";
-import { Program } from "@quorumfs/test-support";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 
 test(
   "after the leader is killed, the gateway learns new keys and creates buckets, and doctor names the dead SuperNode",
   async () => {
-    await using cluster = await S3Cluster.start({ superNodes: 3 });
-    const { superNodes, endpoints } = cluster.processes;
-    const leader = (await cluster.fs.superNodes.list()).find((one) => one.leader)?.address;
+    await using cluster = await startCluster({ kind: "processes", s3: true, superNodes: 3 });
+    const { superNodes, endpoints } = cluster;
+    const leader = (await cluster.admin.superNodes.list()).find((one) => one.leader)?.address;
     await superNodes.find(({ address }) => address === leader)?.kill();
 
-    const client = await cluster.clientThatMay("later", "all:*");
+    const client = await cluster.s3ClientThatMay("later", "all:*");
     // The key may be created before the gateway has found the new leader.
-    await cluster.until("the gateway knows the new key", () => client.send(new ListBucketsCommand()).then(() => true));
+    await waitUntil("the gateway knows the new key", () => client.send(new ListBucketsCommand()).then(() => true));
     const object = { Bucket: "later", Key: "a" };
     await client.send(new CreateBucketCommand(object));
     await client.send(new PutObjectCommand({ ...object, Body: "kept" }));
@@ -25,5 +24,5 @@ test(
     await doctor.said(/\d+ passed/);
     expect(doctor.stdout).toContain(`warning  supernode  the SuperNode at ${leader} is down`);
   },
-  startTimeoutMs,
+  buildTimeoutMs,
 );

@@ -10,31 +10,31 @@ import {
 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { commandScript } from "@quorumfs/platform";
-import { S3Cluster, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildTimeoutMs, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 
-jest.setTimeout(startTimeoutMs);
+jest.setTimeout(buildTimeoutMs);
 
 const Bucket = "files";
 const Body = Buffer.alloc(300_000, "part");
-let cluster: S3Cluster;
+let cluster: Cluster<"processes">;
 let s3: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
-  s3 = cluster.client();
+  cluster = await startCluster({ kind: "processes", s3: true });
+  s3 = cluster.s3Client();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 async function quorumfs(...args: string[]): Promise<string> {
-  const all = [commandScript("quorumfs"), ...args, "--endpoint", cluster.processes.endpoints.join()];
+  const all = [commandScript("quorumfs"), ...args, "--endpoint", cluster.endpoints.join()];
   return (await promisify(execFile)(process.execPath, all, { env: process.env })).stdout;
 }
 
 async function begin(Key: string) {
   const { UploadId = "" } = await s3.send(new CreateMultipartUploadCommand({ Bucket, Key }));
   await s3.send(new UploadPartCommand({ Bucket, Key, UploadId, PartNumber: 1, Body }));
-  await cluster.until("the part has all its copies", async () => {
-    const { uploads } = await cluster.fs.uploads.list(Bucket, { prefix: Key });
+  await waitUntil("the part has all its copies", async () => {
+    const { uploads } = await cluster.admin.uploads.list(Bucket, { prefix: Key });
     return uploads[0]?.storedBytes === 3 * Body.length;
   });
   return { Bucket, Key, UploadId };
@@ -42,14 +42,14 @@ async function begin(Key: string) {
 
 test("AbortMultipartUpload frees the parts at once", async () => {
   await s3.send(new AbortMultipartUploadCommand(await begin("by-s3")));
-  expect(await cluster.fs.uploads.list(Bucket)).toEqual({ uploads: [], unreachable: [] });
+  expect(await cluster.admin.uploads.list(Bucket)).toEqual({ uploads: [], unreachable: [] });
 });
 
 test("`uploads list` shows native and S3 uploads, and `uploads abort` also ends one for S3 clients", async () => {
   const longKey = "long/".repeat(190);
   const [open] = [await begin("open"), await begin(longKey)];
   await s3.send(new CreateMultipartUploadCommand({ Bucket, Key: "without-parts" }));
-  await cluster.fs.uploads.part("files/native", { uploadId: "ab".repeat(16), number: 1, content: Body });
+  await cluster.admin.uploads.part("files/native", { uploadId: "ab".repeat(16), number: 1, content: Body });
   expect(JSON.parse(await quorumfs("uploads", "list", "-o", "json"))).toMatchObject([
     { name: `files/${longKey}`, isS3: true },
     { name: "files/native", isS3: false, uploadId: "ab".repeat(16) },
@@ -63,14 +63,14 @@ test("`uploads list` shows native and S3 uploads, and `uploads abort` also ends 
   await quorumfs("uploads", "abort", "-r", "files");
   expect(await quorumfs("uploads", "list")).toBe("no unfinished uploads\n");
   expect((await s3.send(new ListMultipartUploadsCommand({ Bucket }))).Uploads).toBeUndefined();
-  for await (const { name } of cluster.fs.list(".s3-uploads")) throw new Error(`${name} was left behind`);
+  for await (const { name } of cluster.admin.list(".s3-uploads")) throw new Error(`${name} was left behind`);
 });
 
 test("no message names the internal bucket, even when the cluster has lost its quorum", async () => {
   await begin("busy");
   const said = [await quorumfs("top", "--once"), await quorumfs("events")];
   await Promise.all([1, 2].map((id) => cluster.dataNode(id).kill()));
-  await cluster.until("the quorum is lost", async () => !(await cluster.fs.status()).ready);
+  await waitUntil("the quorum is lost", async () => !(await cluster.admin.status()).ready);
   const orFailure = (error: { stdout: string; stderr: string }) => error.stdout + error.stderr;
   said.push(await quorumfs("status").catch(orFailure), await quorumfs("doctor", "--no-disk").catch(orFailure));
   expect(said.join()).toContain("partitions of bucket files have no quorum");

@@ -1,7 +1,7 @@
 /** `quorumfs-workload --s3 --verify`, on our gateway and on a store that ignores conditions. */
 import { expect, test } from "@jest/globals";
-import { buildOnce, clone, Program } from "@quorumfs/test-support";
-import { S3Cluster, startOtherStore, startTimeoutMs } from "@quorumfs/test-support/s3";
+import { buildOnce, buildTimeoutMs, clone, Program, startCluster } from "@quorumfs/test-support";
+import { startOtherStore } from "@quorumfs/test-support/s3";
 
 async function verify(url: string, bucket: string, environment, ...more: string[]) {
   const flags = `--s3 ${url} --bucket ${bucket} --verify --files 4 --concurrency 8 --ops 600 --seed 1 -o json`;
@@ -14,16 +14,19 @@ async function verify(url: string, bucket: string, environment, ...more: string[
 test(
   "conditional writes through our gateway are linearizable, and the run removes its files",
   async () => {
-    await using cluster = await S3Cluster.start({ nodes: 1 });
-    const { url } = cluster;
-    const environment = { AWS_ACCESS_KEY_ID: cluster.key.accessKey, AWS_SECRET_ACCESS_KEY: cluster.key.secretKey };
+    await using cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+    const { s3Url: url } = cluster;
+    const environment = {
+      AWS_ACCESS_KEY_ID: cluster.adminKey.accessKey,
+      AWS_SECRET_ACCESS_KEY: cluster.adminKey.secretKey,
+    };
     const { code, verification, kinds } = await verify(url, "files", environment);
     expect({ code, verification }).toMatchObject({ code: 0, verification: { linearizable: true, operations: 604 } });
     for (const name of ["put if absent", "put if match"]) {
       const { missed, latency } = kinds.find((kind) => kind.name === name);
       expect([name, missed > 0, missed < latency.count]).toEqual([name, true, true]);
     }
-    for await (const { path } of cluster.fs.list("files")) throw new Error(`${path} is left`);
+    for await (const { path } of cluster.admin.list("files")) throw new Error(`${path} is left`);
 
     expect(await verify(url, "missing", environment)).toEqual({
       code: 2,
@@ -32,7 +35,7 @@ test(
     const withoutKey = await verify(url, "files", { AWS_ACCESS_KEY_ID: "" });
     expect(withoutKey).toEqual({ code: 2, said: expect.stringContaining("needs AWS_ACCESS_KEY_ID") });
   },
-  startTimeoutMs,
+  buildTimeoutMs,
 );
 
 test(
@@ -46,5 +49,5 @@ test(
     const { kinds } = await verify(garage.url, garage.bucket, garage.environment, "--no-conditions");
     expect(kinds.map(({ name }) => name)).toEqual(["get", "put", "delete"]);
   },
-  startTimeoutMs,
+  buildTimeoutMs,
 );

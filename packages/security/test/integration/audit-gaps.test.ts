@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 
 test("a lost node's audit log is reported as missing until an operator accepts the gap", async () => {
   await using cluster = await startCluster({ nodes: 5, superNode: { partitions: 64 } });

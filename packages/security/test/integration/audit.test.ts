@@ -2,9 +2,9 @@ import { readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { AuditEntry, AuditQuery, QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { type AuditEntry, logIn, type QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { buildOnce, buildTimeoutMs, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 
-let cluster: SecureCluster;
+let cluster: Cluster<"secure">;
 let admin: QuorumFs;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.start();
+  cluster = await startCluster({ kind: "secure" });
   admin = await cluster.client(await cluster.login());
 }, buildTimeoutMs);
 

@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, SecureCluster, VerifiedWorkload, waitUntil } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, startCluster, VerifiedWorkload, waitUntil } from "@quorumfs/test-support";
 
 beforeAll(buildOnce, buildTimeoutMs);
 
@@ -17,7 +17,7 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
 }
 
 test("a reseed disables the keys that were withdrawn after the snapshot, but not the last operator's", async () => {
-  await using cluster = await SecureCluster.start({ nodes: 1 });
+  await using cluster = await startCluster({ kind: "secure", nodes: 1 });
   const login = await cluster.login();
   const store = join(cluster.directory, "supernode");
   const admin = await cluster.client(login);
@@ -63,7 +63,7 @@ test("a reseed disables the keys that were withdrawn after the snapshot, but not
 }, 240_000);
 
 test("a running cluster moves to TLS, node by node, and no operation fails", async () => {
-  await using cluster = await SecureCluster.create();
+  await using cluster = await startCluster({ kind: "manual" });
   await cluster.startSuperNode();
   for (const node of [1, 2, 3]) await cluster.startNode(node);
   await cluster.ready(false);
@@ -106,7 +106,7 @@ test("a running cluster moves to TLS, node by node, and no operation fails", asy
 
 describe("a revoked key", () => {
   test("is refused everywhere, also while no SuperNode is up", async () => {
-    await using cluster = await SecureCluster.start();
+    await using cluster = await startCluster({ kind: "secure" });
     const login = await cluster.login();
     const admin = await cluster.client(login);
     const key = await admin.keys.create("leaked", { allow: ["all:files"] });
@@ -132,7 +132,7 @@ describe("a revoked key", () => {
   }, 120_000);
 
   test("reaches the SuperNode later in a cluster without TLS too", async () => {
-    await using cluster = await SecureCluster.create({ nodes: 1 });
+    await using cluster = await startCluster({ kind: "manual", nodes: 1 });
     await cluster.startSuperNode("--replicas", "1");
     await cluster.startNode(1);
     await cluster.ready(false);
@@ -148,7 +148,7 @@ describe("a revoked key", () => {
 
 describe("the certificate authority", () => {
   test("can be an intermediate signed by a company's CA", async () => {
-    await using cluster = await SecureCluster.create({ nodes: 1 });
+    await using cluster = await startCluster({ kind: "manual", nodes: 1 });
     const directory = join(cluster.directory, "supernode/authority");
     await mkdir(directory, { recursive: true });
     const openssl = (...args: readonly string[]) => execFileSync("openssl", args, { cwd: directory, stdio: "ignore" });
@@ -181,7 +181,7 @@ describe("the certificate authority", () => {
   }, 120_000);
 
   test("can be replaced, and TLS can be turned off again", async () => {
-    await using cluster = await SecureCluster.start({ nodes: 1 });
+    await using cluster = await startCluster({ kind: "secure", nodes: 1 });
     const { key = { accessKey: "", secretKey: "" }, ...rest } = await cluster.login();
     const before = await cluster.client({ ...rest, key });
     await before.put("files/kept", "for ever");
@@ -209,7 +209,7 @@ describe("the certificate authority", () => {
   }, 180_000);
 
   test("outlives a SuperNode's lost store; if both are lost, DataNodes can restart with --insecure", async () => {
-    await using cluster = await SecureCluster.start({ nodes: 1 });
+    await using cluster = await startCluster({ kind: "secure", nodes: 1 });
     const before = await cluster.client(await cluster.login());
     await before.put("files/kept", "for ever");
     const directory = join(cluster.directory, "supernode");

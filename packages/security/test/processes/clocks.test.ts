@@ -3,14 +3,14 @@ import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
 import { systemRandom } from "@quorumfs/platform";
 import { certificateFiles, newCertificateKeys } from "@quorumfs/security";
-import { buildOnce, buildTimeoutMs, SecureCluster } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, startCluster } from "@quorumfs/test-support";
 import { Authority, authorityFiles } from "@quorumfs/test-support/supernode-internals";
 import { certificateNameIn } from "../../src/certificates/key-pair.js";
 
 beforeAll(buildOnce, buildTimeoutMs);
 
 test("a DataNode replaces a certificate that was issued in the future, without a token", async () => {
-  await using cluster = await SecureCluster.start({ nodes: 1 });
+  await using cluster = await startCluster({ kind: "secure", nodes: 1 });
   await cluster.stop(1);
   const futureMs = Date.now() + 730 * 86_400_000;
   const files = certificateFiles(join(cluster.directory, "node-1/tls"));

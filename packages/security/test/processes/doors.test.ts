@@ -31,9 +31,9 @@ import {
 } from "@quorumfs/proto";
 import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
-import { isInstalled, startSecureCluster, waitUntil } from "@quorumfs/test-support";
+import { isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
 import { allow, arn, deny } from "@quorumfs/test-support/policies";
-import { s3At, sessionOf, startOtherStore, stsAt, urlOf } from "@quorumfs/test-support/s3";
+import { s3At, sessionOf, startOtherStore, stsAt } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { CliBench } from "@quorumfs/test-support/cli";
 import {
@@ -60,8 +60,8 @@ let cluster, url, login, cli;
 let count = 0;
 
 beforeAll(async () => {
-  cluster = await startSecureCluster();
-  url = urlOf(await cluster.startGateway());
+  cluster = await startCluster({ kind: "secure", nodes: 1, console: true });
+  url = (await cluster.startGateway()).url;
   login = await logIn(cluster.endpoint, cluster.adminKey);
   cli = new CliBench(cluster.admin);
 });
@@ -131,7 +131,7 @@ async function check(who, { operation, bucket, folder, path, level }, actions = 
 async function doorsFor({ key, ofConsole }) {
   const s3 = { S3: s3Door(s3At(url, key)), "other S3": otherS3Door(s3At(url, key)) };
   if (!key) return { doors: s3, close: async () => undefined };
-  const [fs, { door, logOut }] = await Promise.all([open(key), consoleDoor(cluster.url, ofConsole)]);
+  const [fs, { door, logOut }] = await Promise.all([open(key), consoleDoor(cluster.consoleUrl, ofConsole)]);
   const native = { SDK: sdkDoor(fs), "command line": commandLineDoor(cli, () => open(key)), console: door };
   return {
     doors: { ...s3, ...native, mount: mountDoor(fs, cluster.directory) },

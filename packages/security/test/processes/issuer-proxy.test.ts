@@ -11,7 +11,7 @@ import { expect, test } from "@jest/globals";
 import { signOn } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
-import { startSecureCluster } from "@quorumfs/test-support";
+import { startCluster } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 
 const host = "id.quorumfs.test";
@@ -50,7 +50,7 @@ test("the provider's configuration, keys and endpoints are reached through HTTPS
       NO_PROXY: "",
       NODE_EXTRA_CA_CERTS: cert,
     };
-    await using cluster = await startSecureCluster([], [], variables);
+    await using cluster = await startCluster({ kind: "secure", nodes: 1, console: true, environment: variables });
     await cluster.admin.keys.create("sso", { trust: { issuer, ...client, login: true }, allow: ["read:files"] });
     const sso = signOn({ endpoints: [cluster.endpoint], authority: cluster.authority });
     expect(await sso.finish(await sso.begin("sso"))).toBe("pending");

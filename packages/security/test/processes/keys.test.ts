@@ -8,11 +8,19 @@ import { finished } from "node:stream/promises";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
-import { buildOnce, buildTimeoutMs, clone, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import {
+  buildOnce,
+  buildTimeoutMs,
+  clone,
+  type Cluster,
+  Program,
+  startCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
 import { send } from "@quorumfs/test-support/s3";
 import { ready } from "./lossy-supernode.js";
 
-let cluster: SecureCluster;
+let cluster: Cluster<"secure">;
 let admin: QuorumFs;
 let gateway: Program;
 let url: string;
@@ -20,7 +28,7 @@ let joinToken: string;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.start({ nodes: 1 });
+  cluster = await startCluster({ kind: "secure", nodes: 1 });
   admin = await cluster.client(await cluster.login());
   joinToken = cluster.joinToken;
   await startGateway();

@@ -5,16 +5,8 @@
 import { AssumeRoleCommand } from "@aws-sdk/client-sts";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { type KeyPair, noop, type SigningKey } from "@quorumfs/core";
-import { type ConsoleCluster, isInstalled, startSecureCluster } from "@quorumfs/test-support";
-import {
-  describeProgram,
-  mc,
-  type OtherStore,
-  sessionOf,
-  startOtherStore,
-  stsAt,
-  urlOf,
-} from "@quorumfs/test-support/s3";
+import { type Cluster, isInstalled, startCluster } from "@quorumfs/test-support";
+import { describeProgram, mc, type OtherStore, sessionOf, startOtherStore, stsAt } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { accountPolicyOf, SettingsImport } from "@quorumfs/test-support/connectors-internals";
 import {
@@ -58,16 +50,19 @@ const rounds = Array.from({ length: cases.length / userNames.length }, (_, round
 );
 
 describeProgram(isInstalled("minio") ? "mc" : "minio")("beside a real MinIO", () => {
-  let cluster: ConsoleCluster;
+  let cluster: Cluster<"secure">;
   let minio: OtherStore;
   let ours: Store;
   const answersOfMinio = new Map<MinioCase, boolean[]>();
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([startSecureCluster(), startOtherStore("minio")]);
+    [cluster, minio] = await Promise.all([
+      startCluster({ kind: "secure", nodes: 1, console: true }),
+      startOtherStore("minio"),
+    ]);
     const { accessKey, secretKey } = cluster.adminKey;
     const environment = { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
-    ours = { url: urlOf(await cluster.startGateway()), environment };
+    ours = { url: (await cluster.startGateway()).url, environment };
     await run(minio, "mb --with-versioning", ...buckets.map((bucket) => `m/${bucket}`));
     await run(minio, "admin user add m", bystander, "the-secret");
     await run(minio, "admin group add m", bystander, bystander);

@@ -2,14 +2,14 @@ import { cp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { buildOnce, buildTimeoutMs, SecureCluster, waitUntil, waitUpTo } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, type Cluster, startCluster, waitUntil, waitUpTo } from "@quorumfs/test-support";
 
-let cluster: SecureCluster;
+let cluster: Cluster<"secure">;
 let admin: QuorumFs;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.start();
+  cluster = await startCluster({ kind: "secure" });
   admin = await cluster.client(await cluster.login());
 }, buildTimeoutMs);
 

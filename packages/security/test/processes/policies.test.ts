@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { systemRandom } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
 import { allow, arn, deny, textOf } from "@quorumfs/test-support/policies";
 import { issueSession } from "../../src/index.js";
 
@@ -17,7 +17,7 @@ const succeeds = (work) =>
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.start({ nodes: 3 });
+  cluster = await startCluster({ kind: "secure", nodes: 3 });
   login = await cluster.login();
   admin = await cluster.client(login);
 }, buildTimeoutMs);

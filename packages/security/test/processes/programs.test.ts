@@ -6,14 +6,14 @@ import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3
 import { Agent } from "node:https";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { privateFile } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, clone, Program, SecureCluster } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, type Cluster, Program, startCluster } from "@quorumfs/test-support";
 
-let cluster: SecureCluster;
+let cluster: Cluster<"secure">;
 let admin: QuorumFs;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.start({ nodes: 1 });
+  cluster = await startCluster({ kind: "secure", nodes: 1 });
   admin = await cluster.client(await cluster.login());
 }, buildTimeoutMs);
 

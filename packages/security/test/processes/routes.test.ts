@@ -5,7 +5,7 @@ import type { Login, QuorumFs } from "@quorumfs/client";
 import { type Channel, type ConnectOptions, type Method, QuorumError, silentLog } from "@quorumfs/core";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { enrol, knownAuthority, proveAccess } from "@quorumfs/security";
-import { buildOnce, buildTimeoutMs, changesSince, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, changesSince, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
 import * as proto from "@quorumfs/proto";
 
@@ -16,7 +16,7 @@ const methods: readonly AnyMethod[] = Object.entries(proto)
   .filter(([name]) => name.endsWith("ServiceService"))
   .flatMap(([, service]) => Object.values(service as unknown as Record<string, AnyMethod>));
 
-let cluster: SecureCluster;
+let cluster: Cluster<"secure">;
 let admin: QuorumFs;
 let login: Login;
 let reader: Login;
@@ -24,7 +24,7 @@ let certificateIds: ReadonlyMap<string, string>;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.start();
+  cluster = await startCluster({ kind: "secure" });
   login = await cluster.login();
   admin = await cluster.client(login);
   await admin.buckets.create("secret");

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, formatLogin, loginUpdateAt, RenewedLogin, signOn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
-import { startSecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { startCluster, waitUpTo } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 
 let cluster, provider, sso;
@@ -24,7 +24,7 @@ const late = {
 };
 
 beforeAll(async () => {
-  [cluster, provider] = await Promise.all([startSecureCluster(), startProvider()]);
+  [cluster, provider] = await Promise.all([startCluster({ kind: "secure", nodes: 1, console: true }), startProvider()]);
   const { admin, endpoint, authority } = cluster;
   sso = signOn({ endpoints: [endpoint], authority });
   await admin.buckets.create("home", { audit: "all" });

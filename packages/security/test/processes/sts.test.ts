@@ -13,9 +13,9 @@ import { connect, logIn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { TokenVerifier } from "@quorumfs/security";
-import { clone, isInstalled, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import { clone, isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
-import { awsCredentials, s3At, sessionOf, startGateway, stsAt, urlOf } from "@quorumfs/test-support/s3";
+import { awsCredentials, s3At, sessionOf, stsAt } from "@quorumfs/test-support/s3";
 import aws4 from "aws4";
 import { decodeJwt, SignJWT, UnsecuredJWT } from "jose";
 import { startKubernetes } from "../support/kubernetes.js";
@@ -30,7 +30,7 @@ const allowing = (path) =>
 let cluster, joinToken, gateway, provider, admin, app;
 
 beforeAll(async () => {
-  [cluster, provider] = await Promise.all([SecureCluster.start({ nodes: 1 }), startProvider()]);
+  [cluster, provider] = await Promise.all([startCluster({ kind: "secure", nodes: 1 }), startProvider()]);
   ({ joinToken } = cluster);
   admin = await cluster.client(await cluster.login());
   await admin.buckets.create(Bucket);
@@ -38,11 +38,11 @@ beforeAll(async () => {
   await admin.access.setPolicy("inside", allowing("in/*"));
   app = await admin.keys.create("app", { allow: [`read,write:${Bucket}`] });
   await createRole("ci");
-  gateway = await startGateway(cluster.directory, joinToken);
+  gateway = await cluster.startGateway(joinToken);
 });
 
 afterAll(async () => {
-  for (const part of [gateway, provider, cluster]) await part?.[Symbol.asyncDispose]();
+  for (const part of [provider, cluster]) await part?.[Symbol.asyncDispose]();
 });
 
 function createRole(name, trust = {}) {
@@ -51,8 +51,8 @@ function createRole(name, trust = {}) {
 }
 
 async function restartGateway() {
-  await gateway[Symbol.asyncDispose]();
-  gateway = await startGateway(cluster.directory, joinToken);
+  await gateway.program[Symbol.asyncDispose]();
+  gateway = await cluster.startGateway(joinToken);
 }
 
 /** Keys and roles reach the gateway in the order of their creation. */
@@ -60,16 +60,16 @@ async function untilGatewayKnows(key) {
   await waitUntil("the gateway knows the key", () => whoIs(key).then(Boolean));
 }
 
-const whoIs = (key) => stsAt(urlOf(gateway), key).send(new GetCallerIdentityCommand({}));
+const whoIs = (key) => stsAt(gateway.url, key).send(new GetCallerIdentityCommand({}));
 
 function assume(key, input = {}) {
   const command = new AssumeRoleCommand({ RoleArn: "arn:aws:iam:::role/any", RoleSessionName: "night", ...input });
-  return stsAt(urlOf(gateway), key).send(command).then(sessionOf);
+  return stsAt(gateway.url, key).send(command).then(sessionOf);
 }
 
 function exchange(WebIdentityToken, role = "ci", input = {}) {
   const names = { RoleArn: `arn:aws:iam:::role/${role}`, RoleSessionName: "any" };
-  return stsAt(urlOf(gateway)).send(new AssumeRoleWithWebIdentityCommand({ ...names, WebIdentityToken, ...input }));
+  return stsAt(gateway.url).send(new AssumeRoleWithWebIdentityCommand({ ...names, WebIdentityToken, ...input }));
 }
 
 const jobSession = async (sub, role?, input?) => sessionOf(await exchange(await provider.token({ sub }), role, input));
@@ -77,7 +77,7 @@ const native = async (key) => cluster.client({ ...(await cluster.login()), certi
 
 /** @returns the text, or the name of the error */
 const read = (key, Key = "in/a") =>
-  s3At(urlOf(gateway), key)
+  s3At(gateway.url, key)
     .send(new GetObjectCommand({ Bucket, Key }))
     .then(
       ({ Body }) => Body.transformToString(),
@@ -91,7 +91,7 @@ async function statusOf(url, options?) {
 }
 
 function presigned(key, path, method = "GET") {
-  const { host, origin } = new URL(urlOf(gateway));
+  const { host, origin } = new URL(gateway.url);
   const unsigned = { service: "s3", method, host, path: `/${Bucket}/${path}`, signQuery: true };
   return origin + aws4.sign(unsigned, awsCredentials(key)).path;
 }
@@ -99,7 +99,7 @@ function presigned(key, path, method = "GET") {
 /** Each way to sign a write. They resolve to the status. */
 const writes = {
   "a header": (key, Key) =>
-    s3At(urlOf(gateway), key)
+    s3At(gateway.url, key)
       .send(new PutObjectCommand({ Bucket, Key, Body: "text" }))
       .catch((error) => error)
       .then(({ $metadata }) => $metadata.httpStatusCode),
@@ -117,7 +117,7 @@ const writes = {
     ];
     const Signature = createHmac("sha1", secretKey).update(lines.join("\n")).digest("base64");
     const query = new URLSearchParams({ AWSAccessKeyId: accessKey, Expires, Signature, ...token }).toString();
-    return statusOf(`${urlOf(gateway)}/${Bucket}/${path}?${query}`, { method: "PUT", body: Buffer.from("text") });
+    return statusOf(`${gateway.url}/${Bucket}/${path}?${query}`, { method: "PUT", body: Buffer.from("text") });
   },
   "a browser's form": ({ accessKey, secretKey, sessionToken }, key) => {
     const scope = [new Date().toISOString().slice(0, 10).replaceAll("-", ""), "us-east-1", "s3", "aws4_request"];
@@ -136,7 +136,7 @@ const writes = {
     const body = new FormData();
     const all = { ...fields, policy, "x-amz-signature": signature, file: new Blob(["text"]) };
     for (const [name, value] of Object.entries(all)) body.append(name, value);
-    return statusOf(`${urlOf(gateway)}/${Bucket}`, { method: "POST", body });
+    return statusOf(`${gateway.url}/${Bucket}`, { method: "POST", body });
   },
 };
 
@@ -164,7 +164,7 @@ describe("AssumeRole", () => {
   test("a share link has the rights of its session, and ends with it", async () => {
     const session = await assume(app, { Policy: allowing("in/*"), DurationSeconds: 900 });
     const fs = await native(session);
-    const options = { validMs: 3_600_000, gatewayUrl: urlOf(gateway) };
+    const options = { validMs: 3_600_000, gatewayUrl: gateway.url };
     await expect(fs.share(`${Bucket}/out/a`, options)).rejects.toMatchObject(denied);
     const { url, expiresAt } = await fs.share(`${Bucket}/in/a`, options);
     expect(expiresAt.getTime()).toBeLessThanOrEqual(Date.now() + 900_000);
@@ -183,7 +183,7 @@ describe("AssumeRole", () => {
         TransitiveTagKeys: ["team"],
       },
     });
-    const answer = await stsAt(urlOf(gateway), app).send(command);
+    const answer = await stsAt(gateway.url, app).send(command);
     expect(answer.SourceIdentity).toBe("ann");
     expect(answer.Credentials.Expiration.getTime()).toBeGreaterThan(Date.now() + 23 * 3_600_000);
     expect(await read(sessionOf(answer))).toBe("text");
@@ -203,7 +203,7 @@ describe("AssumeRole", () => {
     const key = await admin.keys.create("brief", { allow: [`read:${Bucket}`], expiresAt });
     await untilGatewayKnows(key);
     const command = new AssumeRoleCommand({ RoleArn: "arn:aws:iam:::role/any", RoleSessionName: "long" });
-    const { Credentials } = await stsAt(urlOf(gateway), key).send(command);
+    const { Credentials } = await stsAt(gateway.url, key).send(command);
     expect(Math.abs(Credentials.Expiration.getTime() - expiresAt.getTime())).toBeLessThan(1000);
   });
 
@@ -347,7 +347,7 @@ describe("AssumeRoleWithWebIdentity", () => {
       await writeFile(file, await kubernetes.tokenOfNewAccount("web", audience));
       const program = `const { S3 } = require("@aws-sdk/client-s3");
         new S3().getObject({ Bucket: "${Bucket}", Key: "in/a" }).then(({ Body }) => Body.pipe(process.stdout));`;
-      const url = urlOf(gateway);
+      const url = gateway.url;
       for (const endpoints of [{ AWS_ENDPOINT_URL: url }, { AWS_ENDPOINT_URL_STS: url, AWS_ENDPOINT_URL_S3: url }]) {
         const env = {
           ...endpoints,

@@ -1,13 +1,21 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { logIn, type SuperNodeInfo } from "@quorumfs/client";
-import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster, waitUntil } from "@quorumfs/test-support";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  type Cluster,
+  Program,
+  startCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
 
-let cluster: SecureCluster;
+let cluster: Cluster<"manual">;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.create();
+  cluster = await startCluster({ kind: "manual" });
   await cluster.startSuperNode("--tls", "required", "--replicas", "1");
   await cluster.startNode(1, "--join", cluster.joinToken);
 }, buildTimeoutMs);

@@ -2,7 +2,7 @@
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
-import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, Program, startCluster, waitUpTo } from "@quorumfs/test-support";
 
 const timeoutMs = 240_000;
 
@@ -22,7 +22,7 @@ async function copyOf(program: Program, directory: string): Promise<string> {
 test(
   "a copy of a DataNode takes neither the number nor the certificate of an original that is paused, or down",
   async () => {
-    await using cluster = await SecureCluster.start();
+    await using cluster = await startCluster({ kind: "secure" });
     const client = await cluster.client(await cluster.login());
     const directory = await copyOf(cluster.program(3), join(cluster.directory, "node-3"));
     const votes = async () => (await client.put("files/a", "x")).acknowledged.includes(3);
@@ -57,7 +57,7 @@ test(
 test(
   "a copy of one of several SuperNodes does not start at another address",
   async () => {
-    await using cluster = await SecureCluster.create();
+    await using cluster = await startCluster({ kind: "manual" });
     await cluster.startSuperNode();
     const start = (directory: string, ...args: readonly string[]) =>
       new Program(binary("supernode"), [

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, Program, SecureCluster } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
 
 jest.setTimeout(600_000);
 
@@ -18,7 +18,7 @@ const files = Array.from({ length: 20 }, (_, index) => ({
   content: Buffer.alloc(index < 2 ? 200_000 : 100, index),
 }));
 const programs: Program[] = [];
-let cluster: SecureCluster;
+let cluster: Cluster<"manual">;
 let client: QuorumFs;
 let basePort: number;
 let service: Program;
@@ -28,7 +28,7 @@ const disks = (...names: string[]) => ["--disks", names.map((name) => pathOf(nam
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.create();
+  cluster = await startCluster({ kind: "manual" });
   writeFileSync(pathOf("key"), randomBytes(32).toString("hex"), { mode: 0o600 });
   basePort = await freePorts({ host: "127.0.0.1", count: 3, random: systemRandom() });
   await cluster.startSuperNode("--tls", "required", "--dead-after", "5s");

@@ -10,7 +10,15 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, isAlive, Program, SecureCluster } from "@quorumfs/test-support";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  type Cluster,
+  isAlive,
+  Program,
+  startCluster,
+} from "@quorumfs/test-support";
 
 jest.setTimeout(180_000);
 
@@ -19,7 +27,7 @@ const files = Array.from({ length: 40 }, (_, index) => ({
   content: Buffer.alloc(index < 4 ? 200_000 : 100, index),
 }));
 const programs: Program[] = [];
-let cluster: SecureCluster;
+let cluster: Cluster<"manual">;
 let client: QuorumFs;
 let basePort: number;
 let a: Program;
@@ -27,7 +35,7 @@ let b: Program;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.create();
+  cluster = await startCluster({ kind: "manual" });
   writeFileSync(join(cluster.directory, "key"), randomBytes(32).toString("hex"), { mode: 0o600 });
   basePort = await freePorts({ host: "127.0.0.1", count: 9, random: systemRandom() });
   await cluster.startSuperNode("--tls", "required", "--replicas", "2");

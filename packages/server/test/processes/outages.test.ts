@@ -1,33 +1,26 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { connect, type QuorumFs } from "@quorumfs/client";
-import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import type { QuorumFs } from "@quorumfs/client";
 import {
   buildOnce,
   buildTimeoutMs,
-  type ProcessCluster,
-  startProcesses,
+  type Cluster,
+  startCluster,
   VerifiedWorkload,
   waitUpTo,
 } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
-let directory: TemporaryDirectory;
-let cluster: ProcessCluster;
+let cluster: Cluster<"processes">;
 let client: QuorumFs;
 
 beforeAll(buildOnce, buildTimeoutMs);
 
 beforeAll(async () => {
-  directory = await temporaryDirectory("quorumfs-test-");
-  cluster = await startProcesses({ nodes: 3, dataDir: directory.path });
-  client = await connect({ endpoints: cluster.endpoints });
+  cluster = await startCluster({ kind: "processes", nodes: 3 });
+  client = cluster.admin;
 });
 
-afterAll(async () => {
-  await client.close();
-  await cluster.close();
-  await directory.remove();
-});
+afterAll(() => cluster.close());
 
 const until = waitUpTo(15_000);
 

@@ -17,7 +17,7 @@ import {
   clone,
   connectAs,
   Program,
-  SecureCluster,
+  startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
 
@@ -184,7 +184,7 @@ test("the command's script passes on variables whose names a shell does not acce
 });
 
 test("a SuperNode that starts without any operator enables the key of its secret", async () => {
-  await using cluster = await SecureCluster.create();
+  await using cluster = await startCluster({ kind: "manual" });
   const { key: pair } = ClusterSecret.read(secretFile);
   await cluster.startSuperNode();
   const { keys } = await cluster.client(false);
@@ -197,7 +197,7 @@ test("a SuperNode that starts without any operator enables the key of its secret
 });
 
 test("the machines keep their key while no SuperNode is up", async () => {
-  await using cluster = await SecureCluster.create({ nodes: 1 });
+  await using cluster = await startCluster({ kind: "manual", nodes: 1 });
   await cluster.startSuperNode("--tls", "required", "--replicas", "1", "--secret-file", secretFile);
   const login = await logIn(cluster.endpoint, ClusterSecret.read(secretFile).key);
   const { keys } = await cluster.client(login);

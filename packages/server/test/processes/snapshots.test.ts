@@ -1,30 +1,26 @@
 /** Snapshots on a single machine, with the manual's commands and other people's programs. */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { connect, formatLogin, logIn } from "@quorumfs/client";
-import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, clone, mebibyte, Program, same, waitUntil } from "@quorumfs/test-support";
+import { formatLogin } from "@quorumfs/client";
+import {
+  binary,
+  buildTimeoutMs,
+  clone,
+  mebibyte,
+  Program,
+  same,
+  startCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
 import { describeProgram, S3Program } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(buildTimeoutMs);
 
 const key = { accessKey: "app", secretKey: "change-this-secret" };
-let directory, port, server, fs, s3Address;
-
-async function start() {
-  const args = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${directory}/data`];
-  server = new Program(binary("server"), args, {
-    QUORUMFS_ACCESS_KEY: key.accessKey,
-    QUORUMFS_SECRET_KEY: key.secretKey,
-    QUORUMFS_BUCKETS: "photos,many,restic,vault",
-  });
-  await server.said(/^ready /m);
-}
+let cluster, directory, fs, s3Address;
 
 const launch = (line) =>
   new Program(binary("client"), line.split(/ +/).slice(1), { HOME: directory, XDG_CONFIG_HOME: directory }, directory);
@@ -40,25 +36,24 @@ async function type(block) {
 }
 
 beforeAll(async () => {
-  buildOnce();
-  directory = await mkdtemp(join(tmpdir(), "quorumfs-snapshots-"));
-  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
-  s3Address = `127.0.0.1:${port + 181}`;
-  await start();
-  const login = await logIn(`127.0.0.1:${port}`, key);
-  fs = await connect({ endpoints: login.endpoints, login, timeoutMs: 60_000 });
+  const environment = {
+    QUORUMFS_ACCESS_KEY: key.accessKey,
+    QUORUMFS_SECRET_KEY: key.secretKey,
+    QUORUMFS_BUCKETS: "photos,many,restic,vault",
+  };
+  cluster = await startCluster({ kind: "machine", environment });
+  ({ directory } = cluster);
+  s3Address = new URL(cluster.s3Url).host;
+  const login = await cluster.login(key);
+  fs = await cluster.client(login, { timeoutMs: 60_000 });
   await writeFile(join(directory, "login.json"), formatLogin(login), { mode: 0o600 });
   await type("quorumfs context add here --login login.json\nquorumfs context use here");
   expect(JSON.parse(await type("quorumfs context list -o json"))).toMatchObject([
-    { current: true, endpoints: [`127.0.0.1:${port}`] },
+    { current: true, endpoints: cluster.endpoints },
   ]);
 });
 
-afterAll(async () => {
-  await fs?.close();
-  await server?.[Symbol.asyncDispose]();
-  await rm(directory, { recursive: true, force: true });
-});
+afterAll(() => cluster?.close());
 
 const textOf = async (name) => Buffer.from((await fs.get(name)).content).toString();
 
@@ -85,9 +80,8 @@ test("a restore that is killed together with the server can be repeated and undo
   await using killed = launch("quorumfs snapshot restore many old --yes");
   await killed.said("to undo this");
   await waitUntil("the restore has begun", async () => (await textOf("many/0")) === "old");
-  for (const program of [killed, server]) program.signal("SIGKILL");
-  await server.ended;
-  await start();
+  for (const program of [killed, cluster.server]) program.signal("SIGKILL");
+  await cluster.restart();
 
   await fs.snapshots.restore("many", "old");
   expect(await type("quorumfs snapshot diff many old")).toBe("");
@@ -98,7 +92,9 @@ test("a restore that is killed together with the server can be repeated and undo
 
 describeProgram("restic")("restic", () => {
   test("a repository passes its check in each state that snapshots have caught during backups", async () => {
-    const program = new S3Program({ directory, key }, "restic", { environment: { RESTIC_PASSWORD: "of this test" } });
+    const program = new S3Program({ directory, adminKey: key }, "restic", {
+      environment: { RESTIC_PASSWORD: "of this test" },
+    });
     const restic = (bucket, ...args) => program.run("--repo", `s3:http://${s3Address}/${bucket}`, ...args);
     const backUp = async () => {
       await writeFile(join(directory, "saved"), randomBytes(20 * mebibyte));
@@ -128,7 +124,7 @@ describeProgram("restic")("restic", () => {
 describeProgram("mc")("mc", () => {
   test("a locked snapshot survives the forced removal of its bucket", async () => {
     const environment = { MC_HOST_q: `http://${key.accessKey}:${key.secretKey}@${s3Address}` };
-    const mc = new S3Program({ directory, key }, "mc", { environment });
+    const mc = new S3Program({ directory, adminKey: key }, "mc", { environment });
     await fs.put("vault/a", "kept");
     await fs.snapshots.create("vault", { name: "locked", lockedUntil: new Date(Date.now() + 3_600_000) });
     await expect(mc.run("rb", "--force", "q/vault")).rejects.toThrow("Failed to remove");

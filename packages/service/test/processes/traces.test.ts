@@ -2,14 +2,13 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { openTracing, type Tracing } from "@quorumfs/service/tracing";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import { type OtlpReceiver, otlpReceiver, type ReceivedSpan } from "@quorumfs/test-support";
+import { type Cluster, type OtlpReceiver, otlpReceiver, type ReceivedSpan, startCluster } from "@quorumfs/test-support";
 
 describe("traces and explanations in a real cluster (N=3 R=2 W=2)", () => {
   let receiver: OtlpReceiver;
   let ofClient: Tracing;
   let ofNodes: Tracing;
-  let cluster: LocalCluster;
+  let cluster: Cluster;
   let traced: QuorumFs;
 
   beforeAll(async () => {

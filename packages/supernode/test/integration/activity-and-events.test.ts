@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { ActivitySample, ClusterEvent, QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 
 const patienceMs = 120_000;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {

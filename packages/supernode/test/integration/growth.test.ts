@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 
 describe("addNode", () => {
   test("starts a DataNode in the next zone with the requested capacity", async () => {

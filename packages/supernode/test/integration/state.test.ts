@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { FileState, QuorumFs, StateOptions, StateSummary } from "@quorumfs/client";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 
 const files = Number(process.env["QUORUMFS_TEST_STATE_FILES"] ?? 2000);
 const atOnce = 256;
 const patienceMs = 60_000;
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 let client: QuorumFs;
 
 const sizeOf = (index: number): number => index % 50;

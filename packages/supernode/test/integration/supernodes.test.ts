@@ -4,7 +4,8 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { startCluster, temporaryDirectory } from "@quorumfs/local-cluster";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { startCluster } from "@quorumfs/test-support";
 
 async function oldestSample(client: QuorumFs): Promise<unknown> {
   for await (const { at } of client.activity({ historySeconds: 900 })) return at;

@@ -7,28 +7,27 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { connect, type QuorumFs } from "@quorumfs/client";
+import type { QuorumFs } from "@quorumfs/client";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs, type ProcessCluster, startProcesses } from "@quorumfs/test-support";
+import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
 
 let directory: TemporaryDirectory;
-let cluster: ProcessCluster;
+let cluster: Cluster<"processes">;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  buildOnce();
   directory = await temporaryDirectory("quorumfs-test-");
   execFileSync("tar", ["xzf", fileURLToPath(new URL("encrypted-store.tar.gz", import.meta.url)), "-C", directory.path]);
-  cluster = await startProcesses({
+  cluster = await startCluster({
+    kind: "processes",
     nodes: 1,
     dataDir: join(directory.path, "cluster"),
     dataNodeArgs: ["--encrypt-with", join(directory.path, "key"), "--audit-keep", "3650d"],
   });
-  client = await connect({ endpoints: cluster.endpoints });
+  client = cluster.admin;
 }, buildTimeoutMs);
 
 afterAll(async () => {
-  await client.close();
   await cluster.close();
   await directory.remove();
 });

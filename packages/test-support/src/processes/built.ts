@@ -3,14 +3,17 @@ import { fileURLToPath } from "node:url";
 
 export const clone = fileURLToPath(new URL("../../../../", import.meta.url));
 
+// Under scripts/test.mjs, the commands are already built.
+let isBuilt = process.env["QUORUMFS_TEST_SUITE"] !== undefined;
+
 /** Builds the commands that the tests start, unless they are up to date. */
 export function buildOnce(): void {
-  // Under scripts/test.mjs, the commands are already built.
-  if (process.env["QUORUMFS_TEST_SUITE"] !== undefined) return;
+  if (isBuilt) return;
   const { status, stderr } = spawnSync(process.execPath, [`${clone}scripts/setup.mjs`], {
     encoding: "utf8",
   });
   if (status !== 0) throw new Error(`the build failed:\n${stderr}`);
+  isBuilt = true;
 }
 
 /** For a process that does not inherit the test's environment: lets our commands start from cached bytecode there too. */

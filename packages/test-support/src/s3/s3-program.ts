@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { accessSync, constants, mkdirSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { describe } from "@jest/globals";
-import type { S3Cluster } from "./s3-cluster.js";
+import type { Cluster } from "../clusters/start-cluster.js";
 
 /** Returns `describe` if the program is installed. Otherwise prints a notice and returns `describe.skip`. */
 export function describeProgram(name: string): typeof describe | typeof describe.skip {
@@ -40,7 +40,7 @@ export class S3Program {
    * @param environment added to the cluster's address and key; the machine's own settings are ignored
    */
   constructor(
-    cluster: Pick<S3Cluster, "directory" | "key">,
+    cluster: Pick<Cluster<"processes">, "directory" | "adminKey">,
     name: string,
     { args = [], environment = {} }: { args?: readonly string[]; environment?: Readonly<Record<string, string>> } = {},
   ) {
@@ -51,8 +51,8 @@ export class S3Program {
     this.#environment = {
       PATH: process.env["PATH"],
       HOME: home,
-      AWS_ACCESS_KEY_ID: cluster.key.accessKey,
-      AWS_SECRET_ACCESS_KEY: cluster.key.secretKey,
+      AWS_ACCESS_KEY_ID: cluster.adminKey.accessKey,
+      AWS_SECRET_ACCESS_KEY: cluster.adminKey.secretKey,
       AWS_REGION: "us-east-1",
       AWS_DEFAULT_REGION: "us-east-1",
       // Do not look for credentials in the instance metadata service.

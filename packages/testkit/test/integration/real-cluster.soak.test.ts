@@ -1,7 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { mix32, QuorumError } from "@quorumfs/core";
-import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import {
   checkLinearizable,
   formatTimeline,
@@ -9,6 +8,7 @@ import {
   type Operation,
   type OperationCondition,
 } from "@quorumfs/workload-generator";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 
 /**
  * Runs the real services over real gRPC while nodes die and messages are lost, and checks that each file's history is
@@ -163,11 +163,7 @@ class Worker {
 }
 
 /** Injects faults until the run is over. At most a minority of the nodes is down at once, but network faults are unlimited. */
-async function injectFaults(
-  cluster: LocalCluster,
-  draw: (bound: number) => number,
-  isOver: () => boolean,
-): Promise<void> {
+async function injectFaults(cluster: Cluster, draw: (bound: number) => number, isOver: () => boolean): Promise<void> {
   const ids = cluster.nodes.map(({ id }) => id);
   const anyNode = () => ids[draw(ids.length)] ?? 1;
   while (!isOver()) {
@@ -209,14 +205,14 @@ async function injectFaults(
   await restartAll(cluster);
 }
 
-async function restartAll(cluster: LocalCluster): Promise<void> {
+async function restartAll(cluster: Cluster): Promise<void> {
   await cluster.restart("supernode");
   const stoppedNodes = cluster.nodes.filter(({ running }) => !running);
   await Promise.all(stoppedNodes.map(({ id }) => cluster.restart(id)));
 }
 
 /** Waits until only the chunks of current files remain, on all their replicas. */
-async function expectSwept(cluster: LocalCluster): Promise<void> {
+async function expectSwept(cluster: Cluster): Promise<void> {
   const client = await cluster.client();
   await cluster.waitUntil(
     "orphaned chunks are deleted and all referenced chunks are present",
