@@ -19,7 +19,7 @@
  */
 import { assert } from "../assert.js";
 import type { NodeId } from "../ids.js";
-import type { Electorate, QuorumKind } from "../quorum/electorate.js";
+import { type Electorate, hasQuorum, type QuorumKind, quorumShortfall } from "../quorum/electorate.js";
 import { Tally } from "../quorum/tally.js";
 import { hasVersions, revisionOf } from "../versions/block.js";
 import { type Ballot, sameBallot, zeroBallot } from "./ballot.js";
@@ -59,6 +59,8 @@ export type Intent =
 
 export interface MutationRequest {
   readonly voters: Electorate;
+  /** The voters that were declared lost, and are being replaced. */
+  readonly lostVoters?: readonly NodeId[] | undefined;
   readonly self: { readonly node: NodeId; readonly incarnation: number };
   readonly intent: Intent;
   readonly condition: Condition;
@@ -198,6 +200,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   start(): Effects<MutationOutcome> {
+    const hopeless = hopelessOutcome(this.#request);
+    if (hopeless) return this.#finish(hopeless);
     const { intent, kept, mayHaveRun, seemsNew, seemsUnanimous } = this.#request;
     if (!kept && (intent.kind === "delete" ? seemsUnanimous : seemsNew)) return this.#prepareHere();
     // Skip the kept promise on a retry, which must ask all replicas what its earlier attempt left behind. Also skip
@@ -695,4 +699,16 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     this.#phase = "done";
     return [{ kind: "done", outcome }];
   }
+}
+
+/**
+ * The outcome if a write quorum needs a lost node. Such a round could still get its promises, and so would keep
+ * preempting the transfer round that replaces the node.
+ */
+function hopelessOutcome({ voters, lostVoters }: MutationRequest): MutationOutcome | undefined {
+  if (!lostVoters) return undefined;
+  const canVote = (node: NodeId) => !lostVoters.includes(node);
+  if (hasQuorum(voters, "write", canVote)) return undefined;
+  const nodes = lostVoters.map((node) => ({ node, reason: "it is lost, and not replaced yet" }));
+  return { kind: "quorum_unavailable", ...quorumShortfall(voters, "write", canVote), nodes };
 }

@@ -30,6 +30,8 @@ export interface ReadingRequest {
   readonly withContent: boolean;
   /** The counter hint for the identity round, if one is needed; see `MutationRequest`. */
   readonly counterHint: number;
+  /** For that round too. */
+  readonly lostVoters?: readonly NodeId[] | undefined;
   readonly requestId: Uint8Array;
   readonly nowMs: number;
 }
@@ -287,11 +289,12 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
 
   /** Settles the value with a full round at a new ballot, where a write-back at its own ballot cannot. */
   #startIdentity(): Effects<ReadingOutcome> {
-    const { voters, self, counterHint, requestId, nowMs } = this.#request;
+    const { voters, lostVoters, self, counterHint, requestId, nowMs } = this.#request;
     const { accepted, floor } = highestAccepted(this.#replies);
     this.#phase = "identity";
     this.#identity = new Mutation({
       voters,
+      lostVoters,
       self,
       intent: { kind: "identity" },
       condition: { kind: "none" },

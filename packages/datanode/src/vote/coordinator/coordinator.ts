@@ -255,6 +255,7 @@ export class Coordinator {
     const voters = isRepair ? repairVoters(place.voters, self.id) : place.voters;
     return new Mutation({
       voters: isTransfer ? transferVoters(place.voters) : voters,
+      lostVoters: this.#lostVoters(place),
       self: self.proposer,
       intent:
         intent.kind === "identity"
@@ -279,6 +280,12 @@ export class Coordinator {
     });
   }
 
+  #lostVoters({ voters }: FilePlace): readonly NodeId[] | undefined {
+    if (!isJoint(voters)) return undefined;
+    const { nodes } = this.#options.store.view;
+    return voters.members.filter((node) => nodes.get(node)?.isLost);
+  }
+
   /**
    * A failed CREATE leaves the outcome unknown, unlike a failed PREPARE. So it is tried only when it is likely to
    * succeed.
@@ -300,7 +307,9 @@ export class Coordinator {
     const { self, replica, clock } = this.#options;
     const { withContent, consistency } = request;
     if (consistency === "relaxed") return new RelaxedReading({ nodes: this.#nearestFirst(place), withContent });
-    return new Reading(new ReadingParams({ request, place, self, replica, nowMs: Math.trunc(clock.wallMs()) }));
+    const lostVoters = this.#lostVoters(place);
+    const nowMs = Math.trunc(clock.wallMs());
+    return new Reading(new ReadingParams({ request, place, lostVoters, self, replica, nowMs }));
   }
 
   /**
@@ -342,6 +351,7 @@ function queueFullError(bucket: BucketView, path: string): QuorumError {
 /** The parameters of a read. The counter hint is looked up lazily, since a read rarely has to propose anything. */
 class ReadingParams implements ReadingRequest {
   readonly voters: ReadingRequest["voters"];
+  readonly lostVoters: ReadingRequest["lostVoters"];
   readonly self: ReadingRequest["self"];
   readonly withContent: boolean;
   readonly requestId = noRequestId;
@@ -351,12 +361,14 @@ class ReadingParams implements ReadingRequest {
   constructor(options: {
     readonly request: ReadRequest;
     readonly place: FilePlace;
+    readonly lostVoters: ReadingRequest["lostVoters"];
     readonly self: LocalNode;
     readonly replica: LocalReplica;
     readonly nowMs: number;
   }) {
     const { request, place, self, replica, nowMs } = options;
     this.voters = place.voters;
+    this.lostVoters = options.lostVoters;
     this.self = self.proposer;
     this.withContent = request.withContent;
     this.nowMs = nowMs;

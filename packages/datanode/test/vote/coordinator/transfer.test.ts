@@ -46,6 +46,22 @@ describe("settling a file that is moving to another group", () => {
     expect(contentOf(copy)).toBe("content 7");
   });
 
+  test("rounds that need a lost node's vote take no promises, so they cannot preempt its replacement", async () => {
+    await startMoving();
+    group.kill(3);
+    await group.publish({ ...moving, lost: 3 });
+    const copy = () => group.replica(2).inspect({ bucket: group.bucket("strict").id, path: "a", layout: group.layout });
+    const before = await copy();
+    const rounds = [group.settle("a", { bucket: "strict" }), group.read("a", "strict")].map(watch);
+    await group.clock.advance(10_000);
+    expect(await copy()).toEqual(before);
+    for (const { outcome } of rounds)
+      expect(outcome).toMatchObject({ code: "quorum_unavailable", details: { needed: 3, got: 2 } });
+    const settled = { value: { version: { counter: 7 } } };
+    expect(await group.settle("a", { bucket: "strict", via: "transfer" })).toMatchObject(settled);
+    expect(await group.settle("a", { bucket: "files" })).toMatchObject(settled);
+  });
+
   test("fails with W = N if a node of the new group is down", async () => {
     await startMoving();
     group.kill(4);

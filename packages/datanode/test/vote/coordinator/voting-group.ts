@@ -8,7 +8,7 @@ import { Epochs } from "../../../src/cluster/epochs.js";
 import { LocalNode } from "../../../src/cluster/local-node.js";
 import { replicaContext } from "../../../src/vote/replica/cluster-context.js";
 import { Coordinator } from "../../../src/vote/coordinator/coordinator.js";
-import type { CollectResult, Done, SettleResult } from "../../../src/vote/coordinator/operations.js";
+import type { CollectResult, Done, ReadResult, SettleResult } from "../../../src/vote/coordinator/operations.js";
 import { Hedges } from "../../../src/vote/coordinator/hedges.js";
 import { Pauses } from "../../../src/vote/coordinator/pauses.js";
 import { Peers } from "../../../src/cluster/peers.js";
@@ -28,6 +28,8 @@ const strict: Bucket = { ...filesBucket, id: 2, name: "strict", readQuorum: 1, w
 export interface Groups {
   readonly nodes: readonly number[];
   readonly joining?: readonly number[];
+  /** A node that was declared lost. */
+  readonly lost?: number;
 }
 
 interface GroupNode {
@@ -92,12 +94,13 @@ export class VotingGroup {
   }
 
   /** Publishes the next layout to these nodes. */
-  async publish({ nodes: members, joining = [] }: Groups, told: readonly number[] = nodes): Promise<void> {
+  async publish({ nodes: members, joining = [], lost }: Groups, told: readonly number[] = nodes): Promise<void> {
     const number = this.layout + 1;
     const partitions = [{ nodes: [...members], joining: [...joining], layout: number }];
     this.#cluster = {
       ...this.#cluster,
       revision: this.#cluster.revision + 1,
+      nodes: nodes.map((id) => ({ ...memberOf(id), ...(id === lost && { role: NodeRole.NODE_ROLE_LOST }) })),
       layout: { number, replicas: 3, partitions },
     };
     for (const id of told) await this.#node(id).store.install(this.#cluster);
@@ -131,6 +134,11 @@ export class VotingGroup {
   collect(path: string, timeoutMs = 10_000): Promise<CollectResult> {
     const deadlineMs = this.clock.nowMs() + timeoutMs;
     return ended((done) => this.coordinator.collect({ bucket: this.bucket("files"), path, deadlineMs }, done));
+  }
+
+  read(path: string, bucket: "files" | "strict"): Promise<ReadResult> {
+    const request = { path, deadlineMs: this.clock.nowMs() + 10_000, bucket: this.bucket(bucket), withContent: true };
+    return ended((done) => this.coordinator.read(request, done));
   }
 
   settle(
