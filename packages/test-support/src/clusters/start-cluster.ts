@@ -1,11 +1,11 @@
-import { startCluster as startInProcess } from "@quorumfs/local-cluster";
+import { startCluster as startInProcess, type StartClusterOptions } from "@quorumfs/local-cluster";
 import { buildOnce } from "../processes/built.js";
 import { startMachine } from "./machine.js";
 import { startManual, startSecure } from "./manual-cluster.js";
 import { startProcesses } from "./process-cluster.js";
 
 const kinds = {
-  "in-process": startInProcess,
+  "in-process": (options: StartClusterOptions) => startInProcess({ timeoutMs: 60_000, ...options }),
   processes: startProcesses,
   secure: startSecure,
   machine: startMachine,
