@@ -1,9 +1,11 @@
 // The order of a run of several projects. Jest would go by size alone in a new clone, and start the longest test almost last.
 const { statSync } = require("node:fs");
 
-const weightOf = ({ path }) => (path.endsWith("install.test.ts") ? Number.MAX_SAFE_INTEGER : statSync(path).size);
+// The installation takes longest. Simulations are long too, however short their files are.
+const first = /install\.test\.ts$|testkit\/test\/(simulation|system)\//;
+const weightOf = ({ path }) => statSync(path).size + (first.test(path) ? 2 ** 32 : 0);
 
-module.exports = class InstallationFirst {
+module.exports = class LongestFirst {
   sort(tests) {
     return tests.toSorted((a, b) => weightOf(b) - weightOf(a));
   }

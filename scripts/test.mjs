@@ -19,7 +19,14 @@ const detailedFailuresMax = 20;
 const allCores = availableParallelism();
 // Node.js never frees a module, so that a worker keeps the data of all its test files.
 const memoryLimit = "--workerIdleMemoryLimit=800MB";
-const check = (title, script) => ({ title, script, background: true });
+// Much of their time goes into collecting garbage. The compiler and lint's typed rules are written in Go.
+const check = (title, script) => ({ title, script, background: true, environment: { GOGC: "300" } });
+const computing = {
+  workers: allCores,
+  background: true,
+  flags: [memoryLimit],
+  nodeFlags: ["--min-semi-space-size=64", "--max-semi-space-size=64", "--no-flush-bytecode", "--single-threaded-gc"],
+};
 
 /**
  * A step runs a script of package.json, or the project of jest.config.ts that has its name. A step that `joins` another shares
@@ -32,8 +39,8 @@ const suites = {
     types: check("types", "types"),
     knip: check("unused code", "knip"),
     docs: check("generated documents", "check:docs"),
-    simulation: { title: "simulation tests", workers: allCores, background: true },
-    virtual: { title: "unit tests that only compute", workers: allCores, background: true, flags: [memoryLimit] },
+    simulation: { title: "simulation tests", ...computing, joins: "virtual" },
+    virtual: { title: "unit tests that only compute", ...computing },
     integration: { title: "integration tests", workers: 3 },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
     unit: { title: "other unit tests", workers: allCores, flags: [memoryLimit] },
@@ -87,10 +94,12 @@ if (values.suite !== "short") {
 const temporary = mkdtempSync(join(tmpdir(), "quorumfs-test-"));
 const total = { passed: 0, failures: [] };
 try {
-  const background = performAll(chosen.filter((name) => steps[name].background));
+  // Some checks use only one processor, so they run beside the tests, not before them.
+  const checks = performAll(chosen.filter((name) => steps[name].script));
+  const background = performAll(chosen.filter((name) => steps[name].background && !steps[name].script));
   const foreground = chosen.filter((name) => !steps[name].background);
   if (values.suite !== "short" && foreground.length > 0) await installTestPrograms({ isSoak: values.suite === "soak" });
-  await Promise.all([background, performAll(foreground)]);
+  await Promise.all([checks, background, performAll(foreground)]);
 } finally {
   rmSync(temporary, { recursive: true, force: true });
 }
@@ -126,7 +135,8 @@ async function performAll(names) {
   for (const name of names.filter((one) => !names.includes(steps[one].joins))) {
     const projects = [name, ...names.filter((other) => steps[other].joins === name)];
     const title = projects.map((one) => steps[one].title).join("; ");
-    const workers = projects.reduce((sum, one) => sum + steps[one].workers, 0);
+    // More workers help only tests that wait.
+    const workers = (steps[name].background ? [name] : projects).reduce((sum, one) => sum + steps[one].workers, 0);
     await perform(name, { ...steps[name], title, workers, projects });
   }
 }
@@ -155,7 +165,7 @@ async function runJest(project, step) {
   if (step.projects.length > 1) tests.push("--testSequencer=./scripts/test-sequencer.cjs");
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
-  const { failure } = await run(process.execPath, args, step);
+  const { failure } = await run(process.execPath, [...(step.nodeFlags ?? []), ...args], step);
   const stepFailure = (message) => ({ name: `step ${project}: ${failure ?? "no report"}`, message });
   try {
     const { numPassedTests: passed, testResults } = JSON.parse(readFileSync(report, "utf8"));
@@ -193,6 +203,7 @@ function run(command, args, step) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
       cwd: root,
+      env: { ...step.environment, ...process.env },
       // A step that runs beside others prints its output when it has ended.
       stdio: step.background ? ["ignore", "pipe", "pipe"] : "inherit",
       timeout: stepTimeoutMs,
