@@ -94,7 +94,7 @@ export class FakeChunks {
   #write(): ServerEnd {
     let header: ChunkHeader | undefined;
     let reaction: WriteReaction = "store";
-    const pieces: Uint8Array[] = [];
+    let whole: Buffer | undefined;
     let received = 0;
     const answer = (step: WriteChunkResponse["step"]): void => end.send({ step });
     const begin = (announced: ChunkHeader): void => {
@@ -116,13 +116,13 @@ export class FakeChunks {
       answer({ $case: "proceed", value: {} });
     };
     const take = (data: Uint8Array): void => {
+      const bytes = (whole ??= Buffer.allocUnsafe(header?.size ?? 0));
+      if (received + data.length <= bytes.length) bytes.set(data, received);
       received += data.length;
       this.receivedBytes += data.length;
-      pieces.push(Buffer.from(data));
       if (reaction === "die") return this.#break(end);
       if (reaction !== "store" || received < (header?.size ?? 0)) return;
-      const bytes = Buffer.concat(pieces);
-      if (!header || bytes.length !== header.size || crc32c(bytes) !== header.crc32c) {
+      if (!header || received !== header.size || crc32c(bytes) !== header.crc32c) {
         return this.#break(
           end,
           new QuorumError({ code: "invalid_argument", message: "the chunk is not as announced" }),
@@ -175,7 +175,8 @@ export class FakeChunks {
     for (let chunkCrc32c = checksums; offset < last; offset += messageBytes, chunkCrc32c = []) {
       const whole = sent.subarray(offset, Math.min(last, offset + messageBytes));
       const data = reaction === "damage" ? withFlippedBit(whole) : Buffer.from(whole);
-      end.send({ data, blockCrc32c: checksumsOf(whole), offset, chunkCrc32c } satisfies ReadChunkResponse);
+      const blockCrc32c = checksums.slice(offset / blockBytes, Math.ceil((offset + whole.length) / blockBytes));
+      end.send({ data, blockCrc32c, offset, chunkCrc32c } satisfies ReadChunkResponse);
       if (reaction === "stall") return;
       if (reaction === "die") return this.#break(end);
     }

@@ -240,6 +240,9 @@ function addressOf(id: number): string {
   return `node${id}:7000`;
 }
 
+/** By the number of nodes. Planning one takes longer than most tests. */
+const layouts: ReturnType<typeof firstLayout>[] = [];
+
 function clusterOf(nodeCount: number, formed: boolean): Cluster {
   const nodes = Array.from({ length: nodeCount }, (_, index) => nodeOf(index + 1));
   const placed = nodes.map(({ id }) => ({ id: nodeId(id), zone: "", weight: 1 }));
@@ -248,7 +251,7 @@ function clusterOf(nodeCount: number, formed: boolean): Cluster {
   return {
     clusterId: "c",
     revision: 1,
-    layout: formed ? mutable(firstLayout(placed, replicas)) : undefined,
+    layout: formed ? mutable((layouts[nodeCount] ??= firstLayout(placed, replicas))) : undefined,
     nodes,
     buckets: [{ id: 1, name: "files", ...quorums, durability: 1, createdAtMs: 0, deleting: false }],
     replicas,

@@ -218,9 +218,11 @@ export class FakeDataNode {
   /** The partitions that it is joining, according to the last cluster that it received. */
   #joining(): { partition: number; layout: number }[] {
     const partitions = this.cluster?.layout?.partitions ?? [];
-    return partitions.flatMap(({ joining, layout }, partition) =>
-      joining.includes(this.id) ? [{ partition, layout }] : [],
-    );
+    const found: { partition: number; layout: number }[] = [];
+    partitions.forEach(({ joining, layout }, partition) => {
+      if (joining.includes(this.id)) found.push({ partition, layout });
+    });
+    return found;
   }
 
   async #followForever(): Promise<void> {

@@ -40,7 +40,7 @@ class MemoryTable implements Table {
     const row = this.rows[at];
     const behind = row && Buffer.compare(row.key, key) === 0 ? at + 1 : at;
     const placed = value ? [{ key: Buffer.from(key), value: Buffer.from(value) }] : [];
-    this.rows = [...this.rows.slice(0, at), ...placed, ...this.rows.slice(behind)];
+    this.rows = this.rows.toSpliced(at, behind - at, ...placed);
   }
 
   /** Index of the first row whose key is not below this one. */
