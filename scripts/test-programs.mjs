@@ -36,12 +36,13 @@ const debianContainers = {
   podman: "podman",
   runc: "runc",
 };
-/** For a Kubernetes node, which only the soak suite starts. */
-const debianKubernetes = {
+/** Only the soak suite starts a Kubernetes node, and the benchmark against NATS. */
+const debianSoak = {
   conntrack: "conntrack",
   containerd: "containerd",
   dnsmasq: "dnsmasq-base",
   "host-local": "containernetworking-plugins",
+  "nats-server": "nats-server",
 };
 const condaForge = {
   actionlint: "actionlint",
@@ -72,7 +73,7 @@ export const debianRoot = join(modules, ".cache/programs/debian.tar");
 
 /** Installs what it can, and reports what is still missing. It never fails. */
 export async function installTestPrograms({ isSoak = false } = {}) {
-  const containers = { ...debianContainers, ...(isSoak && debianKubernetes) };
+  const containers = { ...debianContainers, ...(isSoak && debianSoak) };
   const fromConda = { ...condaForge, ...(isSoak && { kubectl: "kubernetes-client" }) };
   const fromDebian = async () => {
     await installFromDebian(debian);
