@@ -283,7 +283,12 @@ test.each(Object.entries(backups))(
       return events.every((kind) => kinds.includes(kind));
     });
     const reported = new Set<string>();
-    for await (const { name } of admin.recovery.report()) reported.add(name);
+    // Two of three disks are enough to serve, but the report needs them all.
+    await until("every DataNode reports its losses", async () => {
+      reported.clear();
+      for await (const { name } of admin.recovery.report()) reported.add(name);
+      return true;
+    });
     if (events.includes("node.chunks-lost")) {
       expect(reported.size).toBeGreaterThan(0);
       const login = ["login", `127.0.0.1:${port}`, "--secret-file", machine("data", "secret")];
