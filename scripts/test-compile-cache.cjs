@@ -1,12 +1,13 @@
 // Runs our commands from cached bytecode, as NODE_COMPILE_CACHE does on Node.js 22 and later. Compiling its bundle is almost a
 // third of what a command or a server spends on starting. The tests of the installed package start them without this.
 const { createHash } = require("node:crypto");
-const { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } = require("node:fs");
+const { mkdirSync, readFileSync, renameSync, writeFileSync } = require("node:fs");
 const Module = require("node:module");
 const { join } = require("node:path");
 const { pathToFileURL } = require("node:url");
 const v8 = require("node:v8");
 const { SourceTextModule, SyntheticModule } = require("node:vm");
+const { isMainThread } = require("node:worker_threads");
 
 const packages = join(__dirname, "../packages");
 const cache = join(__dirname, "../node_modules/.cache/test-bytecode");
@@ -58,7 +59,12 @@ function compile(url) {
     initializeImportMeta: (meta) => Object.assign(meta, { url, load: (specifier) => run(moduleFor(specifier, url)) }),
   };
   const path = join(cache, `${createHash("sha1").update(source).digest("hex")}-${v8.cachedDataVersionTag()}`);
-  if (existsSync(path)) return new SourceTextModule(source, { ...options, cachedData: readFileSync(path) });
+  try {
+    return new SourceTextModule(source, { ...options, cachedData: readFileSync(path) });
+  } catch {
+    // It is not cached yet, or another thread has just changed a flag. All threads share the flags.
+    if (!isMainThread) return new SourceTextModule(source, options);
+  }
   // V8 would leave each function uncompiled until its first call, and so out of the cache.
   v8.setFlagsFromString("--no-lazy");
   const module = new SourceTextModule(source, options);

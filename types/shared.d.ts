@@ -938,8 +938,13 @@ interface ServedDuplex<Out, In> extends Duplex<Out, In> {
    * @param onSent called when the message's memory may be reused; never, if the stream breaks first
    */
   write(message: Out, onSent?: () => void): boolean;
-  /** Like `write`, without a copy: the message and its buffers belong to the caller from now on. Only within a process. */
-  handOver?(message: Out, onSent: () => void): void;
+  /** Like `write`, without a copy: the message and its buffer belong to the caller from now on. Only within a process. */
+  handOver?(
+    message: Out & {
+      readonly data: Uint8Array;
+    },
+    onSent: () => void,
+  ): void;
   /** Ends the stream with an error, which reaches the caller as in a unary call. */
   fail(error: unknown): void;
   /** Returns the buffer of the message that contained these bytes to its pool; otherwise it is garbage-collected. */

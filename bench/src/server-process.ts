@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { resolve as resolvePath } from "node:path";
 import { createInterface } from "node:readline";
-import { commandScript, serverRuntime } from "@quorumfs/platform";
+import { commandScript, serverRuntime, threadPool } from "@quorumfs/platform";
 
 /** Enough to count a million chunks. */
 const startTimeoutMs = 120_000;
@@ -65,6 +65,7 @@ export class ServerProcess {
       stdio: ["pipe", "pipe", "pipe"],
       env: {
         ...serverRuntime.environment,
+        ...threadPool.environmentOf(script),
         ...process.env,
         QUORUMFS_EXIT_WITH_PARENT: "1",
         ...(binary !== "server" && { QUORUMFS_CONSOLE_PORT: "off" }),

@@ -7,8 +7,10 @@
 const { existsSync, lstatSync, mkdirSync, rmdirSync, symlinkSync } = process.getBuiltinModule("node:fs");
 const { enableCompileCache, getCompileCacheDir } = process.getBuiltinModule("node:module");
 const { basename, join } = process.getBuiltinModule("node:path");
+const { isMainThread } = process.getBuiltinModule("node:worker_threads");
 
-const command = basename(process.argv[1] ?? "none", ".js");
+// A thread does not know its script yet. Only one kind has much code.
+const command = !isMainThread ? "quorumfs-storage" : basename(process.argv[1] ?? "none", ".js");
 const cached = join(__dirname, "../../bytecode", command);
 
 if (existsSync(cached) && process.env.NODE_COMPILE_CACHE === undefined) {

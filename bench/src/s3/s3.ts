@@ -42,8 +42,8 @@ The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (mi
   --rows A,B,...     some of ${allOperations} (default: all); only sizes up to 4 KiB are listed and deleted
   --stores A,B,...   some of ${allStores} (default: all)
                      With TLS, QuorumFS is three quorumfs-server, and requests are spread over them.
-                     quorumfs-kms encrypts each object with SSE-KMS. one-process-tls sets --one-process, which removes
-                     the hop within each machine. These two run only if they are named.
+                     quorumfs-kms encrypts each object with SSE-KMS. one-process-tls sets --one-process, which puts
+                     a machine's roles on one thread. These two run only if they are named.
                      A store that is alone is one server with one drive.
   --gateways N       S3 gateways of QuorumFS without TLS (default 1)
   --baseline DIR     a built clone of another commit, which runs as the store "baseline"

@@ -75,3 +75,4 @@ export { type RunningChecksum, runningChecksum } from "./s3/running-checksum.js"
 export { loadChecksum } from "./s3/wasm-checksums.js";
 export { consuming, hashStream } from "./streams.js";
 export { type StreamingHash, streamingHash } from "./adapters/hash-threads.js";
+export { threadPool } from "./adapters/thread-pool.js";

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "@jest/globals";
-import { commandScript, serverRuntime } from "../src/index.js";
+import { commandScript, serverRuntime, threadPool } from "../src/index.js";
 
 const { nodeOptions, environment } = serverRuntime;
 
@@ -23,7 +23,14 @@ describe.each(["quorumfs-datanode", "quorumfs-supernode", "quorumfs-s3", "quorum
         .split("\n");
 
     test("starts Node.js with the settings for servers", () => {
-      expect(run()).toEqual([...Object.values(environment), ...nodeOptions, script, "--data-dir", "a b"]);
+      const own = threadPool.environmentOf(script);
+      expect(run()).toEqual([
+        ...Object.values({ ...environment, ...own }),
+        ...nodeOptions,
+        script,
+        "--data-dir",
+        "a b",
+      ]);
     });
 
     test("keeps the variables that the user has set", () => {

@@ -54,12 +54,12 @@ export interface ServerConfig extends LogConfig {
   readonly listen: string;
   readonly s3Port: number;
   readonly s3Processes: number;
-  /** Whether the roles start in the server's own process. */
+  /** Whether all roles start on the server's main thread. */
   readonly isOneProcess: boolean;
   /** Whether the gateway runs in the server's process, even if the other roles do not. */
   readonly hostsGateway: boolean;
-  /** Whether the SuperNode and the DataNode start in one child process. */
-  readonly sharesStorageProcess: boolean;
+  /** The roles that start together on a second thread. */
+  readonly storageRoles: readonly Role[];
   /** The number of copies for a new cluster, and the number that `--rebalance` raises it to. */
   readonly replicas: number;
   readonly rebalances: boolean;
@@ -154,7 +154,8 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   const publicUrl =
     values["public-url"] || (minio && urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host }));
   const superNodes = peers.slice(0, supernodes);
-  const bothUseOneDisk = superNodes.includes(self) && !values["metadata-dir"];
+  // With --metadata-dir, a disk that stops the DataNode need not stop the SuperNode.
+  const storageRoles: Role[] = values["metadata-dir"] ? ["datanode"] : ["supernode", "datanode"];
   return {
     self,
     peers,
@@ -165,7 +166,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     // A DataNode reads its records on the main thread. If its disk hangs, a gateway there could not turn to other machines.
     isOneProcess: values["one-process"] ?? (isAlone && !hasSeveralProcesses),
     hostsGateway: values["one-process"] ?? !hasSeveralProcesses,
-    sharesStorageProcess: values["one-process"] === undefined && !isAlone && !hasSeveralProcesses && bothUseOneDisk,
+    storageRoles: values["one-process"] === undefined && !isAlone && !hasSeveralProcesses ? storageRoles : [],
     replicas,
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),

@@ -35,7 +35,7 @@ export const ownFlags = {
   "one-process": {
     type: "boolean",
     defaultDescription: "on a single machine without --disks, --processes and --s3-processes",
-    describe: "Run all roles in one process, which needs less memory and CPU time; a disk that hangs can stop them all",
+    describe: "Run all roles on one thread, which needs less memory and CPU time; a disk that hangs can stop them all",
   },
   "data-dir": { type: "string", default: "data/server", describe: "Directory for everything that is not on --disks" },
   supernodes: {

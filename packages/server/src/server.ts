@@ -28,7 +28,7 @@ import { isCurrentRoot, type RootUser } from "./minio/root-user.js";
 import { deliverEvents } from "./minio/webhooks.js";
 import { dataNodeObstacle, readinessObstacle, runsOnMachine, shortTimeout } from "./readiness.js";
 import { rebalanceIfNew } from "./rebalance.js";
-import { storageProcess } from "./storage/adapters/storage-process.js";
+import { sharedStorage } from "./storage/adapters/shared-storage.js";
 
 export interface ServerOptions {
   readonly config: ServerConfig;
@@ -63,7 +63,7 @@ export class Server {
   readonly #changes = new Changes();
   /** In the order in which they were started. */
   readonly #supervisors: Supervisor<Supervised>[] = [];
-  readonly #storageProcess = storageProcess();
+  readonly #sharedStorage = sharedStorage();
   readonly #states = new Map<Role, ProcessState>();
   /** Aborted when the access key and the buckets in the settings have been created. */
   readonly #bootstrap = new AbortController();
@@ -226,7 +226,7 @@ export class Server {
     // Once it has run with --processes, a DataNode starts one for each of its stores.
     if (directory.has(role, "process-2")) return ownProcess;
     if (config.isOneProcess) return thisProcess;
-    return config.sharesStorageProcess ? this.#storageProcess : ownProcess;
+    return config.storageRoles.includes(role) ? this.#sharedStorage : ownProcess;
   }
 
   #onServing(role: Role): void {

@@ -5,6 +5,7 @@ import { serverConfigOf } from "../src/config.js";
 import { flags } from "../src/flags.js";
 import { prepareLaunch } from "../src/launcher.js";
 import { runsOnMachine } from "../src/readiness.js";
+import { faultsPerMapping } from "../src/storage/adapters/storage-host.js";
 
 const machine = { name: "n2", addresses: ["127.0.0.1", "10.0.0.12"] };
 
@@ -46,15 +47,25 @@ test.each([
 });
 
 test.each([
-  ["n1,n2", true],
-  ["n2", false],
-  ["n1,n2 --supernodes 1", false],
-  ["n1,n2 --metadata-dir ssd", false],
-  ["n1,n2 --disks a", false],
-  ["n1,n2 --processes 2", false],
-  ["n1,n2 --no-one-process", false],
-])("with --peers %s, the SuperNode and the DataNode share a child process: %s", async (line, sharesStorageProcess) => {
-  expect(await configOf(`--secret-file s --peers ${line}`)).toMatchObject({ sharesStorageProcess });
+  ["n1,n2", ["supernode", "datanode"]],
+  ["n2", []],
+  ["n1,n2 --metadata-dir ssd", ["datanode"]],
+  ["n1,n2 --disks a", []],
+  ["n1,n2 --processes 2", []],
+  ["n1,n2 --no-one-process", []],
+])("with --peers %s, the second thread is for %j", async (line, storageRoles) => {
+  expect(await configOf(`--secret-file s --peers ${line}`)).toMatchObject({ storageRoles });
+});
+
+test.each([
+  ["linux", "5.14.0-427.el9.x86_64", false],
+  ["linux", "6.6.87", false],
+  ["linux", "6.7-rc1", true],
+  ["linux", "6.12.38+deb13-amd64", true],
+  ["linux", "7.0.0", true],
+  ["darwin", "24.1.0", false],
+])("on %s %s, that thread may be in the gateway's process: %s", (platform, kernel, expected) => {
+  expect(faultsPerMapping(platform, kernel)).toBe(expected);
 });
 
 test("in a container without a name, only the DataNodes use its id, and those with a former id are still its own", async () => {

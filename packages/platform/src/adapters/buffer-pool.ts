@@ -21,12 +21,14 @@ const isWasmMemoryCheap = process.execArgv.includes("--disable-wasm-trap-handler
 const wasmPageBytes = 64 * 1024;
 const wasmMemories = new WeakSet<ArrayBufferLike>();
 
+type Lender = Pick<BufferPool, "keep">;
+
 /**
  * Reuses the memory of bulk data. At a gigabyte a second, new buffers would cost a page fault for every 4 KiB, and keep
  * the garbage collector busy.
  */
 export class BufferPool {
-  static readonly #lenders = new WeakMap<ArrayBufferLike, BufferPool>();
+  static readonly #lenders = new WeakMap<ArrayBufferLike, Lender>();
   readonly #allocate: (bytes: number) => ArrayBufferLike;
   /** `idleSinceTrim` is the number of buffers that have stayed idle since the last trim. The next trim drops them. */
   readonly #sizeClasses = capacities.map((capacity) => ({ capacity, idle: [] as ArrayBufferLike[], idleSinceTrim: 0 }));
@@ -50,17 +52,28 @@ export class BufferPool {
   }
 
   /**
-   * Returns a buffer to the pool that has lent it, which its last user may not know.
+   * Returns a buffer to the pool that has lent it, which its last user may not know. If that pool is another
+   * thread's, all views of the buffer become empty.
    *
    * @param bytes any view of a buffer that is entirely unused now; memory from outside the pools is ignored
    */
   giveBack({ buffer }: Uint8Array): void {
     const lender = BufferPool.#lenders.get(buffer);
     BufferPool.#lenders.delete(buffer);
-    if (lender) lender.#keep(buffer);
+    lender?.keep(buffer);
   }
 
-  #keep(buffer: ArrayBufferLike): void {
+  hasLent({ buffer }: Uint8Array): boolean {
+    return BufferPool.#lenders.get(buffer) === this;
+  }
+
+  /** Makes `giveBack` work for a buffer that was transferred from another thread's pool. */
+  borrow(buffer: ArrayBufferLike, lender: Lender): void {
+    if (buffer.byteLength >= pooledBytesMin) BufferPool.#lenders.set(buffer, lender);
+  }
+
+  /** Takes in a buffer of this pool's kind that nothing refers to. */
+  keep(buffer: ArrayBufferLike): void {
     // The allocator may have rounded the size up.
     const sizeClass = this.#sizeClasses.findLast(({ capacity }) => capacity <= buffer.byteLength);
     if (!sizeClass || this.#idleBytes + sizeClass.capacity > idleBytesMax) return;

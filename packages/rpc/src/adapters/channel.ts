@@ -21,7 +21,7 @@ import { codecOf } from "./codec.js";
 import { Connection } from "./connection.js";
 import { callOnce, isDirect } from "./direct-call.js";
 import { identityToMetadata } from "./identity.js";
-import { InProcessClient } from "./in-process.js";
+import { InProcessClient } from "./in-process/endpoints.js";
 import { channelOptionsFor } from "./limits.js";
 import { errorDetailKey, fromStatus } from "./status.js";
 import { timeoutToHeader } from "./timeout-header.js";

@@ -10,7 +10,7 @@ import { frameKinds } from "./bulk/framed-socket.js";
 import { asDuplexRoute, isDirect } from "./direct-call.js";
 import { duplexHandler } from "./duplex-route.js";
 import { adaptHttp2Server, type OpenSessions, type StreamHandler } from "./http2-server.js";
-import { InProcessServer } from "./in-process.js";
+import { InProcessServer } from "./in-process/endpoints.js";
 import { connectionsMax, serverOptions } from "./limits.js";
 import { registerRoute } from "./routes.js";
 import { StandardServices } from "./standard-services.js";

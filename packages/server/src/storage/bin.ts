@@ -1,30 +1,38 @@
-/** The child's side of `StorageProcess`: it runs the roles that the server asks for, and reports on each. */
+/** The thread or the process behind `sharedStorage`: it runs the roles that the server asks for, and reports on each. */
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { invalidArgument, noop } from "@quorumfs/core";
-import { installedVersion } from "@quorumfs/platform";
-import { runBinary, type Supervised } from "@quorumfs/service/process";
+import { installedVersion, processClock } from "@quorumfs/platform";
+import { serveOtherThread } from "@quorumfs/rpc";
+import { runBinary, shrinkWhenIdle, type Supervised } from "@quorumfs/service/process";
 import { startRole, thisProcess } from "../adapters/role-process.js";
 import type { Role } from "../flags.js";
 import type { Command, Report } from "./messages.js";
 
 const roles = new Map<Role, Supervised & { readonly setJoin: (join: string) => void }>();
 
-await runBinary({
-  name: "quorumfs-storage",
-  description: "Runs the SuperNode and the DataNode of a quorumfs-server.",
-  version: installedVersion(),
-  settings: {},
-  examples: [],
-  configOf: noop,
-  start: () => {
-    if (!process.send) throw invalidArgument("only quorumfs-server can start this process");
-    process.on("message", obey);
-    const close = async () => {
-      process.off("message", obey);
-      await Promise.all([...roles.values()].map((role) => role.stop()));
-    };
-    return Promise.resolve({ ready: "for commands", close });
-  },
-});
+if (parentPort) {
+  serveOtherThread(workerData as MessagePort);
+  shrinkWhenIdle(processClock());
+  parentPort.on("message", obey);
+} else {
+  await runBinary({
+    name: "quorumfs-storage",
+    description: "Runs the SuperNode and the DataNode of a quorumfs-server.",
+    version: installedVersion(),
+    settings: {},
+    examples: [],
+    configOf: noop,
+    start: () => {
+      if (!process.send) throw invalidArgument("only quorumfs-server can start this process");
+      process.on("message", obey);
+      const close = async () => {
+        process.off("message", obey);
+        await Promise.all([...roles.values()].map((role) => role.stop()));
+      };
+      return Promise.resolve({ ready: "for commands", close });
+    },
+  });
+}
 
 function obey(command: Command): void {
   switch (command.kind) {
@@ -34,6 +42,8 @@ function obey(command: Command): void {
       return roles.get(command.role)?.setJoin(command.join);
     case "stop":
       return void stop(command.role);
+    case "exit":
+      process.exit(0);
   }
 }
 
@@ -56,5 +66,6 @@ async function stop(role: Role): Promise<void> {
 
 /** If the server has died, the roles must still stop in good order, so a failure is ignored. */
 function report(message: Report): void {
-  process.send?.(message, noop);
+  if (parentPort) parentPort.postMessage(message);
+  else process.send?.(message, noop);
 }

@@ -1,13 +1,16 @@
-/** What the server and its storage process tell each other. Each role runs there at most once. */
+/** What the server and its storage thread or process tell each other. Each role runs there at most once. */
 import type { ErrorCode } from "@quorumfs/core";
 import type { Role } from "../flags.js";
 
-export type Command = { readonly role: Role } & (
-  | { readonly kind: "start"; readonly args: readonly string[] }
-  /** Follows `start`, so that the code loads while the join token is on the way. */
-  | { readonly kind: "join"; readonly join: string }
-  | { readonly kind: "stop" }
-);
+export type Command =
+  | ({ readonly role: Role } & (
+      | { readonly kind: "start"; readonly args: readonly string[] }
+      /** Follows `start`, so that the code loads while the join token is on the way. */
+      | { readonly kind: "join"; readonly join: string }
+      | { readonly kind: "stop" }
+    ))
+  /** Unlike `terminate`, this lets a thread run its exit listeners, which release locks and end children. */
+  | { readonly kind: "exit" };
 
 export type Report = { readonly role: Role } & (
   | { readonly kind: "ready" | "left" }

@@ -1,6 +1,6 @@
 /** What `quorumfs-server` says of its health while a disk hangs, a quorum is lost, or its volume was away for a boot. */
-import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { release, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
@@ -11,6 +11,7 @@ import { ClusterSecret, formatLogin } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, isAlive, Program, waitUpTo } from "@quorumfs/test-support";
 import { type FreezableVolume, freezableVolume } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
+import { faultsPerMapping } from "../../src/storage/adapters/storage-host.js";
 
 jest.setTimeout(600_000);
 beforeAll(buildOnce, buildTimeoutMs);
@@ -18,6 +19,8 @@ beforeAll(buildOnce, buildTimeoutMs);
 const portsEach = 182;
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
 const until = waitUpTo(180_000);
+const hasStorageThread = faultsPerMapping(process.platform, release());
+const largeBody = (key: string) => key.padEnd(300_000, key);
 
 type ProcessName = "supernode" | "storage" | "s3";
 
@@ -28,6 +31,7 @@ class Machine {
   readonly #args: readonly string[];
   readonly #s3: S3Client;
   program: Program | undefined;
+  environment = {};
 
   constructor(options: { readonly directory: string; readonly port: number; readonly args: readonly string[] }) {
     const { directory, port, args } = options;
@@ -45,7 +49,21 @@ class Machine {
       QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
       QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
       QUORUMFS_BUCKETS: "uploads",
+      NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} --require "${join(import.meta.dirname, "../support/thread-orders.cjs")}"`,
+      TEST_ORDERS: this.data,
+      ...this.environment,
     });
+  }
+
+  async order(name: "lookup" | "block" | "block-end" | "crash"): Promise<void> {
+    writeFileSync(`${this.data}.${name}`, "");
+    await until(`it has obeyed "${name}"`, () => !existsSync(`${this.data}.${name}`));
+  }
+
+  async blockStorage(): Promise<Disposable | AsyncDisposable> {
+    if (!hasStorageThread) return this.pause("storage");
+    await this.order("block");
+    return { [Symbol.asyncDispose]: () => this.order("block-end") };
   }
 
   async stop(): Promise<void> {
@@ -83,8 +101,8 @@ class Machine {
     expect(this.program?.stderr).not.toContain("server.process-exited");
   }
 
-  async put(key: string): Promise<void> {
-    await this.#s3.send(new PutObjectCommand({ Bucket: "uploads", Key: key, Body: key }));
+  async put(key: string, body = key): Promise<void> {
+    await this.#s3.send(new PutObjectCommand({ Bucket: "uploads", Key: key, Body: body }));
   }
 
   async get(key: string): Promise<string | undefined> {
@@ -279,6 +297,15 @@ describe("three machines", () => {
       const all = await admin.superNodes.list().catch(() => []);
       return all.length === 3 && all.every(({ role, state }) => role === "voter" && state === "up");
     });
+  const expectFirstServes = async (key: string): Promise<void> => {
+    await until("its gateway uses the others", () =>
+      first.put(key, largeBody(key)).then(
+        () => true,
+        () => false,
+      ),
+    );
+    for (const one of [key, "large"]) expect(await first.get(one)).toBe(largeBody(one));
+  };
   const expectWhole = async (key: string): Promise<void> => {
     await third.ready();
     await third.put(key);
@@ -295,6 +322,7 @@ describe("three machines", () => {
     admin = await site.logIn();
     await threeVoters();
     await first.put("kept");
+    await first.put("large", largeBody("large"));
   });
   afterEach(() => site.thaw());
   afterAll(() => site.close());
@@ -304,21 +332,13 @@ describe("three machines", () => {
     const frozenNode = async () =>
       (await admin.nodes().catch(() => [])).find(({ machine }) => first.data.endsWith(`-${machine?.slice(1)}`));
     volume.freeze();
+    // More chunks than the thread pool has threads. The gateway needs one for DNS.
+    await Promise.allSettled(Array.from({ length: 40 }, (_, index) => second.put(`chunk-${index}`, largeBody("a"))));
     await until("the node is down", async () => (await frozenNode())?.fault !== undefined);
+    await first.order("lookup");
     const keys = Array.from({ length: 30 }, (_, index) => `missed-${index}`);
     for (const key of keys) await second.put(key);
-    {
-      // A frozen volume still answers reads. A disk that does not would stop the process that has the stores.
-      expect(first.children).toHaveLength(1);
-      using _storage = first.pause("storage");
-      await until("its gateway uses the others", () =>
-        first.put("around").then(
-          () => true,
-          () => false,
-        ),
-      );
-      expect(await first.get("around")).toBe("around");
-    }
+    await expectFirstServes("around-the-volume");
     await until("its machine is not ready", async () => (await first.ask(90, "/readyz")).startsWith("503"));
     await second.ready();
     expect(await site.quorumfs("doctor", "--no-disk")).toEqual({ code: 1, said: expect.stringContaining("hangs") });
@@ -328,6 +348,17 @@ describe("three machines", () => {
     for (const key of keys) {
       const { votes } = await admin.explain(`uploads/${key}`);
       expect(votes.filter(({ copy }) => copy?.version !== undefined)).toHaveLength(3);
+    }
+    await first.ready();
+  });
+
+  // A frozen volume still answers reads. A disk that does not would stop the thread that has the stores.
+  test("serve through the gateway of one whose stores block their thread", async () => {
+    if (process.platform !== "linux") return;
+    expect(first.children).toHaveLength(hasStorageThread ? 0 : 1);
+    {
+      await using _storage = await first.blockStorage();
+      await expectFirstServes("around-the-thread");
     }
     await first.ready();
   });
@@ -385,9 +416,12 @@ describe("three machines", () => {
   });
 
   // These find the processes in /proc.
-  (process.platform === "linux" ? describe : describe.skip)("whose SuperNode and DataNode share a process", () => {
-    const restart = async (): Promise<number> => {
+  (process.platform === "linux" ? describe : describe.skip)("whose SuperNode and DataNode share a thread", () => {
+    const threadTest = hasStorageThread ? test : test.skip; // Before Linux 6.7, it is always in a child process.
+    const smallPool = { UV_THREADPOOL_SIZE: "8" };
+    const restart = async (environment = {}): Promise<number> => {
       await third.stop();
+      third.environment = environment;
       third.start();
       await third.ready();
       return third.pidOf("storage");
@@ -406,19 +440,50 @@ describe("three machines", () => {
       expect(third.program?.stderr).not.toContain("process-exited process=supernode");
     });
 
-    test("run them apart after a crash", async () => {
-      process.kill(await restart(), "SIGKILL");
-      for (const role of ["supernode", "datanode"]) await third.program?.said(`process-exited process=${role}`);
+    threadTest("run them apart after it has crashed amid uploads, and lose none", async () => {
+      await restart();
+      const stored: string[] = [];
+      const upload = async (writer: string) => {
+        for (let count = 0; count < 200 && !third.program?.stderr.includes("process-exited"); count += 1) {
+          const key = `${writer}-${count}`;
+          await third.put(key, largeBody(key)).then(
+            () => stored.push(key),
+            () => undefined,
+          );
+        }
+      };
+      const uploads = Promise.all(["a", "b", "c"].map(upload));
+      await until("some are stored", () => stored.length > 5);
+      await third.order("crash");
+      for (const role of ["supernode", "datanode"])
+        await third.program?.said(new RegExp(`process-exited process=${role} .*on purpose`));
+      await uploads;
       await expectWhole("after-a-crash");
+      expect(third.children).toHaveLength(2);
+      for (const key of stored) expect(await third.get(key)).toBe(largeBody(key));
+    });
+
+    threadTest("end when they are stopped while it hangs", async () => {
+      await restart();
+      await third.order("block");
+      third.program?.signal("SIGTERM");
+      expect(await third.program?.ended).toMatchObject({ signal: "SIGKILL" });
+      expect(third.program?.stderr).toContain("its thread hangs");
+    });
+
+    test("give it a process if the thread pool is small, and run them apart after its crash", async () => {
+      process.kill(await restart(smallPool), "SIGKILL");
+      for (const role of ["supernode", "datanode"]) await third.program?.said(`process-exited process=${role}`);
+      await expectWhole("after-a-kill");
       expect(third.children).toHaveLength(2);
     });
 
     test("end that process when the server is killed, or is stopped while it hangs", async () => {
-      const orphan = await restart();
+      const orphan = await restart(smallPool);
       third.program?.signal("SIGKILL");
       await until("it has followed the server", () => !isAlive(orphan));
 
-      const hanging = await restart();
+      const hanging = await restart(smallPool);
       process.kill(hanging, "SIGSTOP");
       third.program?.signal("SIGTERM");
       expect(await third.program?.ended).toMatchObject({ code: 0 });
@@ -426,13 +491,16 @@ describe("three machines", () => {
     });
 
     test("keep the DataNode running when the SuperNode is removed", async () => {
-      const pid = await restart();
+      await restart();
+      const { children } = third;
       await threeVoters();
       await admin.superNodes.remove(third.address);
       await third.program?.said("process-left process=supernode");
       await third.ready();
       await third.expectAlive();
-      expect(third.children).toEqual([String(pid)]);
+      expect(third.children).toEqual(children);
+      third.program?.signal("SIGTERM");
+      expect(await third.program?.ended).toMatchObject({ code: 0 });
     });
   });
 });

@@ -12,7 +12,7 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { assert, type ContentDraft, type ContentFiles, noop, QuorumError, Semaphore } from "@quorumfs/core";
-import { alignedBuffer, lockDirectory } from "@quorumfs/platform";
+import { alignedBuffer, lockDirectory, threadPool } from "@quorumfs/platform";
 import { BlockingCalls } from "../blocking-calls.js";
 import { DiskTrust } from "../content/disk-trust.js";
 import { FileDraft } from "../content/file-draft.js";
@@ -37,11 +37,8 @@ const openFilesMaxDefault = 256;
 /** A file that bypasses the page cache is read once, and stays open only between consecutive reads. */
 const uncachedFilesMax = 16;
 
-/**
- * Half of the thread pool: an fsync holds a thread for milliseconds, and reads and the journal need threads too. Node's
- * default pool size is 4; our processes use 8.
- */
-const syncsMaxDefault = Math.max(1, Math.floor(Number(process.env["UV_THREADPOOL_SIZE"] ?? 4) / 2) || 1);
+/** An fsync holds a thread for milliseconds, and reads and the journal need threads too. */
+const syncsMaxDefault = Math.max(1, Math.floor(threadPool.forChunks / 2));
 
 const namePattern = /^[0-9a-f]{1,64}$/;
 const placePattern = /^(\d{6,12})\/[0-9a-f]{1,64}$/;

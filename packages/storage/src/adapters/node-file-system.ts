@@ -1,6 +1,23 @@
-import { close, closeSync, constants, fdatasync, fsync, open, openSync, read, rename, writev } from "node:fs";
-import { mkdir, readdir, rmdir, stat, unlink } from "node:fs/promises";
-import { volumeSpace } from "@quorumfs/platform";
+import {
+  close,
+  closeSync,
+  constants,
+  fdatasync,
+  fsync,
+  mkdir,
+  open,
+  openSync,
+  read,
+  readdir,
+  rename,
+  rmdir,
+  stat,
+  type Stats,
+  unlink,
+  writev,
+} from "node:fs";
+import { isMainThread } from "node:worker_threads";
+import { threadPool, volumeSpace } from "@quorumfs/platform";
 import type { BlockingCalls } from "../blocking-calls.js";
 import {
   done,
@@ -22,12 +39,12 @@ export const nodeFileSystem: FileSystem = {
     if (process.platform === "win32") return nothingToSync;
     return opened(path, constants.O_RDONLY, (descriptor) => new NodeDirectory(descriptor));
   },
-  rename: (path, newPath) => promisified((end) => rename(path, newPath, end)),
-  unlink,
-  makeDirectory: (path) => mkdir(path),
-  removeDirectory: rmdir,
-  list: (path) => readdir(path),
-  size: async (path) => (await stat(path)).size,
+  rename: (path, newPath) => inPool((end) => rename(path, newPath, end)),
+  unlink: (path) => inPool((end) => unlink(path, end)),
+  makeDirectory: (path) => inPool((end) => mkdir(path, end)),
+  removeDirectory: (path) => inPool((end) => rmdir(path, end)),
+  list: (path) => inPool((end) => readdir(path, end)),
+  size: async (path) => (await inPool<Stats>((end) => stat(path, end))).size,
   space: volumeSpace,
 };
 
@@ -64,25 +81,20 @@ class NodeFile implements OpenFile {
   }
 
   write(pieces: readonly Uint8Array[], position: number): Promise<void> {
-    return promisified((end) => writeAll(this.#descriptor, pieces, position, end));
+    return inPool((end) => writeAll(this.#descriptor, pieces, position, end));
   }
 
   read(target: Uint8Array, position: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      read(this.#descriptor, target, 0, target.byteLength, position, (error, bytesRead) => {
-        if (error) reject(error);
-        else resolve(bytesRead);
-      });
-    });
+    return inPool((end) => read(this.#descriptor, target, 0, target.byteLength, position, end));
   }
 
   sync(): Promise<void> {
-    return promisified((end) => fdatasync(this.#descriptor, end));
+    return inPool((end) => fdatasync(this.#descriptor, end));
   }
 
   /** The thread pool costs more than the call. A file that is being written still has its name. */
   close({ hasName } = { hasName: this.#isForWriting }): Promise<void> {
-    if (!hasName) return promisified((end) => close(this.#descriptor, end));
+    if (!hasName) return inPool((end) => close(this.#descriptor, end));
     try {
       closeSync(this.#descriptor);
       return done;
@@ -100,11 +112,11 @@ class NodeDirectory implements OpenDirectory {
   }
 
   sync(): Promise<void> {
-    return promisified((end) => fsync(this.#descriptor, end));
+    return inPool((end) => fsync(this.#descriptor, end));
   }
 
   close(): Promise<void> {
-    return promisified((end) => close(this.#descriptor, end));
+    return inPool((end) => close(this.#descriptor, end));
   }
 }
 
@@ -121,19 +133,33 @@ export function writeAll(descriptor: number, pieces: readonly Uint8Array[], posi
 }
 
 function opened<T>(path: string, flags: number, wrap: (descriptor: number) => T): Promise<T> {
-  return new Promise((resolve, reject) => {
-    open(path, flags, 0o644, (error, descriptor) => {
-      if (error) reject(error);
-      else resolve(wrap(descriptor));
-    });
-  });
+  return inPool((end) =>
+    open(path, flags, 0o644, (error, descriptor) => end(error, error ? undefined : wrap(descriptor))),
+  );
 }
 
-function promisified(start: (end: End) => void): Promise<void> {
+/** The main thread may fill the pool, whose own queue is faster. Another must leave room for the main thread. */
+let freeThreads = isMainThread ? Infinity : threadPool.forChunks;
+const waiting: (() => void)[] = [];
+
+/** Makes a call that takes a thread of the pool. */
+function inPool<T = void>(start: (end: (error: Error | null, value?: T) => void) => void): Promise<T> {
   return new Promise((resolve, reject) => {
-    start((error) => {
+    const end = (error: Error | null, value?: T): void => {
+      freeThreads += 1;
+      waiting.shift()?.();
       if (error) reject(error);
-      else resolve();
-    });
+      else resolve(value as T);
+    };
+    const begin = (): void => {
+      freeThreads -= 1;
+      try {
+        start(end);
+      } catch (thrown) {
+        process.nextTick(end, thrown);
+      }
+    };
+    if (freeThreads > 0) begin();
+    else waiting.push(begin);
   });
 }

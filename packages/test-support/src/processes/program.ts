@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { threadPool } from "@quorumfs/platform";
 
 export interface Ending {
   readonly code: number | null;
@@ -27,7 +28,7 @@ export class Program implements AsyncDisposable {
   ) {
     this.#child = spawn(process.execPath, [script, ...args], {
       cwd,
-      env: { ...ownEnvironment(), ...environment },
+      env: { ...ownEnvironment(), ...threadPool.environmentOf(script), ...environment },
       // Such a server stops when its input ends.
       stdio: [environment["QUORUMFS_EXIT_WITH_PARENT"] ? "pipe" : "ignore", "pipe", "pipe"],
     });

@@ -7,7 +7,7 @@ import {
   invalidArgument,
   QuorumError,
 } from "@quorumfs/core";
-import { alignedBuffers, crc32c, pageBytes } from "@quorumfs/platform";
+import { alignedBuffers, crc32c, pageBytes, plainBuffers } from "@quorumfs/platform";
 import { GenerationCache } from "../records/generation-cache.js";
 import type { ChunkDamage } from "./chunk-damage.js";
 import {
@@ -200,6 +200,8 @@ export class ChunkReader {
   async #nextPiece(source: Cursor | (() => Cursor)): Promise<NextPiece> {
     const cursor = typeof source === "function" ? source() : source;
     const { keyBytes, start, end, pieceBytes, bypassCache } = cursor;
+    // Only plain buffers can move to the gateway's thread.
+    const pool = bypassCache ? alignedBuffers : plainBuffers;
     for (; ; cursor.row = cursor.onDamage(cursor.row)) {
       const { place, size } = cursor.row;
       const bytes = Math.min(size - start, Math.ceil((end - start) / blockBytes) * blockBytes, pieceBytes);
@@ -207,8 +209,8 @@ export class ChunkReader {
       const withFooter = !footer && start + bytes === size;
       const enoughBytes = withFooter ? bytes + footerBytes({ size, keyBytes: keyBytes.length }) : bytes;
       // Read beyond the footer, because a file that has grown is damaged too. Direct I/O needs whole pages.
-      const target = alignedBuffers.take(withFooter ? Math.ceil((enoughBytes + 1) / pageBytes) * pageBytes : bytes);
-      const release = once(() => alignedBuffers.giveBack(target));
+      const target = pool.take(withFooter ? Math.ceil((enoughBytes + 1) / pageBytes) * pageBytes : bytes);
+      const release = once(() => pool.giveBack(target));
       try {
         if (!withFooter) footer ??= await this.#readFooter(cursor, bypassCache);
         const length = (await this.#options.files.read(place, start, target, { bypassCache, enoughBytes })) ?? 0;

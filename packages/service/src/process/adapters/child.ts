@@ -8,7 +8,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { assert, type ErrorCode, errorCodes, exitCodeOf, QuorumError } from "@quorumfs/core";
-import { frugalRuntime, isMemoryScarce, serverRuntime } from "@quorumfs/platform";
+import { frugalRuntime, isMemoryScarce, serverRuntime, threadPool } from "@quorumfs/platform";
 import { exitWithParentVariable, waitForParentVariable } from "./parent.js";
 
 export interface Exit {
@@ -66,6 +66,7 @@ export function startChild(script: string, args: readonly string[], options: Chi
     stdio: ["pipe", "pipe", "pipe", options.onMessage ? "ipc" : "ignore"],
     env: {
       ...runtime.environment,
+      ...threadPool.environmentOf(script),
       ...inheritedEnvironment(),
       ...options.environment,
       [exitWithParentVariable]: "1",
