@@ -36,7 +36,7 @@ The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (mi
 
   --rounds N         how often each store is started and measured (default 3)
   --seconds N        measured time of each row (default 5)
-  --warm-up N        seconds of load before each row; three times that for our first small and large size (default 5)
+  --warm-up N        seconds of load before each row; tripled, up to 15, for our first small and large size (default 5)
   --settle N         seconds of rest after the start, before the idle memory is measured (default 0)
   --loads KIBxN,...  object sizes in KiB, each with its requests in flight (default ${defaultLoads})
   --rows A,B,...     some of ${allOperations} (default: all); only sizes up to 4 KiB are listed and deleted

@@ -37,8 +37,9 @@ export interface Measurement extends Load {
 export const loadBytesMax = 2 * 2 ** 30;
 export const objectKibMax = 128 * 1024;
 const listingsInFlightMax = 4;
-/** V8 needs longer than one warm-up to compile the code for small objects, and again the code for large ones. */
+/** V8 needs longer than a short warm-up to compile the code for small objects, and again the code for large ones. */
 const firstWarmUpFactor = 3;
+const firstWarmUpMsMax = 15_000;
 /** Objects start this far apart in the pool. It is prime, so that no store finds equal blocks to deduplicate. */
 const strideBytes = 786_433;
 
@@ -50,9 +51,10 @@ export function isSmall({ kib }: Load): boolean {
 }
 
 export async function* measureStore(store: Store, loads: readonly Load[], plan: Plan): AsyncGenerator<Measurement> {
+  const firstWarmUpMs = Math.max(plan.warmUpMs, Math.min(firstWarmUpMsMax, plan.warmUpMs * firstWarmUpFactor));
   for (const load of loads) {
     const isCold = !plan.isPrecompiled && load === loads.find((other) => isSmall(other) === isSmall(load));
-    yield* measureObjects(store, load, { ...plan, warmUpMs: plan.warmUpMs * (isCold ? firstWarmUpFactor : 1) });
+    yield* measureObjects(store, load, { ...plan, warmUpMs: isCold ? firstWarmUpMs : plan.warmUpMs });
   }
 }
 
