@@ -29,7 +29,7 @@ export async function startSecure({
   superNodeArgs = [] as readonly string[],
   environment = {},
 }) {
-  const cluster = await startManual({ nodes });
+  const cluster = await startManual({ nodes: disks.length || nodes });
   try {
     const flags = ["--tls", "required", "--replicas", String(nodes), ...superNodeArgs];
     if (!flags.includes("--port")) flags.push("--port", "0", "--console-port", console ? "0" : "off");
