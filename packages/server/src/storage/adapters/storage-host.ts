@@ -39,6 +39,7 @@ function startThread(onReport: (report: Report) => void): StorageHost {
   callOtherThread(port1);
   const worker = new Worker(commandScript(name), { workerData: port2, transferList: [port2] }).on("message", onReport);
   const send = (command: Command): void => worker.postMessage(command);
+  // The process usually outlives a crash, but Node.js aborts if a new HTTP/2 stream arrives while the thread ends.
   let crash: QuorumError | undefined;
   worker.on("error", (thrown) => (crash = printError(name, thrown)));
   // A thread exits only after its last call to the disk, so its successor cannot overlap with it.
