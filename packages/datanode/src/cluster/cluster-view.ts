@@ -89,6 +89,8 @@ export interface NodeView {
    * count.
    */
   readonly state: "up" | "suspect" | "down";
+  /** Changes with every change of `state`, also one that only a skipped view has shown. */
+  readonly stateSinceMs: number;
   /** Changes when the node restarts. */
   readonly incarnation: number;
   /** The id in its certificate; empty if it does not use TLS. */
@@ -338,13 +340,14 @@ function keyOf({ nodes, joining, layout, survivors = false }: PartitionAssignmen
 }
 
 function nodeView(node: Node): NodeView {
-  const { address, zone, incarnation, certificateId, machine, host } = node;
+  const { address, zone, stateSinceMs, incarnation, certificateId, machine, host } = node;
   const isLost = node.role === NodeRole.NODE_ROLE_LOST;
   return {
     id: nodeId(node.id),
     address,
     zone,
     state: stateOf(node.state),
+    stateSinceMs,
     incarnation,
     certificateId,
     machine,

@@ -347,7 +347,7 @@ describe("three machines", () => {
     await until("the node is in sync", async () => (await frozenNode())?.load?.sync?.state === "in_sync");
     for (const key of keys) {
       const { votes } = await admin.explain(`uploads/${key}`);
-      expect(votes.filter(({ copy }) => copy?.version !== undefined)).toHaveLength(3);
+      expect(votes).toMatchObject(Array(3).fill({ failure: undefined, copy: { version: expect.any(Number) } }));
     }
     await first.ready();
   });

@@ -158,11 +158,10 @@ export class CatchUp {
     const { isLocal } = this.#options;
     const hasReturned = (node: NodeId) => {
       const [current, previous] = [view.nodes.get(node), before.nodes.get(node)];
-      return (
-        current?.state === "up" &&
-        previous !== undefined &&
-        (previous.state !== "up" || previous.incarnation !== current.incarnation)
-      );
+      if (current?.state !== "up" || previous === undefined) return false;
+      // A node that is cut off, or whose disk hangs, may never install a view in which it is down.
+      if (isLocal(node) && previous.stateSinceMs !== current.stateSinceMs) return true;
+      return previous.state !== "up" || previous.incarnation !== current.incarnation;
     };
     if ([...view.nodes.keys()].some((node) => isLocal(node) && hasReturned(node))) {
       this.#restartComparisons();

@@ -14,10 +14,10 @@ async function start(): Promise<void> {
   await cluster.clock.advance(2000);
 }
 
-function publishState(index: number, state: NodeState): void {
+function publishState(index: number, state: NodeState, stateSinceMs = 0): void {
   const id = cluster.nodes[index]?.nodeId;
   cluster.superNode.publish({
-    nodes: cluster.superNode.cluster.nodes.map((node) => (node.id === id ? { ...node, state } : node)),
+    nodes: cluster.superNode.cluster.nodes.map((node) => (node.id === id ? { ...node, state, stateSinceMs } : node)),
   });
 }
 
@@ -118,6 +118,20 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     publishState(2, NodeState.NODE_STATE_UP);
     await cluster.clock.advance(5000);
     expect(await recordsOf(cluster, 2)).toEqual(await recordsOf(cluster, 0));
+  });
+
+  test("compares again if it has missed the view in which it was down, as while its disk hangs", async () => {
+    await start();
+    await cluster.clock.advance(20_000);
+    expect(statusOf(2)?.state).toBe(SyncState.SYNC_STATE_IN_SYNC);
+    cluster.network.gate = ({ path }) => !path.includes("SyncService");
+    publishState(2, NodeState.NODE_STATE_UP, 20_000);
+    await cluster.clock.advance(1000);
+    expect(statusOf(2)?.state).toBe(SyncState.SYNC_STATE_COMPARING);
+    expect(statusOf(0)?.state).toBe(SyncState.SYNC_STATE_IN_SYNC);
+    cluster.network.release();
+    await cluster.clock.advance(2000);
+    expect(statusOf(2)?.state).toBe(SyncState.SYNC_STATE_IN_SYNC);
   });
 });
 
