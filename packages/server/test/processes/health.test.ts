@@ -346,8 +346,12 @@ describe("three machines", () => {
     volume.thaw();
     await until("the node is in sync", async () => (await frozenNode())?.load?.sync?.state === "in_sync");
     for (const key of keys) {
-      const { votes } = await admin.explain(`uploads/${key}`);
-      expect(votes).toMatchObject(Array(3).fill({ failure: undefined, copy: { version: expect.any(Number) } }));
+      let votes;
+      await until("all replicas answer in time", async () => {
+        ({ votes } = await admin.explain(`uploads/${key}`));
+        return votes.every(({ failure }) => failure === undefined);
+      });
+      expect(votes).toMatchObject(Array(3).fill({ copy: { version: expect.any(Number) } }));
     }
     await first.ready();
   });

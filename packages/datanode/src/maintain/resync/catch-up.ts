@@ -3,8 +3,9 @@
  * records that differ, and fetches those that it lacks. Chunks that differ are left to the reconciler as debts. It
  * handles one peer at a time, and retries a failed one later.
  *
- * At the start, and after this node was considered down, differences are pulled at once. All other comparisons pull a
- * sub-range only if it differs twice, some seconds apart, because writes in flight also show as differences. They run:
+ * At the start, and after this node may have been considered down (which a new leader cannot rule out), differences are
+ * pulled at once. All other comparisons pull a sub-range only if it differs twice, some seconds apart, because writes
+ * in flight also show as differences. They run:
  *
  * - when a peer has returned (it is still catching up itself),
  * - when votes of a peer may have been missed, as before it connected; until then, this node is not in sync,
@@ -171,16 +172,24 @@ export class CatchUp {
     // comparison under an older layout fails and is repeated. This node's first layout, after number 0, counts as a
     // start. Shard tables and members also change without a new layout.
     this.#updatePeers({ skipConfirmation: before.layoutNumber === 0 });
-    for (const replica of this.#replicas.values()) if (hasReturned(replica.node)) this.#onReturned(replica);
+    for (const replica of this.#replicas.values()) {
+      if (!hasReturned(replica.node)) continue;
+      const previous = before.nodes.get(replica.node);
+      const isSameRun = previous?.incarnation === view.nodes.get(replica.node)?.incarnation;
+      this.#onReturned(replica, { wasOnlySuspect: isSameRun && previous?.state === "suspect" });
+    }
     this.#worker.wake();
   }
 
-  #onReturned(replica: ScheduledReplica): void {
+  #onReturned(replica: ScheduledReplica, { wasOnlySuspect }: { readonly wasOnlySuspect: boolean }): void {
     const nowMs = this.#options.clock.nowMs();
     replica.seenDifferences.forget();
     replica.chunks.seen.forget();
+    replica.isRecheck = false;
     replica.failures = 0;
     replica.dueMs = replica.state === "unknown" ? nowMs : nowMs + delayAfterReturnMs;
+    // A peer whose heartbeat was late has gone on sending votes, which this node may have missed.
+    if (wasOnlySuspect) return;
     replica.extraDueMs = Infinity;
     replica.extraNotBeforeMs = replica.dueMs;
     replica.isOutdated = false;

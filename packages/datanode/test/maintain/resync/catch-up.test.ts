@@ -220,12 +220,27 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     expect(await recordsOf(cluster, 1)).toEqual(await recordsOf(cluster, 0));
   });
 
-  test("the node does not claim to be in sync before it has fetched them", async () => {
-    await startAndSettle();
-    cluster.network.gate = ({ to, path }) => to !== addressOf(1) || !path.endsWith("/Exchange");
-    await change(10, "a");
-    cluster.network.gate = () => true;
-    cluster.network.interrupt(addressOf(1));
+  test.each([
+    ["its peers stay up", undefined],
+    ["its peers miss a heartbeat before the comparison", 500],
+    ["its peers miss a heartbeat between the comparison and its recheck", 2500],
+  ])("the node does not claim to be in sync before it has fetched them, if %s", async (_, flapAfterMs) => {
+    await start();
+    // The first difference with each of the two peers is pulled without a recheck.
+    for (const files of [1, 2, 10]) {
+      await cluster.clock.advance(12_000);
+      cluster.network.gate = ({ to, path }) => to !== addressOf(1) || !path.endsWith("/Exchange");
+      await change(files, "a");
+      cluster.network.gate = () => true;
+      cluster.network.interrupt(addressOf(1));
+    }
+    if (flapAfterMs !== undefined) {
+      await cluster.clock.advance(flapAfterMs);
+      for (const state of [NodeState.NODE_STATE_SUSPECT, NodeState.NODE_STATE_UP]) {
+        for (const peer of [0, 2]) publishState(peer, state);
+        await cluster.clock.advance(10);
+      }
+    }
     await cluster.clock.advance(1000);
     while (Object.keys(await recordsOf(cluster, 1)).length < 10) {
       expect(statusOf(1)?.state).not.toBe(SyncState.SYNC_STATE_IN_SYNC);
