@@ -16,6 +16,7 @@ import { systemRandom } from "@quorumfs/platform";
 import { binary, buildOnce, buildTimeoutMs, connectAs, Program, waitUntil } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 import aws4 from "aws4";
+import { covers } from "../support/losses.js";
 
 const timeoutMs = 300_000;
 const sectorBytes = 512;
@@ -127,11 +128,6 @@ async function fill(admin: QuorumFs): Promise<Stored[]> {
   const all = (await Promise.all([...plain, ...history])).flat();
   // If the server is killed now, only the journal has this record.
   return [...all, { name: "plain/last", content: (await put("plain/last", 200_000)).content }];
-}
-
-function covers({ name: from, range: names }: FileLoss, name: string): boolean {
-  if (!names) return name === from;
-  return name >= from && (names.to === undefined ? name.startsWith(from.split("/")[0]) : name <= names.to);
 }
 
 /** Starts the server, and checks every promise. @returns the objects that cannot be read */

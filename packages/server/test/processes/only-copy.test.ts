@@ -17,13 +17,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterEach, beforeAll, beforeEach, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
-import { type QuorumFs } from "@quorumfs/client";
+import { type FileLoss, type QuorumFs } from "@quorumfs/client";
 import { type KeyPair, noop } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
+import { covers } from "../support/losses.js";
 
 const timeoutMs = 900_000;
 const sectorBytes = 512;
@@ -282,15 +283,15 @@ test.each(Object.entries(backups))(
       const kinds = await eventKinds(admin);
       return events.every((kind) => kinds.includes(kind));
     });
-    const reported = new Set<string>();
+    let report: FileLoss[] = [];
     // Two of three disks are enough to serve, but the report needs them all.
     await until("every DataNode reports its losses", async () => {
-      reported.clear();
-      for await (const { name } of admin.recovery.report()) reported.add(name);
+      report = [];
+      for await (const loss of admin.recovery.report()) report.push(loss);
       return true;
     });
     if (events.includes("node.chunks-lost")) {
-      expect(reported.size).toBeGreaterThan(0);
+      expect(report.length).toBeGreaterThan(0);
       const login = ["login", `127.0.0.1:${port}`, "--secret-file", machine("data", "secret")];
       await quorumfs(login).ended;
       await quorumfs(["doctor"]).said("lacks the only copy of");
@@ -299,7 +300,10 @@ test.each(Object.entries(backups))(
     const results = await Promise.all(written.map((name) => read(name)));
     const unexpected = written.flatMap((name, index) => {
       const result = results[index];
-      const isAsExpected = reported.has(`data/${name}`) ? result !== "wrong" : result === 404 && !before.includes(name);
+      const isNew = !before.includes(name);
+      // A gap in the copied journal takes the names with it, so only a range can report what was written meanwhile.
+      const isReported = report.some((loss) => covers(loss, `data/${name}`) && (isNew || !loss.range));
+      const isAsExpected = isReported ? result !== "wrong" : result === 404 && isNew;
       return result === "whole" || isAsExpected ? [] : `${name}: ${result}`;
     });
     expect(unexpected).toEqual([]);
