@@ -338,6 +338,8 @@ export const stricterCases: Record<string, (request: Request, statements: readon
         (name) => /Version|\*|Disable|Remove/.test(name) || (NotAction && /Acl/.test(operation)),
       ),
     ),
+  "a Deny with NotAction takes quorumfs:ConfigureBucket away, and so the quota": ({ operation }, statements) =>
+    operation.endsWith("-bucket-quota") && statements.some(({ Effect, NotAction }) => Effect === "Deny" && NotAction),
   "a listing of versions is refused if either action is denied": ({ operation }, statements) =>
     operation === "listVersions" && statements.some(({ Effect }) => Effect === "Deny"),
   "no buckets are listed if s3:ListAllMyBuckets is denied": ({ operation }, statements) =>
