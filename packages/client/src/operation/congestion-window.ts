@@ -19,6 +19,8 @@ export class CongestionWindow {
   #shrunkAtMs = -Infinity;
   readonly #queueLimit: QueueLimit;
   #running = 0;
+  /** Those of the running operations that wait for a node to come back. */
+  #stalled = 0;
   #waiting: Turn[] = [];
   #head = 0;
   #isAdmitting = false;
@@ -39,7 +41,8 @@ export class CongestionWindow {
   shrink(nowMs: number): void {
     if (nowMs - this.#shrunkAtMs < shrinkEveryMs) return;
     this.#shrunkAtMs = nowMs;
-    this.#size = Math.max(Math.min(sizeMin, this.#sizeMax), Math.min(this.#size, this.#running) * shrinkFactor);
+    const used = Math.min(this.#size, this.#running - this.#stalled);
+    this.#size = Math.max(Math.min(sizeMin, this.#sizeMax), used * shrinkFactor);
   }
 
   /** Called when the server has completed a request. */
@@ -74,8 +77,18 @@ export class CongestionWindow {
     return false;
   }
 
-  leave(): void {
+  /**
+   * Counts a running operation only against the largest size from now on. Otherwise, a few that lack a quorum would
+   * fill a window that has shrunk, and keep all others waiting.
+   */
+  stall(): void {
+    this.#stalled += 1;
+    this.#admit();
+  }
+
+  leave(wasStalled = false): void {
     this.#running -= 1;
+    if (wasStalled) this.#stalled -= 1;
     this.#admit();
   }
 
@@ -90,7 +103,7 @@ export class CongestionWindow {
   }
 
   get #hasFreeSlot(): boolean {
-    return this.#running < this.#size && this.#holds === 0;
+    return this.#running < Math.min(this.#size + this.#stalled, this.#sizeMax) && this.#holds === 0;
   }
 
   #admit(): void {

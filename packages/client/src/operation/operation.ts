@@ -271,9 +271,10 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
 
   /** Follows the policy's decision about a failed attempt. */
   #retry(failedAttempt: Attempt, step: NextStep, error: QuorumError): void {
-    const { log, clock } = this.#deps;
+    const { log, clock, dataNodes } = this.#deps;
     if (step.next === "finish") return this.#fail(this.#policy.finalError());
     if (this.#policy.mayHaveRun) this.#ticket.blockFile();
+    if (step.next === "later" && dataNodes.isAnyDown(this.spec.replicas)) this.#ticket.stall();
     const schedule = (this.#schedule ??= new RetrySchedule(this.spec.replicas, this.#deps));
     if (step.next !== "again") schedule.tried.push(failedAttempt.target.id);
     // The running hedge takes the place of a retry.

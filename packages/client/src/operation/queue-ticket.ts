@@ -34,6 +34,7 @@ export class QueueTicket {
   #hasFileTurn = false;
   #isInWindow = false;
   #blocksFile = false;
+  #isStalled = false;
 
   constructor(owner: TicketOwner, deps: OperationDeps) {
     this.#owner = owner;
@@ -88,6 +89,13 @@ export class QueueTicket {
     this.#deps.turns.block(this.#owner.spec.name);
   }
 
+  /** Called when the operation, which has its slot in the window, waits for a node that is down. Idempotent. */
+  stall(): void {
+    if (this.#isStalled) return;
+    this.#isStalled = true;
+    this.#deps.window.stall();
+  }
+
   /** Releases whatever the ticket holds. Called once. */
   leave(): void {
     const { window, throughput, turns, clock } = this.#deps;
@@ -95,7 +103,7 @@ export class QueueTicket {
     if (this.#isInWindow) {
       // Without a queue, the rate would show only how fast the caller starts operations.
       if (window.waiting > 0) throughput.recordCompletion(clock.nowMs());
-      window.leave();
+      window.leave(this.#isStalled);
     }
     if (this.#blocksFile) turns.unblock(name);
     if (this.#hasFileTurn) turns.leave(name);

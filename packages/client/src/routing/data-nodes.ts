@@ -93,6 +93,11 @@ export class DataNodes {
     return this.#closed;
   }
 
+  /** Whether the SuperNode says that one of these nodes is down. No ids mean all nodes. */
+  isAnyDown(ids: readonly number[]): boolean {
+    return [...this.#targets.values()].some(({ id, isDown }) => isDown && (ids.length === 0 || ids.includes(id)));
+  }
+
   /** @returns undefined if the node is no longer a member, or the client was closed */
   target(id: number): Target | undefined {
     return this.#targets.get(id);

@@ -149,6 +149,11 @@ export class Target {
     return this.#isFailing ? 2 : this.#reportedTier;
   }
 
+  /** As the SuperNode reports. A node that only fails this client may be overloaded. */
+  get isDown(): boolean {
+    return this.#reportedTier === 2;
+  }
+
   rank(nowMs: number): Rank {
     if (this.#isFailing || this.#reportedTier === 2) return 4;
     if (this.#reportedTier === 1) return 3;

@@ -21,6 +21,19 @@ describe("congestion window size", () => {
 });
 
 describe("congestion window", () => {
+  it("counts stalled operations only against its largest size", () => {
+    const window = new CongestionWindow(3, new QueueLimit());
+    window.shrink(0);
+    for (let index = 0; index < 5; index += 1) window.enter(() => true);
+    expect(window.running).toBe(2);
+    window.stall();
+    window.stall();
+    expect(window.running).toBe(3);
+    window.leave(true);
+    window.leave(true);
+    expect([window.running, window.waiting]).toEqual([2, 1]);
+  });
+
   it("starts the next queued operation when one finishes, skipping cancelled ones", () => {
     const window = new CongestionWindow(3, new QueueLimit());
     const begun: number[] = [];

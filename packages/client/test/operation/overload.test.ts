@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
-import { ErrorCode } from "@quorumfs/proto";
+import { ErrorCode, NodeState } from "@quorumfs/proto";
 import type { QuorumFs } from "../../src/index.js";
 import { jitteredHintMs } from "../../src/retry/backoff.js";
 import { errorResult, FakeCluster, resultOf } from "../fakes/fake-cluster.js";
@@ -75,6 +75,24 @@ describe("overload", () => {
     // Each full window takes ten milliseconds.
     expect(elapsedMs).toBeLessThan(60 * 10 * 3);
     expect(cluster.operations.length).toBeLessThan(count * 10);
+  });
+
+  it.each([
+    ["let others pass while a node is down", NodeState.NODE_STATE_DOWN, "fulfilled"],
+    ["hold others back while all nodes are up, and so only slow", NodeState.NODE_STATE_UP, "rejected"],
+  ])("after a refusal, operations without a quorum %s", async (_, state, status) => {
+    const cluster = new FakeCluster();
+    const fs = await open(cluster);
+    cluster.setState(3, state);
+    cluster.react = (_node, request) => (cluster.operations.length === 1 ? refusal(25) : resultOf(request));
+    await cluster.clock.settle(fs.get("files/x"));
+    cluster.react = (_node, request) =>
+      request.operation?.$case === "put" ? errorResult(ErrorCode.ERROR_CODE_QUORUM_UNAVAILABLE) : resultOf(request);
+    const stuck = Promise.allSettled(Array.from({ length: 8 }, (_, index) => fs.put(`files/${index}`, "1")));
+    await cluster.clock.advance(1000);
+    const read = Promise.allSettled([fs.get("files/x", { timeoutMs: 1000 })]);
+    expect(await cluster.clock.settle(read)).toMatchObject([{ status }]);
+    await cluster.clock.settle(stuck);
   });
 
   it("immediately refuses an operation that would queue too long, with a retry-after hint", async () => {
