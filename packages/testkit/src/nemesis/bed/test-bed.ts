@@ -365,10 +365,10 @@ export class TestBed {
     this.#detached.delete(party);
   }
 
-  /** RECOVERY.md warns of cloning the machine with the only SuperNode, unless that machine is the whole cluster. */
-  mayBeCloned(party: number): boolean {
+  /** Whether this is one of several machines, and the others have no SuperNode. */
+  hasOnlySuperNode(party: number): boolean {
     const { servers, superNodes } = this.#options;
-    return servers <= 1 || superNodes > 1 || party > 1;
+    return servers > 1 && superNodes === 1 && party === 1;
   }
 
   /** Starts a copy of a running machine at another address, without waiting for it. It is not restarted. */

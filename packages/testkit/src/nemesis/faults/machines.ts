@@ -87,6 +87,8 @@ export const noVolume: FaultKind = {
           .start(node)
           .catch(noop)
           .then(() => (hasStarted = true));
+        // There is nothing to join: it waits for its own SuperNode, and must not found a second cluster.
+        if (bed.hasOnlySuperNode(node)) return;
         const hasJoined = async () =>
           (await health.nodes()).some((one) => one.address === address && !oldIds.includes(one.id));
         await health.until(`DataNode ${node} has joined with an empty store`, async () => hasStarted || hasJoined());
@@ -124,7 +126,9 @@ export const clone: FaultKind = {
   isExclusive: true,
   plan: (tools, targets) => {
     const { bed, health } = tools;
-    const node = pickHealthy(tools, { ...targets, healthy: targets.healthy.filter((one) => bed.mayBeCloned(one)) });
+    // RECOVERY.md warns of cloning that machine.
+    const healthy = targets.healthy.filter((one) => !bed.hasOnlySuperNode(one));
+    const node = pickHealthy(tools, { ...targets, healthy });
     if (node === undefined) return undefined;
     const members = async () => (await health.nodes()).map(({ id, address }) => `${id} at ${address}`).join(", ");
     let copy: ProcessMember | undefined;
