@@ -183,13 +183,17 @@ export class CatchUp {
 
   #onReturned(replica: ScheduledReplica, { wasOnlySuspect }: { readonly wasOnlySuspect: boolean }): void {
     const nowMs = this.#options.clock.nowMs();
+    const dueMs = replica.state === "unknown" ? nowMs : nowMs + delayAfterReturnMs;
+    replica.failures = 0;
+    // A peer whose heartbeat was late has gone on sending votes. What this node has found or missed still holds.
+    if (wasOnlySuspect) {
+      if (!replica.isRecheck) replica.dueMs = Math.min(replica.dueMs, dueMs);
+      return;
+    }
     replica.seenDifferences.forget();
     replica.chunks.seen.forget();
     replica.isRecheck = false;
-    replica.failures = 0;
-    replica.dueMs = replica.state === "unknown" ? nowMs : nowMs + delayAfterReturnMs;
-    // A peer whose heartbeat was late has gone on sending votes, which this node may have missed.
-    if (wasOnlySuspect) return;
+    replica.dueMs = dueMs;
     replica.extraDueMs = Infinity;
     replica.extraNotBeforeMs = replica.dueMs;
     replica.isOutdated = false;

@@ -221,10 +221,10 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
   });
 
   test.each([
-    ["its peers stay up", undefined],
-    ["its peers miss a heartbeat before the comparison", 500],
-    ["its peers miss a heartbeat between the comparison and its recheck", 2500],
-  ])("the node does not claim to be in sync before it has fetched them, if %s", async (_, flapAfterMs) => {
+    ["its peers stay up", undefined, undefined],
+    ["its peers miss a heartbeat before the comparison", 500, NodeState.NODE_STATE_SUSPECT],
+    ["its peers are down between the comparison and its recheck", 2500, NodeState.NODE_STATE_DOWN],
+  ])("the node does not claim to be in sync before it has fetched them, if %s", async (_, flapAfterMs, away) => {
     await start();
     // The first difference with each of the two peers is pulled without a recheck.
     for (const files of [1, 2, 10]) {
@@ -236,7 +236,7 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     }
     if (flapAfterMs !== undefined) {
       await cluster.clock.advance(flapAfterMs);
-      for (const state of [NodeState.NODE_STATE_SUSPECT, NodeState.NODE_STATE_UP]) {
+      for (const state of [away, NodeState.NODE_STATE_UP]) {
         for (const peer of [0, 2]) publishState(peer, state);
         await cluster.clock.advance(10);
       }
@@ -286,6 +286,18 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
       await cluster.clock.advance(1000);
     }
     expect(comparisons.count).toBe(3);
+  });
+
+  test("a peer whose heartbeats are often late is still compared with", async () => {
+    await startAndSettle();
+    const comparisons = countComparisons({ by: 1, with: 0 });
+    for (let flap = 0; flap < 20; flap += 1) {
+      for (const state of [NodeState.NODE_STATE_SUSPECT, NodeState.NODE_STATE_UP]) {
+        publishState(0, state);
+        await cluster.clock.advance(2000);
+      }
+    }
+    expect(comparisons.count).toBeGreaterThan(0);
   });
 
   test("a restarted peer gets time to catch up before others compare with it", async () => {
