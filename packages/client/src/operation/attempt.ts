@@ -18,9 +18,10 @@ export interface AttemptOwner {
   readonly actsFor: string | undefined;
   /** Called once, unless the attempt is cancelled first. */
   onEnd(attempt: Attempt, error: QuorumError | undefined, response: FileResponse | undefined): void;
-  /** See {@link WaitingRequest}. Like `onSilence`, only called while the attempt runs. */
+  /** See {@link WaitingRequest}. Like `onSilence` and `onDown`, only called while the attempt runs. */
   onLate(attempt: Attempt): void;
   onSilence(attempt: Attempt, silentMs: number, usualMs: number): void;
+  onDown(): void;
 }
 
 /** The usual timeout of an attempt at this node. */
@@ -81,6 +82,10 @@ export class Attempt implements WaitingRequest {
 
   onSilence(silentMs: number, usualMs: number): void {
     if (this.isRunning) this.#owner.onSilence(this, silentMs, usualMs);
+  }
+
+  onDown(): void {
+    if (this.isRunning) this.#owner.onDown();
   }
 
   /**

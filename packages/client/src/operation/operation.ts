@@ -140,6 +140,12 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     if (mutation) mutation.mayHaveRun = this.#policy.mayHaveRun;
     spec.tracer?.recordAttempt(target.id, nowMs, spec.verb);
     this.#attempt = new Attempt(this, target, nowMs, timeoutMs, pinnedTarget !== undefined);
+    if (target.isDown) this.onDown();
+  }
+
+  /** A coordinator whose disk hangs keeps an attempt until its timeout. */
+  onDown(): void {
+    this.#ticket.stall();
   }
 
   onEnd(attempt: Attempt, error: QuorumError | undefined, response: FileResponse | undefined): void {
@@ -274,7 +280,8 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     const { log, clock, dataNodes } = this.#deps;
     if (step.next === "finish") return this.#fail(this.#policy.finalError());
     if (this.#policy.mayHaveRun) this.#ticket.blockFile();
-    if (step.next === "later" && dataNodes.isAnyDown(this.spec.replicas)) this.#ticket.stall();
+    const lacksVotes = step.next === "later" && error.code !== "resource_exhausted";
+    if (lacksVotes && dataNodes.isAnyDown(this.spec.replicas)) this.#ticket.stall();
     const schedule = (this.#schedule ??= new RetrySchedule(this.spec.replicas, this.#deps));
     if (step.next !== "again") schedule.tried.push(failedAttempt.target.id);
     // The running hedge takes the place of a retry.

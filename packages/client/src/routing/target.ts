@@ -41,6 +41,8 @@ export interface WaitingRequest {
    * @param usualMs the usual timeout at this target, which the silence has reached
    */
   onSilence(silentMs: number, usualMs: number): void;
+  /** The SuperNode reports that the target is down. It may answer all the same. */
+  onDown(): void;
 }
 
 /**
@@ -139,6 +141,7 @@ export class Target {
     this.#reportedTier = tier;
     this.#incarnation = node.incarnation;
     if (node.load) this.#load = node.load;
+    if (this.isDown) for (const request of [...this.#waiting]) request.onDown();
   }
 
   updateLoad(load: Load): void {

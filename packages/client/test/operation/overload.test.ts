@@ -95,6 +95,21 @@ describe("overload", () => {
     await cluster.clock.settle(stuck);
   });
 
+  it("after a refusal, writes whose coordinator goes down let others pass at once", async () => {
+    const cluster = new FakeCluster();
+    const fs = await open(cluster);
+    cluster.react = (_node, request) => (cluster.operations.length === 1 ? refusal(25) : resultOf(request));
+    await cluster.clock.settle(fs.get("files/x"));
+    cluster.react = (_node, request) =>
+      request.operation?.$case === "put" ? { afterMs: 200, result: resultOf(request) } : resultOf(request);
+    const writes = Promise.allSettled(["1", "2", "3"].map((content) => fs.put("files/slow", content)));
+    await cluster.clock.advance(10);
+    const read = fs.get("files/x", { timeoutMs: 100 });
+    cluster.setState(cluster.operations.at(-1).node, NodeState.NODE_STATE_DOWN);
+    await expect(cluster.clock.settle(read)).resolves.toBeDefined();
+    await cluster.clock.settle(writes);
+  });
+
   it("immediately refuses an operation that would queue too long, with a retry-after hint", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
