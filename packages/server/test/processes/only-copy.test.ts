@@ -192,6 +192,24 @@ async function untilCommitsAreStored(): Promise<void> {
   await until("the SuperNode has stored the DataNode's commits", async () => count() > before);
 }
 
+/**
+ * Waits until the files written so far are in the tables. Before that, a copy can miss them: it may read `data.mdb` too
+ * early, and the journal after its space was reused.
+ *
+ * @param written grows meanwhile
+ */
+async function untilInTables(written: readonly string[]): Promise<void> {
+  const stores = filesIn(machine()).filter((name) => name.endsWith("/records/data.mdb"));
+  // A later name shows that a checkpoint has begun, and the next one begins only when that has ended.
+  for (const checkpoint of ["a checkpoint", "the next checkpoint"]) {
+    const next = written.length + 1;
+    const hasLaterName = (bytes: Buffer) => written.slice(next).some((name) => bytes.includes(name));
+    await until(`${checkpoint} has begun`, async () =>
+      stores.every((name) => hasLaterName(readFileSync(machine(name)))),
+    );
+  }
+}
+
 interface Backup {
   readonly tool: string;
   readonly args: () => string[];
@@ -236,6 +254,16 @@ for (let seed = 1; isSoak && seed <= 8; seed += 1) {
     seed,
   };
 }
+if (isSoak) {
+  const rank = (part: string) => (part.endsWith("/records/data.mdb") ? 0 : part.includes("/records/journal-") ? 2 : 1);
+  backups["the records' tables first, and their journal last"] = {
+    tool: "rsync",
+    args: () => [],
+    parts: () => shuffled(0).sort((a, b) => rank(a) - rank(b)),
+    seed: 0,
+    events: ["node.restored"],
+  };
+}
 
 test.each(Object.entries(backups))(
   "a copy of a machine under load starts by itself, and serves or reports each file: %s",
@@ -261,6 +289,7 @@ test.each(Object.entries(backups))(
     load.catch(noop);
     await until("files are written", async () => written.length >= 10);
     const before = [...written];
+    await untilInTables(written);
     for (const [index, part] of parts().entries()) {
       await tools[tool](part, copy);
       if (seed !== undefined) await sleep(bytesOf(`${seed} ${index}`, 1).readUInt8() / 2);
