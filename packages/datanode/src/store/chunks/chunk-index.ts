@@ -57,6 +57,7 @@ export interface ChunkIndexOptions {
   /** Called when a chunk arrives for an upload that is already kept. The newest version may no longer reference it. */
   readonly onLateChunk: (ownerKey: Buffer) => void;
   readonly onAdded: IndexChangeOptions["onAdded"];
+  readonly onDropped: IndexChangeOptions["onDropped"];
   /** Called once if a commit fails; the index then accepts no further changes. */
   readonly onFailure: (error: QuorumError) => void;
 }
@@ -120,6 +121,7 @@ export class ChunkIndex {
       keptTimestampOf,
       onLateChunk,
       onAdded: options.onAdded,
+      onDropped: options.onDropped,
       onDamagedRow: () => this.noteDamagedRow(),
     };
   }

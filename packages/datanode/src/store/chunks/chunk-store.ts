@@ -144,6 +144,7 @@ export class ChunkStore {
       owesInventory: () => this.#owesInventory,
       partitionOf,
       onAdded: (change, key, bytes) => owed.onPiece(change, key, bytes),
+      onDropped: (change, key) => owed.onDropped(change, key),
       onLateChunk: (ownerKey) => this.#keeper.onLateChunk(ownerKey),
       onFailure: (error) => this.#fail(error),
     });

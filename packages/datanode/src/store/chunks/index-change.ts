@@ -43,6 +43,8 @@ export interface IndexChangeOptions {
   readonly onLateChunk: (ownerKey: Buffer) => void;
   /** Called within the change that adds a piece. */
   readonly onAdded: (change: IndexChange, key: Buffer, bytes: number) => void;
+  /** Called within the change that deletes a piece. */
+  readonly onDropped: (change: IndexChange, key: Buffer) => void;
   /** Called when a row is replaced or deleted whose share of the totals is unknown. */
   readonly onDamagedRow: () => void;
 }
@@ -231,6 +233,7 @@ export class IndexChange {
     this.#delete(this.#tables.places, placeKey(row.place));
     this.#addToTotals(key, -1, -row.size);
     this.#totals.retiredBytes -= row.size;
+    this.#options.onDropped(this, key);
   }
 
   /**
@@ -256,6 +259,7 @@ export class IndexChange {
     this.#delete(this.#tables.chunks, key);
     this.updateDigests(key);
     this.#addToTotals(key, -1, 0);
+    this.#options.onDropped(this, key);
   }
 
   /**

@@ -270,6 +270,19 @@ describe("damaged copies", () => {
     expect(await damageOf(1)).toEqual(oneChunk);
   });
 
+  test("a lost chunk of a replaced version is no longer reported once it is deleted", async () => {
+    const obstacle = () => cluster.superNode.beats.findLast(({ nodeId }) => nodeId === 1)?.load?.sync?.obstacle;
+    await cluster.files(0).put("large", small);
+    // Retired chunks stay for ten minutes.
+    await cluster.clock.advance(9 * 60_000);
+    for (const index of [0, 1, 2]) damageChunk(index);
+    for (const index of [0, 1, 2]) await scrub(index);
+    await cluster.clock.advance(30_000);
+    expect(obstacle()).toMatch("no running DataNode has 1 of the chunks");
+    await cluster.clock.advance(90_000);
+    expect([await chunkState(0, 1), obstacle()]).toEqual(["not_found", ""]);
+  });
+
   test("a pending chunk repair is dropped if the file is deleted", async () => {
     await cluster.nodes[2]?.close();
     damageChunk(0);

@@ -191,6 +191,12 @@ export class OwedChunks {
     this.#add(change, chunkKey, { cause, ends: ["missing", "listed"], ...(isCoded && { convertingBytes: bytes }) });
   }
 
+  /** A piece was deleted. If it was damaged, a review ends the report of that now, and not at the next retry. */
+  onDropped(change: IndexChange, pieceKey: Buffer): void {
+    const chunkKey = indexedPartOf(pieceKey);
+    if (this.#find(change, chunkKey)?.debt.causes.has("damaged")) this.#add(change, chunkKey, { cause: "damaged" });
+  }
+
   /** Whether a piece is a shard in its place, whose chunk has no debt. */
   isSettledShard(change: IndexChange, pieceKey: Buffer, { whole }: ChunkContent): boolean {
     const piece = chunkKeyOf(pieceKey);
