@@ -26,6 +26,8 @@ export interface TakeoverRules {
   readonly staysAndTakesOver: boolean;
   /** A node that was in the old group counts its own record among the answers. */
   readonly countsOwnRecord: boolean;
+  /** After a failed transfer round, a node is done if its replica has voted since the round began. */
+  readonly isDoneAfterFailure: (hasVoted: boolean) => boolean;
   /** A node raises its floor to the highest one that the old group reported. */
   readonly carriesFloor: boolean;
   /** Missed votes are replayed only while the partition is not moving. */
@@ -35,6 +37,7 @@ export interface TakeoverRules {
 export const takeoverRules: TakeoverRules = {
   staysAndTakesOver: true,
   countsOwnRecord: true,
+  isDoneAfterFailure: (hasVoted) => hasVoted,
   carriesFloor: true,
   catchesUpOnlyOutsideMoves: true,
 };
@@ -180,13 +183,16 @@ export class SimulatedTakeover {
   }
 
   #transfer(view: PartitionAssignment, attempt: number, done: () => void): void {
-    const { coordinator, queue } = this.#options;
+    const { coordinator, replica, rules, queue, coverage } = this.#options;
     if (attempt !== this.#attempt) return;
+    const before = replica.accepted;
     let isFinished = false;
     const end = (isDone: boolean) => {
       if (isFinished || attempt !== this.#attempt) return;
       isFinished = true;
-      if (isDone) done();
+      const hasVoted = compareBallots(replica.accepted, before) > 0;
+      if (!isDone && hasVoted) coverage.count("takeover: a vote instead of a round");
+      if (isDone || rules.isDoneAfterFailure(hasVoted)) done();
       else this.#retry(view, attempt);
     };
     coordinator.transfer(view.layout, queue.nowMs + roundMs, (outcome) => {

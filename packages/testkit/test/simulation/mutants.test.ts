@@ -12,6 +12,7 @@ const knownSeeds: Readonly<Record<string, number>> = {
   "ERASE: only if the record is still at the collected ballot": 251,
   "end of a move: a takeover for another move does not count": 311,
   "read: content belongs to the version that was voted on": 336,
+  "takeover: only a new vote makes up for a failed transfer round": 434,
   "chosen value: a floor does not count as a vote for a tombstone": 490,
   "REPLACE: the coordinator's replica votes after another one": 550,
   "CREATE: no other attempt can have been erased": 580,

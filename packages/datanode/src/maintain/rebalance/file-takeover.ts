@@ -28,7 +28,7 @@ import type { LocalReplica } from "../../vote/replica/local-replica.js";
 /** The same timeout as a client's. A round that takes longer is retried in the next pass. */
 const roundTimeoutMs = 10_000;
 
-/** While clients write the file constantly, a round succeeds only by chance, so it is tried several times. */
+/** The nodes of the new group may preempt each other's rounds, so a round is tried several times. */
 const roundsMax = 5;
 
 /** A file to take over. */
@@ -131,12 +131,18 @@ export class FileTakeover {
 
   /** Has the new group vote for the file's current value at a new ballot. Used where a plain copy is not possible. */
   async #transfer(file: FileToTake): Promise<TakeoverResult> {
+    const { replica } = this.#options;
     for (let round = 1; ; round += 1) {
+      const watch = replica.watchVotes({ bucket: file.bucket.id, path: file.path, layout: file.layout });
       try {
         return await this.#transferOnce(file);
       } catch (thrown) {
+        // A slow node loses every round against a constant writer. A vote for that writer is just as good.
+        if (watch.hasVoted) return await replica.settled().then(() => "held" as const);
         const error = QuorumError.from(thrown);
         if (round >= roundsMax || !error.retryable) throw error;
+      } finally {
+        watch.end();
       }
     }
   }

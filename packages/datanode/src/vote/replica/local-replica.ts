@@ -77,6 +77,7 @@ export class LocalReplica {
   readonly #recentMarks = new RecentMarks();
   readonly #earlyVotes: EarlyVotes;
   readonly #admission: VoteAdmission;
+  readonly #watches = new Set<{ readonly name: string; readonly layout: number; hasVoted: boolean }>();
   #closing: Promise<void> | undefined;
 
   constructor(options: LocalReplicaOptions) {
@@ -120,6 +121,21 @@ export class LocalReplica {
   }
 
   /**
+   * Notes from now on whether this node accepts a value of the file under this layout. The vote may be ahead of the
+   * disk. A higher ballot would not prove that, since a repair can put an old record back.
+   */
+  watchVotes({ bucket, path, layout }: ReplicaTarget): { readonly hasVoted: boolean; end(): void } {
+    const watch = {
+      name: nameOf(bucket, path),
+      layout,
+      hasVoted: false,
+      end: (): void => void this.#watches.delete(watch),
+    };
+    this.#watches.add(watch);
+    return watch;
+  }
+
+  /**
    * Answers one vote. `reply` is called exactly once, as soon as the answer is durable, which may be before `handle`
    * returns. Answers of one commit are delivered together. Never throws because of the request.
    *
@@ -151,8 +167,7 @@ export class LocalReplica {
       const duty = this.#options.owedFiles?.noteVote(file, previousRecord, request.value);
       if (duty) this.#state.write(file, [duty]);
     }
-    // Remember the file's earlier requests, so that their retries can be recognized.
-    if (step.store && request.kind === "accept" && request.followsChosen) this.#recentMarks.note(name, request.value);
+    if (step.store && request.kind === "accept") this.#noteAccepted(name, target.layout, request);
     // Without a `lastBatch`, none of the file's writes is waiting for the disk.
     if (file.lastBatch === undefined || this.#answersBeforeCommit(file)) return reply(step.reply);
     const commitSpan = span?.child("disk commit");
@@ -333,6 +348,12 @@ export class LocalReplica {
     if (!file.forgotten && !this.#state.files.lacksContent(file)) return file;
     beforeReplacingLost(file);
     return this.#state.files.find(file.name) ?? file;
+  }
+
+  #noteAccepted(name: string, layout: number, request: Extract<ReplicaRequest, { kind: "accept" }>): void {
+    // Remember the file's earlier requests, so that their retries can be recognized.
+    if (request.followsChosen) this.#recentMarks.note(name, request.value);
+    for (const watch of this.#watches) watch.hasVoted ||= watch.name === name && watch.layout === layout;
   }
 
   #applyCommitHint(name: string, request: ReplicaRequest): ReplicaReply {

@@ -70,6 +70,41 @@ describe("a partition that moves", () => {
     expect(await contentOf(cluster, 2, "file-2")).toBe("content of file-2");
   });
 
+  test("is taken over by a slow node while a file is written faster than that node can run a round", async () => {
+    const { cluster, move } = await start();
+    const slow = cluster.nodes[2]?.address;
+    let writes = 0;
+    const put = () => {
+      // The ids that this cluster would draw repeat too soon.
+      const requestId = Buffer.from(String((writes += 1)).padEnd(16));
+      return Promise.all([cluster.files(1).put("busy", `write ${writes}`, { requestId }), cluster.clock.advance(100)]);
+    };
+    // A write overtakes every request to or from node 3.
+    const write = async () => {
+      await put();
+      cluster.network.release();
+      cluster.network.gate = ({ from, to, path }) => !path.endsWith("/Exchange") || (from !== "3" && to !== slow);
+      await put();
+    };
+    await write();
+    await move.join(2, 3, 4);
+    await move.until("all have taken over", () => write().then(() => move.areSynced(2, 3, 4)));
+    expect(writes).toBeLessThan(100);
+    await move.complete();
+    await move.kill(1);
+    cluster.network.release();
+    expect(await contentOf(cluster, 2, "busy")).toBe(`write ${writes}`);
+  });
+
+  test("is not taken over by a node whose rounds fail, and which gets no new vote", async () => {
+    const { cluster, move } = await start();
+    await cluster.files(0).put("file", "first");
+    cluster.holdVotesFrom(3);
+    await move.join(2, 3, 4);
+    await move.until("node 4 reports its failure", () => /files\/file/.test(move.status(4)?.obstacle ?? ""));
+    expect(move.areSynced(4)).toBe(false);
+  });
+
   test("is not read, even by a relaxed read, from a node that has not copied it yet", async () => {
     const { cluster, move } = await start();
     await cluster.files(0).put("a", "hello");

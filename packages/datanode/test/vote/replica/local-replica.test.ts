@@ -279,3 +279,16 @@ describe("compared with core's answer() on an in-memory map", () => {
     );
   });
 });
+
+test("a watch counts only a vote for its file under its layout, and no record that is put back", async () => {
+  const { replica } = openReplica(await store.reopen());
+  await ask(replica, "a", accept(3));
+  const [watch, later] = [1, 2].map((layout) => replica.watchVotes({ bucket: files, path: "a", layout }));
+  replica.repair.putBackLater({ bucket: files, path: "a" }, { accepted: ballot(4), value: valueOf(4) });
+  expect(replica.acceptedOf(files, "a")).toEqual(ballot(4));
+  for (const request of [accept(2), accept(4), prepare(500)]) await ask(replica, "a", request);
+  await ask(replica, "b", accept(5));
+  expect(watch.hasVoted).toBe(false);
+  expect(await ask(replica, "a", accept(500))).toEqual({ kind: "ok" });
+  expect([watch.hasVoted, later.hasVoted]).toEqual([true, false]);
+});

@@ -779,6 +779,8 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: "transfer round: W of the new group, not of the old one, so that a lost node can be replaced where W = N",
+    // A simulated coordinator runs even a hopeless round, whose votes would end the takeover.
+    options: { takeoverRules: { ...takeoverRules, isDoneAfterFailure: () => false } },
     patches: [
       {
         file: "core/src/quorum/electorate.ts",
@@ -873,6 +875,12 @@ export const mutants: readonly Mutant[] = [
     options: { takeoverRules: { ...takeoverRules, countsOwnRecord: false } },
     plan: voteOfRemainingNode,
     seedsMax: 100,
+  },
+  {
+    rule: "takeover: only a new vote makes up for a failed transfer round",
+    options: { takeoverRules: { ...takeoverRules, isDoneAfterFailure: () => true } },
+    plan: drawn("3/2/2", movingWithRisingBallots),
+    seedsMax: 5_000,
   },
   {
     rule: "layout: is adopted only once it is durable",
