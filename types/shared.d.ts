@@ -2832,6 +2832,8 @@ interface DamageInfo {
   readonly chunksRepaired: number;
   /** Files and ranges of names whose only records are lost; absent if there are none. See `Recovery.report`. */
   readonly lost?: number;
+  /** Damaged records and chunks that were deleted or moved away before they were repaired; absent if there are none. */
+  readonly gone?: number;
 }
 /** A pass over all records and chunks of one DataNode. */
 interface ScrubInfo {

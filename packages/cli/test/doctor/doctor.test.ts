@@ -383,6 +383,13 @@ describe("doctor: checks", () => {
       /1 damaged/,
     ],
     [
+      "damage to a file that was then deleted",
+      { nodes: [loaded(1, { damage: { ...load.damage, chunksDamaged: 2, chunksRepaired: 1, gone: 1 } }), ...others] },
+      "damage",
+      "ok",
+      /2 found so far, all repaired or no longer needed/,
+    ],
+    [
       "repaired damage",
       { nodes: [loaded(1, { damage: { ...load.damage, chunksDamaged: 2, chunksRepaired: 2 } }), ...others] },
       "damage",

@@ -10,6 +10,8 @@ export interface DamageInfo {
   readonly chunksRepaired: number;
   /** Files and ranges of names whose only records are lost; absent if there are none. See `Recovery.report`. */
   readonly lost?: number;
+  /** Damaged records and chunks that were deleted or moved away before they were repaired; absent if there are none. */
+  readonly gone?: number;
 }
 
 /** A pass over all records and chunks of one DataNode. */
@@ -72,5 +74,6 @@ export function toDamageInfo(damage: DamageCounts | undefined): DamageInfo {
     chunksDamaged,
     chunksRepaired,
     ...(damage?.lost ? { lost: damage.lost } : {}),
+    ...(damage?.gone ? { gone: damage.gone } : {}),
   };
 }

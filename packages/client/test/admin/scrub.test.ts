@@ -5,7 +5,7 @@ import { type Bench, openBench } from "../fakes/open-client.js";
 let bench: Bench;
 let asked: { readonly node: number; readonly path: string; readonly request: unknown }[];
 
-const damage = { recordsDamaged: 1, recordsRepaired: 2, chunksDamaged: 3, chunksRepaired: 4 };
+const damage = { recordsDamaged: 1, recordsRepaired: 2, chunksDamaged: 3, chunksRepaired: 4, gone: 5 };
 const status = {
   state: ScrubState.SCRUB_STATE_RUNNING,
   passStartedAtMs: 1000,

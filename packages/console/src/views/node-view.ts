@@ -1,4 +1,5 @@
 import { type NodeInfo, toJson } from "@quorumfs/client";
+import { unrepairedCount } from "@quorumfs/core";
 import type { NodeLoad, NodeView } from "../api/index.js";
 import { sampledLoad } from "./live-sample.js";
 
@@ -33,9 +34,4 @@ function nodeLoad(load: Load, capacityBytes: number): NodeLoad {
     chunkBytes,
     damaged: unrepairedCount(damage),
   };
-}
-
-/** Counts the damage that was found and is not known to be repaired. */
-function unrepairedCount({ recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired }: Load["damage"]): number {
-  return Math.max(0, recordsDamaged - recordsRepaired) + Math.max(0, chunksDamaged - chunksRepaired);
 }

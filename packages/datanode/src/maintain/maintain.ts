@@ -123,7 +123,7 @@ export class Maintenance {
   }
 
   get damage(): DamageCounts {
-    return { ...this.integrity.ledger.counts, lost: this.lostRecords.count || undefined };
+    return { ...this.integrity.ledger.report, lost: this.lostRecords.count || undefined };
   }
 
   get syncStatus(): SyncStatus {

@@ -9,7 +9,7 @@ import {
   hostOf,
   hostsOf,
   isInternalBucket,
-  repairedCount,
+  unrepairedCount,
 } from "@quorumfs/core";
 import { lacksOnlyCopies } from "../sync-obstacles.js";
 import { ownDisksOf } from "../disk-tolerance.js";
@@ -311,18 +311,19 @@ export function checkDamage({ status }: Facts): readonly CheckResult[] {
       const message = `node ${id} has lost the only records of files or ranges of names: ${load.damage.lost}`;
       return [error(message, "quorumfs recover report names them, and quorumfs recover finish gives them up", id)];
     }
-    const unrepairedCount = damagedCount(load.damage) - repairedCount(load.damage);
-    if (unrepairedCount <= 0) return [];
+    const unrepaired = unrepairedCount(load.damage);
+    if (unrepaired === 0) return [];
     return [
       warning(
-        `node ${id} has ${countText(unrepairedCount, "damaged record or chunk")} still to repair`,
+        `node ${id} has ${countText(unrepaired, "damaged record or chunk")} still to repair`,
         `repair continues while other copies can be reached; see quorumfs scrub status and the log of node ${id}`,
         id,
       ),
     ];
   });
-  const repaired = status.nodes.reduce((sum, { load }) => sum + (load ? repairedCount(load.damage) : 0), 0);
-  return faultsOrOk(faults, repaired === 0 ? "none found" : `${repaired} found so far, all repaired`);
+  const found = status.nodes.reduce((sum, { load }) => sum + (load ? damagedCount(load.damage) : 0), 0);
+  const outcome = status.nodes.some(({ load }) => load?.damage.gone) ? "repaired or no longer needed" : "repaired";
+  return faultsOrOk(faults, found === 0 ? "none found" : `${found} found so far, all ${outcome}`);
 }
 
 export function checkEvents({ errors }: Facts): readonly CheckResult[] {

@@ -7,7 +7,7 @@
  *     "damaged"  "r" or "c", item's key  empty; the row marks this record or chunk as damaged
  */
 import { Buffer } from "node:buffer";
-import type { Disk, Log, Table } from "@quorumfs/core";
+import { type Disk, type Log, type Table, unrepairedCount } from "@quorumfs/core";
 import type { DamageCounts } from "@quorumfs/proto";
 import { pagesOf, prefixRange } from "../../store/chunks/row-range.js";
 import { IntegrityRow } from "./integrity-row.js";
@@ -41,6 +41,12 @@ export class DamageLedger {
     this.#writtenCounts = { ...this.counts };
     for (const kind of ["record", "chunk"] as const)
       for (const page of this.pending(kind)) this.pendingCounts[kind] += page.length;
+  }
+
+  /** The counts, with that of the items that no longer need a repair. */
+  get report(): DamageCounts {
+    const gone = unrepairedCount(this.#writtenCounts) - this.pendingCounts.record - this.pendingCounts.chunk;
+    return gone > 0 ? { ...this.counts, gone } : this.counts;
   }
 
   /** The keys of the damaged items that begin with `prefix`. Each page is read when it is asked for. */

@@ -71,7 +71,7 @@ export class DataIntegrity {
     store.onInstalled((view, before) => {
       if (isWorthRetrying(view, before)) this.#recordRepairs.wake();
     });
-    const answer = (report: ScrubReport) => ({ status: statusOf(report, ledger.counts) });
+    const answer = (report: ScrubReport) => ({ status: statusOf(report, ledger.report) });
     this.routes = [
       unaryRoute(MaintenanceServiceService.startScrub, async (request, { principal }) =>
         answer(await scrub.start(request, describePrincipal(principal))),

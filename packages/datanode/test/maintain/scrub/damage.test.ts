@@ -291,7 +291,10 @@ describe("damaged copies", () => {
     await cluster.files(0).delete("large");
     await cluster.clock.advance(20 * 60_000);
     expect(await chunkState(1, 1)).toBe("not_found");
-    expect(await damageOf(1)).toEqual({ ...none, chunksDamaged: 1 });
+    expect(await damageOf(1)).toEqual({ ...none, chunksDamaged: 1, gone: 1 });
+    await restartWith(1, () => undefined);
+    await cluster.clock.advance(10_000);
+    expect(cluster.superNode.beats.findLast(({ nodeId }) => nodeId === 2)?.load?.damage?.gone).toBe(1);
   });
 });
 

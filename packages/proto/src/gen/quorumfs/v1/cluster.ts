@@ -338,7 +338,11 @@ export interface DamageCounts {
   chunksDamaged: number;
   chunksRepaired: number;
   /** Files and ranges of names that the node has lost as their only copy, until the loss is accepted. */
-  lost?: number | undefined;
+  lost?:
+    | number
+    | undefined;
+  /** Damaged records and chunks that were deleted or moved away before they were repaired. */
+  gone?: number | undefined;
 }
 
 /** How far a DataNode is behind the other replicas, and its progress with partitions that are moving. */
@@ -1896,7 +1900,14 @@ export const DegradedChunks: MessageFns<DegradedChunks> = {
 };
 
 function createBaseDamageCounts(): DamageCounts {
-  return { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 0, chunksRepaired: 0, lost: undefined };
+  return {
+    recordsDamaged: 0,
+    recordsRepaired: 0,
+    chunksDamaged: 0,
+    chunksRepaired: 0,
+    lost: undefined,
+    gone: undefined,
+  };
 }
 
 export const DamageCounts: MessageFns<DamageCounts> = {
@@ -1915,6 +1926,9 @@ export const DamageCounts: MessageFns<DamageCounts> = {
     }
     if (message.lost !== undefined) {
       writer.uint32(40).uint64(message.lost);
+    }
+    if (message.gone !== undefined) {
+      writer.uint32(48).uint64(message.gone);
     }
     return writer;
   },
@@ -1972,6 +1986,14 @@ export const DamageCounts: MessageFns<DamageCounts> = {
             message.lost = reader.safeUint64();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.gone = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1994,6 +2016,7 @@ export const DamageCounts: MessageFns<DamageCounts> = {
     message.chunksDamaged = object.chunksDamaged ?? 0;
     message.chunksRepaired = object.chunksRepaired ?? 0;
     message.lost = object.lost ?? undefined;
+    message.gone = object.gone ?? undefined;
     return message;
   },
 };
