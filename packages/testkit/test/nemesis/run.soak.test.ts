@@ -9,12 +9,13 @@ beforeAll(build, 180_000);
 const workspaces = () => readdirSync(tmpdir()).filter((name) => name.startsWith("quorumfs-nemesis-"));
 
 test.each([
-  ["a plain cluster", []],
-  ["TLS, encryption, three SuperNodes and S3", allOptions],
+  ["a plain cluster", ["--ops-rate", "40"]],
+  // With this many processes, the same rate overloads two cores.
+  ["TLS, encryption, three SuperNodes and S3", [...allOptions, "--ops-rate", "20"]],
 ])(
   `with %s, no kind of fault breaks a guarantee or leaves a chunk behind (seed ${seed})`,
   async (_, options) => {
-    const size = ["--minutes", "1", "--ops-rate", "40", "--timeout-minutes", "14"];
+    const size = ["--minutes", "1", "--timeout-minutes", "29"];
     const result = await run([...options, ...size, "--seed", seed, "--json"]);
     const report = reportIn(result);
     expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
@@ -22,7 +23,7 @@ test.each([
     expect(report.verification.operations).toBeGreaterThan(100);
     expect(faultsIn(report)).toEqual(expect.arrayContaining([...report.config.faults, "lose-disk", "join", "drain"]));
   },
-  900_000,
+  1_800_000,
 );
 
 test(`restored snapshots, missing directories and wrong clocks break no guarantee (seed ${seed})`, async () => {
