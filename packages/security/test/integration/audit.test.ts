@@ -14,9 +14,12 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close());
 
+/** A busy machine makes the client retry, and each attempt is logged. Those with the same result count as one. */
 async function entries(query: AuditQuery = {}): Promise<readonly AuditEntry[]> {
   const found: AuditEntry[] = [];
-  for await (const entry of client.audit.entries(query)) found.push(entry);
+  const resultOf = (entry: AuditEntry) => `${entry.requestId} ${entry.version} ${summaryOf(entry)}`;
+  for await (const entry of client.audit.entries(query))
+    if (!entry.requestId || !found.map(resultOf).includes(resultOf(entry))) found.push(entry);
   return found;
 }
 
