@@ -270,8 +270,19 @@ describe("damaged copies", () => {
     expect(await damageOf(1)).toEqual(oneChunk);
   });
 
+  const obstacle = () => cluster.superNode.beats.findLast(({ nodeId }) => nodeId === 1)?.load?.sync?.obstacle;
+
+  test("a chunk whose rows are all damaged is no longer reported once its file is replaced", async () => {
+    for (const index of [0, 1, 2]) flip(new Disks(index).row("chunks", chunkKey(1)), 9);
+    for (const index of [0, 1, 2]) await scrub(index);
+    await cluster.clock.advance(30_000);
+    expect(obstacle()).toMatch("no running DataNode has 1 of the chunks");
+    await cluster.files(0).put("large", small);
+    await cluster.clock.advance(30_000);
+    expect(obstacle()).toBe("");
+  });
+
   test("a lost chunk of a replaced version is no longer reported once it is deleted", async () => {
-    const obstacle = () => cluster.superNode.beats.findLast(({ nodeId }) => nodeId === 1)?.load?.sync?.obstacle;
     await cluster.files(0).put("large", small);
     // Retired chunks stay for ten minutes.
     await cluster.clock.advance(9 * 60_000);

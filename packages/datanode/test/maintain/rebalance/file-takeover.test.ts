@@ -1,0 +1,40 @@
+import { expect, test } from "@jest/globals";
+import { QuorumError } from "@quorumfs/core";
+import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
+import { FileTakeover } from "../../../src/maintain/rebalance/file-takeover.js";
+import { accept, ask, files, openReplica } from "../../vote/replica/fixture.js";
+
+/** Begins a takeover whose transfer round loses against a writer. The vote for that writer waits for the disk. */
+async function loseRound() {
+  const [disk, clock] = [new MemoryDisk(), new VirtualClock()];
+  const { replica } = openReplica(disk, { clock });
+  const settle = (_file, done) => {
+    void ask(replica, "busy", accept(7));
+    done(new QuorumError({ code: "unavailable", message: "preempted" }));
+  };
+  const outcomes = [];
+  disk.hold();
+  new FileTakeover({ replica, clock, coordinator: { settle } })
+    .take({ bucket: { id: files }, path: "busy", layout: 1, takeover: { kind: "unsettled" } })
+    .then(
+      (result) => outcomes.push(result),
+      () => outcomes.push("failed"),
+    );
+  await clock.advance(100);
+  return { disk, clock, outcomes };
+}
+
+test("a new vote ends the takeover of a file only once it is on the disk", async () => {
+  const { disk, clock, outcomes } = await loseRound();
+  expect(outcomes).toEqual([]);
+  disk.release();
+  await clock.advance(100);
+  expect(outcomes).toEqual(["held"]);
+});
+
+test("the takeover fails if the disk refuses the new vote", async () => {
+  const { disk, clock, outcomes } = await loseRound();
+  disk.fail();
+  await clock.advance(100);
+  expect(outcomes).toEqual(["failed"]);
+});
