@@ -1,6 +1,6 @@
 /** Checks whether the cluster has recovered, using both its own status and probe writes. */
-import type { DamageInfo, NodeChange, NodeInfo, QuorumFs } from "@quorumfs/client";
-import { type Clock, QuorumError } from "@quorumfs/core";
+import type { NodeChange, NodeInfo, QuorumFs } from "@quorumfs/client";
+import { type Clock, QuorumError, unrepairedCount } from "@quorumfs/core";
 import type { Progress } from "../progress.js";
 
 const pollIntervalMs = 250;
@@ -234,7 +234,7 @@ export class ClusterHealth {
     await this.until("the damage that the scrub found is repaired", async () => {
       const statuses = await this.#client.scrub.status(callOptions);
       if (statuses.some(({ scrub }) => !scrub || scrub.state === "running")) return false;
-      const unrepairedNodes = statuses.filter(({ scrub }) => scrub && hasUnrepaired(scrub.damage));
+      const unrepairedNodes = statuses.filter(({ scrub }) => scrub && unrepairedCount(scrub.damage) > 0);
       if (unrepairedNodes.length === 0) return true;
       const damageSummary = unrepairedNodes
         .map(({ node, scrub }) => `node ${node}: ${JSON.stringify(scrub?.damage)}`)
@@ -245,11 +245,6 @@ export class ClusterHealth {
       throw notYetError(damageSummary);
     });
   }
-}
-
-function hasUnrepaired(damage: DamageInfo): boolean {
-  const { recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired } = damage;
-  return recordsRepaired < recordsDamaged || chunksRepaired < chunksDamaged;
 }
 
 function notYetError(message: string): QuorumError {
