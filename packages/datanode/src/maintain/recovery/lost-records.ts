@@ -107,7 +107,7 @@ export class LostRecords {
       await reinstateVersions(this.#options, { bucket, isAtRisk: isLost }, signal);
     }
     for (const file of files) await this.#giveUp(file, signal);
-    await replica.repair.forgetLostRanges();
+    await replica.repair.forgetLost(files);
     await integrity.repairRecords();
     this.#options.cluster.sendHeartbeatNow();
     const fields = { files: files.length, ranges, by: describePrincipal(by) };
@@ -127,19 +127,22 @@ export class LostRecords {
       ({ after } = await walk.step(after, never));
       for (const file of found.splice(0)) {
         integrity.onRecordDamage(file);
-        if (store.view.buckets.has(file.bucket) && replica.repair.isLost(file)) yield file;
+        if (replica.repair.isStray(file)) {
+          if (!(await replica.repair.rescue(file))) yield file;
+        } else if (store.view.buckets.has(file.bucket) && replica.repair.isLost(file)) yield file;
       }
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     }
   }
 
   *#lossOf(file: DamagedFile): Generator<FileLoss, void, void> {
-    if (!this.#options.store.view.buckets.has(file.bucket)) return;
+    const { store, replica } = this.#options;
+    if (!store.view.buckets.has(file.bucket) && !replica.repair.isStray(file)) return;
     const name = {
       bucket: this.#nameOf(file.bucket),
       ...(isTwinBucketId(file.bucket) ? versionOf(file) : { path: file.path }),
     };
-    const value = this.#options.replica.registerHint(file.bucket, file.path)?.value;
+    const value = replica.registerHint(file.bucket, file.path)?.value;
     if (!value) return yield { ...noSurvivor, ...name };
     const { size, modifiedAtMs } = value;
     yield { kind: LossKind.LOSS_KIND_UNREADABLE, ...name, size, modifiedAtMs, lostBytes: size };
@@ -147,9 +150,9 @@ export class LostRecords {
 
   /** Writes a tombstone, unless the file has been replaced meanwhile. */
   async #giveUp({ bucket: id, path }: DamagedFile, signal: CancelSignal): Promise<void> {
-    const { store, coordinator, clock } = this.#options;
+    const { store, replica, coordinator, clock } = this.#options;
     const bucket = store.view.buckets.get(id);
-    if (!bucket) return;
+    if (!bucket || replica.repair.isStray({ bucket: id, path })) return;
     await withRetries(clock, signal, (deadlineMs) => {
       const request = { bucket, path, deadlineMs, orTombstone: true, replacesLost: true };
       return asPromise<SettleResult>((done) => coordinator.settle(request, done), signal);

@@ -115,7 +115,8 @@ export class RecordSource {
 
   async *#listAll(request: SurveyRequest, signal: CancelSignal): AsyncGenerator<PullRecordsResponse> {
     const { replica, clock, jobs } = this.#options;
-    for await (const records of inMessages(replica.scans.survey(request), { clock, job: jobs.get("catch-up"), signal }))
+    const survey = replica.scans.surveyForPeer(request);
+    for await (const records of inMessages(survey, { clock, job: jobs.get("catch-up"), signal }))
       yield { records: records.map(recordToWire), floors: [], last: false };
   }
 

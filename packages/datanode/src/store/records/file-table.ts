@@ -18,7 +18,7 @@ import type { Ceiling } from "./ceiling.js";
 import type { FileState } from "./file-state.js";
 import { GenerationCache } from "./generation-cache.js";
 import { LostRanges } from "./lost-ranges.js";
-import { type MisplacedRow, misplacedRows } from "./misplaced-row.js";
+import { type MisplacedRow, misplacedRows, rowsNamed, type StoredRow } from "./misplaced-row.js";
 import { encodePromise, openPromise } from "./promise-row.js";
 import { noRecordListener, type RecordChanges } from "./record-changes.js";
 import { keySeed, type RecordKey, recordKey } from "./record-key.js";
@@ -203,6 +203,11 @@ export class FileTable {
     );
   }
 
+  /** Rows of `records` under the name of `file` that fail their checksum. */
+  unreadable(file: DamagedFile): readonly StoredRow[] {
+    return rowsNamed(this.records, file).filter(({ key, value }) => !openRecord({ seed: keySeed(key) }, value));
+  }
+
   /** Moves a row back to its `owner`, unless the owner has a newer one. @returns the writes to commit */
   moveToOwner(owner: FileState, row: MisplacedRow): readonly TableWrite[] {
     // Called only to load `owner.promise`.
@@ -230,7 +235,7 @@ export class FileTable {
   }
 
   /** Drops a row of `records` whose cached state no longer matters. @returns the writes to commit */
-  dropRecord({ key, value }: { readonly key: Buffer; readonly value: Buffer }): readonly TableWrite[] {
+  dropRecord({ key, value }: StoredRow): readonly TableWrite[] {
     const writes: TableWrite[] = [{ table: this.records, key, value: undefined }];
     const record = openRecord({ seed: keySeed(key) }, value);
     this.#tombstones.update(key, record, undefined, writes);
@@ -261,6 +266,12 @@ export class FileTable {
       ({ forgotten, unsynced }) =>
         forgotten?.hasNoRow === true && unsynced === 0 && (forgotten.promised?.counter ?? 0) <= floor,
     );
+  }
+
+  /** Call once the removal of stray records is durable. A lookup may have found any of them by its checksum. */
+  onStraysRemoved(): void {
+    this.#cache.deleteWhere(({ record, unsynced }) => record !== undefined && unsynced === 0);
+    this.#changes.invalidated();
   }
 
   /** Caches a file even if that evicts others, unless its record is too large. */

@@ -7,11 +7,13 @@ import { type BucketId, bucketId, type Table } from "@quorumfs/core";
 import type { DamagedFile } from "./file-table.js";
 import { rangeAfterKey, keySeed, pathOfKey, prefixRange, type RecordKey } from "./record-key.js";
 
-export interface MisplacedRow {
-  readonly table: Table;
-  /** The key under which the row is stored. */
+export interface StoredRow {
   readonly key: Buffer;
   readonly value: Buffer;
+}
+
+export interface MisplacedRow extends StoredRow {
+  readonly table: Table;
   /** The key under which the row belongs. */
   readonly home: RecordKey & { readonly bucket: BucketId; readonly path: string };
 }
@@ -21,18 +23,27 @@ export type MatchesKey = (key: RecordKey, row: Buffer) => boolean;
 
 /** Rows that belong to another file, but whose key equals this file's name or decodes to it. */
 export function misplacedRows(table: Table, file: DamagedFile, matches: MatchesKey): readonly MisplacedRow[] {
-  const rows: MisplacedRow[] = [];
+  return rowsNamed(table, file).flatMap(({ key, value }) => {
+    const home = findHomeKey(key, value, matches);
+    return home ? [{ table, key, value, home }] : [];
+  });
+}
+
+/** The rows whose key equals this file's name or decodes to it. */
+export function rowsNamed(table: Table, file: DamagedFile): readonly StoredRow[] {
+  const rows: StoredRow[] = [];
   // A flipped bit may have made the key invalid UTF-8, which decodes to U+FFFD. Only the part of the path before the
   // first such character matches the stored key.
-  let range = prefixRange(file.bucket, file.path.split("\ufffd", 1)[0] ?? "");
+  const [prefix = ""] = file.path.split("\ufffd", 1);
+  let range = prefixRange(file.bucket, prefix);
+  // The byte that follows is not ASCII.
+  if (prefix !== file.path) range = { ...range, start: Buffer.concat([range.start, Buffer.of(0x80)]) };
   for (let scanned = 0; scanned < scannedKeysMax; scanned += 1) {
     const [entry] = table.range(range);
     if (!entry) break;
     const key = Buffer.from(entry.key);
     if (pathOfKey(key) === file.path) {
-      const value = Buffer.from(entry.value);
-      const home = findHomeKey(key, value, matches);
-      if (home) rows.push({ table, key, value, home });
+      rows.push({ key, value: Buffer.from(entry.value) });
       if (!file.path.includes("\ufffd")) break;
     }
     range = rangeAfterKey(range, key);

@@ -128,10 +128,12 @@ export class RangeReader {
   }
 
   /** Yields one batch per step; a batch is empty if the filter rejected all of its records. */
-  survey({ bucket, after, filter }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
+  survey({ bucket, after, filter, withAllDamaged = false }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
     const scope = bucket === undefined ? wholeRange : prefixRange(bucket, "");
     const range = after ? rangeAfterPath(scope, after.bucket, after.path) : scope;
-    return this.#walk(range, (row) => (filter(row) ? this.#toSummary(row) : undefined));
+    const isWanted = (row: Row) =>
+      filter(row) || (withAllDamaged && !openRecord({ seed: keySeed(row.key) }, row.value));
+    return this.#walk(range, (row) => (isWanted(row) ? this.#toSummary(row) : undefined));
   }
 
   /** Yields the result of `pick` for the rows of each step. */

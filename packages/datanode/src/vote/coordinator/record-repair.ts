@@ -20,7 +20,7 @@ const roundTimeoutMs = 10_000;
 
 export interface RecordRepairOptions {
   readonly coordinator: Pick<Coordinator, "settle">;
-  readonly replica: Pick<ReplicaRepair, "check" | "rescue" | "abandon" | "reconsider">;
+  readonly replica: Pick<ReplicaRepair, "check" | "rescue" | "isStray" | "abandon" | "reconsider">;
   readonly store: Pick<ClusterStore, "view">;
   readonly self: Pick<LocalNode, "id">;
   readonly clock: Clock;
@@ -52,6 +52,7 @@ export class RecordRepair {
   async #repair(file: DamagedFile): Promise<RecordRepaired> {
     const { replica, store, self } = this.#options;
     const hasMovedRowsBack = await replica.rescue(file);
+    if (replica.isStray(file)) return "failed";
     const condition = await replica.check(file);
     // If the file's rows belonged under another key, moving them back leaves it `absent`, and that is the repair.
     if (condition !== "damaged") return condition === "sound" || hasMovedRowsBack ? "repaired" : "gone";

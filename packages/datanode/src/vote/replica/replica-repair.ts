@@ -1,8 +1,10 @@
+import { isUtf8 } from "node:buffer";
 import { compareBallots, highestUnder, type Log, sameBallot, withContent } from "@quorumfs/core";
 import type { LostRange } from "@quorumfs/storage";
 import { nameOf } from "../../store/records/file-name.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
-import { recordKey } from "../../store/records/record-key.js";
+import type { StoredRow } from "../../store/records/misplaced-row.js";
+import { bucketBytes, recordKey } from "../../store/records/record-key.js";
 import type { ValuedRegister } from "../../store/records/record.js";
 import type { ReplicaState } from "./replica-state.js";
 
@@ -28,7 +30,7 @@ export class ReplicaRepair {
 
   /** Whether this node is the only replica of any partition. */
   get hasOnlyCopies(): boolean {
-    return this.#state.partitions.some((partition) => this.#state.isOnlyCopy(partition));
+    return this.#state.hasOnlyCopies;
   }
 
   /** Whether the file has no record, and lies in a range in which records were lost. */
@@ -44,17 +46,28 @@ export class ReplicaRepair {
     return file.forgotten !== undefined || state.files.lacksContent(file);
   }
 
+  /**
+   * Whether an unreadable record has this name, which no file of this node can have. Its key may be what is damaged,
+   * and it may be the only record of another file.
+   */
+  isStray(file: DamagedFile): boolean {
+    return this.#strayRows(file).length > 0;
+  }
+
   /** From now on, a file without a record does not exist. No later one gets the version number of a lost one. */
-  async forgetLostRanges(): Promise<void> {
+  async forgetLost(strays: readonly DamagedFile[]): Promise<void> {
     const { files, floors, batches, partitions, ceiling } = this.#state;
-    if (files.lost.all.length === 0) return;
+    const rows = strays.flatMap((file) => this.#strayRows(file));
+    if (files.lost.all.length + rows.length === 0) return;
+    const removals = [...files.lost.removals(), ...rows.flatMap((row) => files.dropRecord(row))];
     const floor = ceiling.counter ?? 0;
-    await batches.commitInOrder([...partitions.map((each) => floors.raise(each, floor)), ...files.lost.removals()]);
+    await batches.commitInOrder([...partitions.map((each) => floors.raise(each, floor)), ...removals]);
     for (const partition of partitions) {
       floors.onDurable(partition, floor);
       this.#state.erasures.noteAny(partition, floor);
     }
     files.onLostRangesRemoved(floor);
+    if (rows.length > 0) files.onStraysRemoved();
   }
 
   /** Rereads the file from disk. If it was forgotten and is readable now, the node votes on it again. */
@@ -77,7 +90,7 @@ export class ReplicaRepair {
     const { bucket, path } = file;
     // `unsynced` counts the pending commits that write to the file. With any, its rows on disk are about to change.
     if ((files.find(nameOf(bucket, path))?.unsynced ?? 0) > 0) return false;
-    if (!state.holds(bucket, path)) return false;
+    if (!state.holds(bucket, path) && !state.hasOnlyCopies) return false;
     const rows = files.misplaced(file).filter(({ home }) => state.holds(home.bucket, home.path));
     for (const row of rows) {
       const { home } = row;
@@ -159,5 +172,12 @@ export class ReplicaRepair {
   reconsider({ bucket, path }: DamagedFile): void {
     const cachedFile = this.#state.files.find(nameOf(bucket, path));
     if (cachedFile?.forgotten && cachedFile.unsynced === 0) this.#state.files.drop(cachedFile);
+  }
+
+  #strayRows(file: DamagedFile): readonly StoredRow[] {
+    const state = this.#state;
+    if (!state.hasOnlyCopies) return [];
+    const isElsewhere = !state.hasBucket(file.bucket) || !state.holds(file.bucket, file.path);
+    return state.files.unreadable(file).filter(({ key }) => isElsewhere || !isUtf8(key.subarray(bucketBytes)));
   }
 }

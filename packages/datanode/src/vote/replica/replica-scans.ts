@@ -139,14 +139,31 @@ export class ReplicaScans {
   }
 
   /**
+   * Like {@link survey}, for another node. With only copies, all records are checked: one whose key is damaged may
+   * belong to any partition.
+   *
+   * @throws QuorumError `corrupt`
+   */
+  async *surveyForPeer(request: SurveyRequest): AsyncIterable<readonly SurveyedRecord[]> {
+    const { hasOnlyCopies } = this.#state;
+    for await (const records of this.survey({ ...request, withAllDamaged: hasOnlyCopies })) {
+      if (hasOnlyCopies && records.some(({ kind }) => kind === "corrupt")) throw lostRecordsError();
+      yield records;
+    }
+  }
+
+  /**
    * Call it before records are listed for another node, which would take a lost one for one that never existed.
    *
    * @throws QuorumError `corrupt`
    */
   requireNothingLost(): void {
-    if (this.#state.files.lost.all.length === 0) return;
-    const message =
-      "this DataNode has lost records, and hands none over until that is accepted; see quorumfs recover report";
-    throw new QuorumError({ code: "corrupt", message });
+    if (this.#state.files.lost.all.length > 0) throw lostRecordsError();
   }
+}
+
+function lostRecordsError(): QuorumError {
+  const message =
+    "this DataNode has lost records, and hands none over until that is accepted; see quorumfs recover report";
+  return new QuorumError({ code: "corrupt", message });
 }

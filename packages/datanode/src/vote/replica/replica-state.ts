@@ -98,10 +98,18 @@ export class ReplicaState {
     return nodes?.length === 1 && nodes[0] === context.self;
   }
 
+  get hasOnlyCopies(): boolean {
+    return this.partitions.some((partition) => this.isOnlyCopy(partition));
+  }
+
   get partitions(): readonly number[] {
     return [...assignmentsOf(this.#options.context.layout()).keys()].filter((each) =>
       this.#options.context.holds(each),
     );
+  }
+
+  hasBucket(bucket: BucketId): boolean {
+    return this.#options.context.bucket(bucket) !== undefined;
   }
 
   isMemoryBucket(bucket: BucketId): boolean {

@@ -80,6 +80,7 @@ class Replicas {
       replica: {
         check: (damaged) => this.replica(0).repair.check(damaged),
         rescue: (damaged) => this.replica(0).repair.rescue(damaged),
+        isStray: (damaged) => this.replica(0).repair.isStray(damaged),
         abandon: (damaged) => this.replica(0).repair.abandon(damaged),
         reconsider: (damaged) => this.replica(0).repair.reconsider(damaged),
       },
