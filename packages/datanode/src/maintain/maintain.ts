@@ -45,7 +45,7 @@ export interface MaintenanceOptions extends Content {
   readonly diskFault: () => string | undefined;
   /** This is the first run on a store that was rebuilt after damage. */
   readonly isStoreRebuilt?: boolean | undefined;
-  readonly spare?: Pick<SpareRecords, "compare" | "putBackAll"> | undefined;
+  readonly spare?: Pick<SpareRecords, "compare" | "putBackAll" | "keysNear"> | undefined;
   readonly uploadLeaseMs: number;
   readonly quarantineMs: number;
   readonly scrubPeriodMs: number;

@@ -17,11 +17,12 @@ const layout = firstLayout(
 const holderOf = (key: Buffer) =>
   assignmentAt(layout, filePartition(layout, bucketOfKey(key), pathOfKey(key))).nodes[0];
 const nodeHeaderBytes = 8;
+const large = "large ".repeat(50_000);
 
 /** Writes one file, and changes its key on the disk. */
-async function damageKey(cluster, garble) {
+async function damageKey(cluster, garble, content = "the only copy") {
   const client = await cluster.client();
-  await client.put("files/plan-of-the-year", "the only copy");
+  await client.put("files/plan-of-the-year", content);
   const key = recordKey(bucketId((await client.buckets.info("files")).id), "plan-of-the-year").bytes;
   const garbled = Buffer.from(key);
   garble(garbled);
@@ -32,7 +33,7 @@ async function damageKey(cluster, garble) {
   garbled.copy(bytes, pathTo(inMemory(bytes), "records", key).at(-1).node + nodeHeaderBytes);
   writeFileSync(path, bytes);
   await cluster.restart(holder);
-  const hasRowsOnDisk = () => pathTo(inMemory(readFileSync(path)), "records", garbled).length > 0;
+  const hasRowsOnDisk = () => pathTo(inMemory(readFileSync(path)), "records", Buffer.alloc(1)).length > 0;
   return { client, holder, hasRowsOnDisk };
 }
 
@@ -78,17 +79,19 @@ test.each([
 );
 
 test.each([
-  ["this node", false],
-  ["another node", true],
+  ["a flipped bit has given it a name of this node", flip([1, 2, 4], false), "small"],
+  ["a flipped bit has given it a name of another node", flip([1, 2, 4], true), "small"],
+  ["its bucket is garbled, if it is large", garbleBucket, large],
+  ["its path is garbled, if it is large", (key: Buffer) => key.fill("a", 4), large],
 ])(
-  "a file survives a drain although a flipped bit has given it a name of %s",
-  async (_, wantsOtherNode) => {
+  "a file survives a drain although %s",
+  async (_, garble, content) => {
     await using cluster = await startCluster(settings);
-    const { client, holder } = await damageKey(cluster, flip([1, 2, 4], wantsOtherNode));
+    const { client, holder } = await damageKey(cluster, garble, content);
     await client.layout.drain(holder);
     await moved(client);
     await cluster.stop(holder);
-    expect(Buffer.from((await client.get("files/plan-of-the-year")).content).toString()).toBe("the only copy");
+    expect(Buffer.from((await client.get("files/plan-of-the-year")).content).toString()).toBe(content);
   },
   120_000,
 );

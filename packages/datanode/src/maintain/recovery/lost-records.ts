@@ -42,7 +42,7 @@ export interface LostRecordsOptions extends ReinstateOptions {
   readonly cluster: Cluster;
   readonly jobs: Jobs;
   readonly isStoreRebuilt?: boolean | undefined;
-  readonly spare?: Pick<SpareRecords, "putBackAll"> | undefined;
+  readonly spare?: Pick<SpareRecords, "putBackAll" | "keysNear"> | undefined;
   readonly integrity: Pick<DataIntegrity, "ledger" | "onRecordDamage" | "repairRecords">;
 }
 
@@ -118,7 +118,7 @@ export class LostRecords {
   }
 
   async *#damagedFiles(signal: CancelSignal): AsyncGenerator<DamagedFile> {
-    const { store, replica, integrity, disk, clock } = this.#options;
+    const { store, replica, integrity, spare, disk, clock } = this.#options;
     const found: DamagedFile[] = [];
     const walk = recordWalk({ disk, clock, onDamage: (file) => void found.push(file) });
     const never = new AbortController().signal;
@@ -127,9 +127,9 @@ export class LostRecords {
       ({ after } = await walk.step(after, never));
       for (const file of found.splice(0)) {
         integrity.onRecordDamage(file);
-        if (replica.repair.isStray(file)) {
-          if (!(await replica.repair.rescue(file))) yield file;
-        } else if (store.view.buckets.has(file.bucket) && replica.repair.isLost(file)) yield file;
+        const { repair } = replica;
+        if (repair.hasOnlyCopies) await repair.rescue(file, spare);
+        if (repair.isStray(file) || (store.view.buckets.has(file.bucket) && repair.isLost(file))) yield file;
       }
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     }

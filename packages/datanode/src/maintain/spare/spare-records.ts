@@ -50,6 +50,9 @@ const changedMax = 65_536;
 /** A step of a comparison takes a few milliseconds. */
 const rowsPerStep = 1024;
 
+/** On each side of a garbled key. It is still in order, so only later files lie between it and the right one. */
+const nearKeysMax = 64;
+
 const pollMs = 20;
 
 // A failure such as a full disk lasts.
@@ -157,6 +160,18 @@ export class SpareRecords implements RecordChanges {
       if (this.#spare) this.#copier.putBack(this.#spare, key.bytes);
     } catch (thrown) {
       this.#options.log.warn("spare-records.failed", { reason: QuorumError.from(thrown).message });
+    }
+  }
+
+  /** The keys around this one, if the spare is open. Never throws. */
+  keysNear(key: Buffer): readonly Buffer[] {
+    try {
+      const records = this.#spare?.table("records");
+      const ranges = [{ start: key }, { ...wholeTable, end: key, reverse: true }];
+      return ranges.flatMap((range) => (records ? pageOf(records, range, nearKeysMax) : [])).map((row) => row.key);
+    } catch (thrown) {
+      this.#options.log.warn("spare-records.failed", { reason: QuorumError.from(thrown).message });
+      return [];
     }
   }
 

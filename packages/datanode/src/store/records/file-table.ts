@@ -18,7 +18,7 @@ import type { Ceiling } from "./ceiling.js";
 import type { FileState } from "./file-state.js";
 import { GenerationCache } from "./generation-cache.js";
 import { LostRanges } from "./lost-ranges.js";
-import { type MisplacedRow, misplacedRows, rowsNamed, type StoredRow } from "./misplaced-row.js";
+import { type KnownKeys, type MisplacedRow, misplacedRows, rowsNamed, type StoredRow } from "./misplaced-row.js";
 import { encodePromise, openPromise } from "./promise-row.js";
 import { noRecordListener, type RecordChanges } from "./record-changes.js";
 import { keySeed, type RecordKey, recordKey } from "./record-key.js";
@@ -197,9 +197,9 @@ export class FileTable {
   }
 
   /** Rows stored under the key of `file` that belong to other files; see `misplaced-row.ts`. */
-  misplaced(file: DamagedFile): readonly MisplacedRow[] {
+  misplaced(file: DamagedFile, known?: KnownKeys): readonly MisplacedRow[] {
     return [this.records, this.promises].flatMap((table) =>
-      misplacedRows(table, file, table === this.records ? isRecordOf : isPromiseOf),
+      misplacedRows(table, file, table === this.records ? isRecordOf : isPromiseOf, known),
     );
   }
 

@@ -4,8 +4,10 @@
  */
 import { Buffer } from "node:buffer";
 import { type BucketId, bucketId, type Table } from "@quorumfs/core";
+import { keyAfter, pageOf } from "../chunks/row-range.js";
+import { asBuffer } from "./as-buffer.js";
 import type { DamagedFile } from "./file-table.js";
-import { rangeAfterKey, keySeed, pathOfKey, prefixRange, type RecordKey } from "./record-key.js";
+import { type KeyRange, keySeed, pathOfKey, prefixRange, type RecordKey, recordKey } from "./record-key.js";
 
 export interface StoredRow {
   readonly key: Buffer;
@@ -21,53 +23,72 @@ export interface MisplacedRow extends StoredRow {
 /** Whether a row matches its checksum under a key. */
 export type MatchesKey = (key: RecordKey, row: Buffer) => boolean;
 
+/** Another list of the keys, which helps where more than one bit has flipped. */
+export interface KnownKeys {
+  keysNear(key: Buffer): readonly Buffer[];
+}
+
 /** Rows that belong to another file, but whose key equals this file's name or decodes to it. */
-export function misplacedRows(table: Table, file: DamagedFile, matches: MatchesKey): readonly MisplacedRow[] {
+export function misplacedRows(
+  table: Table,
+  file: DamagedFile,
+  matches: MatchesKey,
+  known?: KnownKeys,
+): readonly MisplacedRow[] {
   return rowsNamed(table, file).flatMap(({ key, value }) => {
-    const home = findHomeKey(key, value, matches);
+    // If a known key has its row, this one is a copy of that, and has overwritten the record of `file`.
+    const vacant = known?.keysNear(key).filter((near) => pageOf(table, only(near), 1).length === 0) ?? [];
+    const home = findHomeKey(key, value, matches, vacant);
     return home ? [{ table, key, value, home }] : [];
   });
 }
 
 /** The rows whose key equals this file's name or decodes to it. */
-export function rowsNamed(table: Table, file: DamagedFile): readonly StoredRow[] {
+export function rowsNamed(table: Table, { bucket, path }: DamagedFile): readonly StoredRow[] {
+  // Damage may have made the key invalid UTF-8, which decodes to U+FFFD. Only the part of the path before the first
+  // such character matches the stored key, and the byte that follows is not ASCII.
+  const [prefix = ""] = path.split("\ufffd", 1);
+  const { bytes } = recordKey(bucket, prefix);
+  const range =
+    prefix === path ? only(bytes) : { ...prefixRange(bucket, prefix), start: Buffer.concat([bytes, Buffer.of(0x80)]) };
   const rows: StoredRow[] = [];
-  // A flipped bit may have made the key invalid UTF-8, which decodes to U+FFFD. Only the part of the path before the
-  // first such character matches the stored key.
-  const [prefix = ""] = file.path.split("\ufffd", 1);
-  let range = prefixRange(file.bucket, prefix);
-  // The byte that follows is not ASCII.
-  if (prefix !== file.path) range = { ...range, start: Buffer.concat([range.start, Buffer.of(0x80)]) };
-  for (let scanned = 0; scanned < scannedKeysMax; scanned += 1) {
-    const [entry] = table.range(range);
-    if (!entry) break;
-    const key = Buffer.from(entry.key);
-    if (pathOfKey(key) === file.path) {
-      rows.push({ key, value: Buffer.from(entry.value) });
-      if (!file.path.includes("\ufffd")) break;
-    }
-    range = rangeAfterKey(range, key);
-  }
+  for (const { key, value } of table.range(range))
+    if (pathOfKey(asBuffer(key)) === path) rows.push({ key: Buffer.from(key), value: Buffer.from(value) });
   return rows;
 }
 
-// Limit on keys scanned for an invalid name. Such a key sorts early in the range, unless more than one bit has flipped.
-const scannedKeysMax = 4096;
+/** Unlike `get`, a range finds no row that is stored under another key. */
+function only(key: Buffer): KeyRange {
+  return { start: key, end: keyAfter(key) };
+}
 
-/** Flips each bit of the key in turn, to find the key under which the row's checksum matches. */
-function findHomeKey(key: Buffer, row: Buffer, matches: MatchesKey): MisplacedRow["home"] | undefined {
+/** Finds the other key under which the row's checksum matches. */
+function findHomeKey(
+  key: Buffer,
+  row: Buffer,
+  matches: MatchesKey,
+  others: readonly Buffer[],
+): MisplacedRow["home"] | undefined {
   if (matches({ bytes: key, seed: keySeed(key) }, row)) return undefined;
-  const bytes = Buffer.from(key);
-  for (let bit = 0; bit < bytes.length * 8; bit += 1) {
-    const byte = bit >>> 3;
-    const mask = 1 << (bit & 7);
-    bytes[byte] = (bytes[byte] ?? 0) ^ mask;
+  for (const bytes of candidatesFor(key, others)) {
     const candidate = { bytes, seed: keySeed(bytes) };
     // No bucket has the id 0.
     if (matches(candidate, row) && bytes.readUInt32BE(0) !== 0) {
       return { ...candidate, bucket: bucketId(bytes.readUInt32BE(0)), path: pathOfKey(bytes) };
     }
-    bytes[byte] = (bytes[byte] ?? 0) ^ mask;
   }
   return undefined;
+}
+
+/** The key with each bit flipped in turn, in a buffer that is reused; then the others. */
+function* candidatesFor(key: Buffer, others: readonly Buffer[]): Generator<Buffer> {
+  const bytes = Buffer.from(key);
+  for (let bit = 0; bit < bytes.length * 8; bit += 1) {
+    const byte = bit >>> 3;
+    const mask = 1 << (bit & 7);
+    bytes[byte] = (bytes[byte] ?? 0) ^ mask;
+    yield bytes;
+    bytes[byte] = (bytes[byte] ?? 0) ^ mask;
+  }
+  yield* others;
 }

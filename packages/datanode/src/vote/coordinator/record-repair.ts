@@ -9,6 +9,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
+import type { KnownKeys } from "../../store/records/misplaced-row.js";
 import type { ReplicaRepair } from "../replica/replica-repair.js";
 import type { Coordinator } from "./coordinator.js";
 
@@ -21,6 +22,7 @@ const roundTimeoutMs = 10_000;
 export interface RecordRepairOptions {
   readonly coordinator: Pick<Coordinator, "settle">;
   readonly replica: Pick<ReplicaRepair, "check" | "rescue" | "isStray" | "abandon" | "reconsider">;
+  readonly spare?: KnownKeys | undefined;
   readonly store: Pick<ClusterStore, "view">;
   readonly self: Pick<LocalNode, "id">;
   readonly clock: Clock;
@@ -50,8 +52,8 @@ export class RecordRepair {
   }
 
   async #repair(file: DamagedFile): Promise<RecordRepaired> {
-    const { replica, store, self } = this.#options;
-    const hasMovedRowsBack = await replica.rescue(file);
+    const { replica, spare, store, self } = this.#options;
+    const hasMovedRowsBack = await replica.rescue(file, spare);
     if (replica.isStray(file)) return "failed";
     const condition = await replica.check(file);
     // If the file's rows belonged under another key, moving them back leaves it `absent`, and that is the repair.

@@ -3,7 +3,7 @@ import { compareBallots, highestUnder, type Log, sameBallot, withContent } from 
 import type { LostRange } from "@quorumfs/storage";
 import { nameOf } from "../../store/records/file-name.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
-import type { StoredRow } from "../../store/records/misplaced-row.js";
+import type { KnownKeys, StoredRow } from "../../store/records/misplaced-row.js";
 import { bucketBytes, recordKey } from "../../store/records/record-key.js";
 import type { ValuedRegister } from "../../store/records/record.js";
 import type { ReplicaState } from "./replica-state.js";
@@ -79,11 +79,11 @@ export class ReplicaRepair {
   }
 
   /**
-   * Finds rows that a flipped bit in their key has put under this file's name, and moves them back to their own files.
+   * Finds rows that damage to their key has put under this file's name, and moves them back to their own files.
    *
    * @returns whether there were any
    */
-  async rescue(file: DamagedFile): Promise<boolean> {
+  async rescue(file: DamagedFile, known?: KnownKeys): Promise<boolean> {
     const state = this.#state;
     const { files, batches } = state;
     await batches.settled();
@@ -91,7 +91,7 @@ export class ReplicaRepair {
     // `unsynced` counts the pending commits that write to the file. With any, its rows on disk are about to change.
     if ((files.find(nameOf(bucket, path))?.unsynced ?? 0) > 0) return false;
     if (!state.holds(bucket, path) && !state.hasOnlyCopies) return false;
-    const rows = files.misplaced(file).filter(({ home }) => state.holds(home.bucket, home.path));
+    const rows = files.misplaced(file, known).filter(({ home }) => state.holds(home.bucket, home.path));
     for (const row of rows) {
       const { home } = row;
       this.#log.warn("replica.row-put-back", { from: path, bucket: home.bucket, path: home.path });

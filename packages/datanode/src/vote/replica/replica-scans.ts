@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { type BucketId, type Clock, QuorumError } from "@quorumfs/core";
+import { type BucketId, type Clock, isRecovering, QuorumError } from "@quorumfs/core";
 import type { BucketCount, ListChangedBucketsResponse } from "@quorumfs/proto";
 import type { ChangedBuckets } from "../../store/records/changed-buckets.js";
 import { nameOf } from "../../store/records/file-name.js";
@@ -145,9 +145,10 @@ export class ReplicaScans {
    * @throws QuorumError `corrupt`
    */
   async *surveyForPeer(request: SurveyRequest): AsyncIterable<readonly SurveyedRecord[]> {
-    const { hasOnlyCopies } = this.#state;
-    for await (const records of this.survey({ ...request, withAllDamaged: hasOnlyCopies })) {
-      if (hasOnlyCopies && records.some(({ kind }) => kind === "corrupt")) throw lostRecordsError();
+    // In a recovery, one bad row must not keep all other files from getting their copies back.
+    const checksAll = this.#state.hasOnlyCopies && !isRecovering(this.#options.context.layout());
+    for await (const records of this.survey({ ...request, withAllDamaged: checksAll })) {
+      if (checksAll && records.some(({ kind }) => kind === "corrupt")) throw lostRecordsError();
       yield records;
     }
   }
