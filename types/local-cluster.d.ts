@@ -85,10 +85,14 @@ interface ContentFiles {
   readonly shelves?: ContentShelves | undefined;
   /** How many files have been published since the start, which shows that a slow disk is still working. */
   readonly published?: number;
-  /** Free and total bytes of the volume. */
+  /** Free and total bytes of the volume, and its inodes if their number is limited. */
   space(): {
     readonly freeBytes: number;
     readonly totalBytes: number;
+    readonly inodes?: {
+      readonly free: number;
+      readonly total: number;
+    };
   };
   /** Waits for running operations. Idempotent. */
   close(): Promise<void>;

@@ -58,6 +58,8 @@ export interface ErrorDetails {
   readonly wentBack?: boolean;
   /** With `permission_denied`: the bucket has reached its quota. */
   readonly quotaExceeded?: true;
+  /** With `resource_exhausted` or `unknown_outcome`: the disks are full, and no space is about to be freed. */
+  readonly storageFull?: true;
   /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
   readonly deleteMarker?: string;
   /** With `permission_denied`: a retention or a legal hold protects the version. */

@@ -176,6 +176,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     partitionOf: (upload, index) => chunkPartition(local.store.view.layout, upload, index),
     hasStore: (bucket) => local.store.view.buckets.get(bucket)?.store !== undefined,
     holdsShard: (key, bytes) => holdsShard(local.store.view, local.self.id, key, bytes),
+    expectsKeep: () => owedFiles.expectsKeep,
     isPinned: (ownerKey) => conflicts.needsChunksOf(ownerKey),
     jobs,
     leaseMs: config.uploadLeaseMs,

@@ -336,7 +336,7 @@ function isNumbered(versionId: string | undefined): versionId is string {
 }
 
 function isTemporary(thrown: unknown): boolean {
-  if (!(thrown instanceof QuorumError)) return false;
+  if (!(thrown instanceof QuorumError) || thrown.details.storageFull) return false;
   // Retry if the node is overloaded (it sends `retryAfterMs`), but not if it is full.
   if (thrown.code === "resource_exhausted") return thrown.details.retryAfterMs !== undefined;
   return thrown.code === "unavailable" || thrown.code === "quorum_unavailable";

@@ -99,7 +99,8 @@ export class Health {
   }
 
   noteFailure(operation: string, object: { bucket: BucketInfo; path: string }, { code, cause }: S3Error): void {
-    if (code === "SlowDown" || !(cause instanceof QuorumError) || !outageCodes.includes(cause.code)) return;
+    if (code === "SlowDown" || code === "XMinioStorageFull") return;
+    if (!(cause instanceof QuorumError) || !outageCodes.includes(cause.code)) return;
     const nowMs = this.#options.clock.nowMs();
     if (reads.has(operation)) this.#readFailedAtMs = nowMs;
     if (!writes.has(operation) || this.#isStricterThanAnother(object.bucket)) return;

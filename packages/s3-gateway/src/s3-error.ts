@@ -87,6 +87,7 @@ const statusOf = {
   XMinioIAMPolicyInUse: 400,
   XMinioIAMServiceAccountNotAllowed: 400,
   XMinioInvalidIAMCredentials: 404,
+  XMinioStorageFull: 507,
 } as const;
 
 export type S3ErrorCode = keyof typeof statusOf;
@@ -126,7 +127,7 @@ export class S3Error extends Error {
     const code = codeOf(error);
     const { deleteMarker } = error.details;
     const headers = deleteMarker ? { "x-amz-delete-marker": "true", "x-amz-version-id": deleteMarker } : {};
-    const message = error.code === "corrupt" ? damageMessage : publicMessages[code];
+    const message = messageOf(error, code);
     return new S3Error(code, message ?? withoutRecordNames(error.message), { cause: error, headers });
   }
 }
@@ -142,6 +143,13 @@ const publicMessages: { readonly [code in S3ErrorCode]?: string } = {
 const damageMessage =
   "Stored data that this request needs is damaged or lost. An operator can list the losses with: quorumfs recover report";
 
+function messageOf(error: QuorumError, code: S3ErrorCode): string | undefined {
+  if (error.code === "corrupt") return damageMessage;
+  if (code !== "XMinioStorageFull") return publicMessages[code];
+  const doubt = error.code === "unknown_outcome" ? ", and the write may or may not have taken effect" : "";
+  return `The storage is full${doubt}. Delete objects or add disk space.`;
+}
+
 /** Hides the name of the internal bucket in which gateways record open uploads. */
 function withoutRecordNames(message: string): string {
   return message.replaceAll(/(bucket )?"?\.s3-uploads\S*/g, "the records of open uploads");
@@ -154,6 +162,7 @@ function isOverload({ cause, details }: QuorumError): boolean {
 
 /** Maps a cluster error to the code that makes SDKs react correctly: they retry only 500 and 503. */
 function codeOf(error: QuorumError): S3ErrorCode {
+  if (error.details.storageFull) return "XMinioStorageFull";
   switch (error.code) {
     case "invalid_argument":
       return "InvalidArgument";

@@ -92,7 +92,9 @@ export class RetryPolicy {
       case "quorum_unavailable":
         return later;
       case "resource_exhausted":
-        return againWithinBudget;
+        if (error.details.storageFull) return finish;
+        // These nodes lack space. Another one may have some, or know that none will be freed.
+        return error.details.nodes?.length ? elsewhere : againWithinBudget;
       case "corrupt":
         return this.#onSuspectAnswer();
       case "cancelled":

@@ -5,6 +5,7 @@ import type { DataNodes } from "../routing/data-nodes.js";
 import type { ChunkCache } from "./read/cache.js";
 import type { ChunkHedging } from "./read/holders.js";
 import type { CommitTurns } from "./write/commit.js";
+import type { OpenReads } from "./read/open-reads.js";
 import type { ReadAhead } from "./read/read-ahead.js";
 import type { Staging } from "./write/staging.js";
 import type { UploadBuffers } from "./write/buffers.js";
@@ -30,6 +31,7 @@ export interface TransferContext {
   readonly staging: Staging;
   readonly buffers: UploadBuffers;
   readonly commitTurns: CommitTurns;
+  readonly openReads: OpenReads;
   readonly readAhead: ReadAhead;
   readonly chunkCache?: ChunkCache | undefined;
   readonly hedging: ChunkHedging;

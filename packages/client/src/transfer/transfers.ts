@@ -13,6 +13,7 @@ import { locateChunks } from "./read/download.js";
 import { type GetCall, getFile, readFile } from "./read/get.js";
 import { openHandle } from "./read/handle.js";
 import { ChunkHedging } from "./read/holders.js";
+import { OpenReads } from "./read/open-reads.js";
 import { ReadAhead } from "./read/read-ahead.js";
 import { appendContent, AppendTurns, type CheckedAppendOptions } from "./write/append.js";
 import { type AttributeChange, changeAttributes } from "./write/attributes.js";
@@ -65,6 +66,7 @@ export class Transfers {
       staging: new Staging({ clock, log, newSpillFile }),
       buffers: new UploadBuffers(clock),
       commitTurns: new CommitTurns(clock),
+      openReads: new OpenReads(deps),
       readAhead: new ReadAhead(clock),
       chunkCache,
       writeShards,

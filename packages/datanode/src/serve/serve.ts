@@ -90,7 +90,16 @@ export class Serving {
     };
     const snapshots = new SnapshotReads({ epochs, history, lister, refresh: follow });
     const largePuts = new LargePuts({ coordinator, mutate, check, clock });
-    const changes = new FileChanges({ mutate, largePuts, history, notices, replica, chunks });
+    const changes = new FileChanges({
+      mutate,
+      largePuts,
+      history,
+      notices,
+      replica,
+      chunks,
+      coordinator,
+      self: () => self.id,
+    });
     const dispatcher = new FileDispatcher({
       store,
       coordinator,

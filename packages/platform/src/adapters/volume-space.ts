@@ -4,6 +4,8 @@ export interface VolumeSpace {
   /** Available to users other than root. */
   readonly freeBytes: number;
   readonly totalBytes: number;
+  /** Absent if the file system sets no limit, like btrfs. */
+  readonly inodes?: { readonly free: number; readonly total: number };
 }
 
 /** The result of Node's `statfs`. */
@@ -18,7 +20,11 @@ interface VolumeBlocks {
 
 /** Free and total space of the volume that contains a path. */
 export function volumeSpace(path: string): VolumeSpace {
-  return spaceOf(statfsSync(path));
+  const stats = statfsSync(path);
+  const { files: total, ffree: free } = stats;
+  // Some network file systems report a placeholder, such as -1, for the free inodes.
+  const hasLimit = total > 0 && free >= 0 && free <= total;
+  return { ...spaceOf(stats), ...(hasLimit && { inodes: { free, total } }) };
 }
 
 /** `bsize` equals `frsize` on local disks, but is up to 1 MiB on virtiofs and other container volumes. */

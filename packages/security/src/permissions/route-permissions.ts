@@ -167,6 +167,8 @@ export const routePermissions = {
   "/quorumfs.v1.AuditService/RecordRefusals": { nodes: ["gateway", "supernode"] },
 
   "/quorumfs.v1.ChunkService/AbortUpload": "each request",
+  // It reveals nothing, and keeps no chunk beyond `--retire-after`.
+  "/quorumfs.v1.ChunkService/AnnounceReads": "known",
   "/quorumfs.v1.ChunkService/CopyChunk": "each request",
   "/quorumfs.v1.ChunkService/ExchangeCalls": dataNodes,
   "/quorumfs.v1.ChunkService/KeepChunks": dataNodes,

@@ -185,6 +185,7 @@ describe("every route of every service", () => {
   test("lets a key for another prefix see the cluster, but no names outside that prefix", async () => {
     const answers = await callAllRoutes(reader);
     expect(admittedRoutes(answers)).toEqual([
+      "datanode ChunkService/AnnounceReads",
       "datanode MaintenanceService/CheckHealth",
       "supernode AccessService/ListGateways",
       "supernode AdminService/GetStatus",

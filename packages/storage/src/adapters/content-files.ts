@@ -277,7 +277,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     return this.#closing ? undefined : this.#track(async () => this.#rewriter?.rewriteSome());
   }
 
-  space(): { readonly freeBytes: number; readonly totalBytes: number } {
+  space(): ReturnType<ContentFiles["space"]> {
     return this.#fileSystem.space(this.#directory);
   }
 

@@ -283,6 +283,7 @@ export class Download {
 /** Lends the bytes of a range to `sink`, piece by piece. */
 export function readChunks(context: TransferContext, options: DownloadOptions, sink: ByteSink): Promise<void> {
   return options.lifetime.withChild(async (lifetime) => {
+    context.openReads.add({ extents: options.extents, lifetime });
     const download = new Download(context, { ...options, lifetime });
     while (!download.isDone) {
       const piece = download.take();

@@ -35,6 +35,7 @@ export class LeaseRenewal {
     this.#context = context;
     this.#options = options;
     this.#lastReadAtMs = context.clock.nowMs();
+    context.openReads.add(options);
     options.lifetime.finally(() => this.#cancelTimer?.());
     this.#schedule();
   }

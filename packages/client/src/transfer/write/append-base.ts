@@ -33,6 +33,11 @@ export class AppendBase {
     await context.calls.snapshotNames.requireWritable(name);
     try {
       const current = await context.calls.get(name, signal ? { timeoutMs, signal } : { timeoutMs });
+      if (current.kind === "manifest") {
+        // Another writer may replace this version before its last chunks have been read.
+        const { extents, pages } = current.manifest;
+        context.openReads.add({ extents: pages ? [pages] : extents, lifetime: scope.lifetime });
+      }
       return new AppendBase(context, scope, current);
     } catch (thrown) {
       // The bucket may be missing instead; the vote will report that.

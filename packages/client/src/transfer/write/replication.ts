@@ -3,7 +3,7 @@
  * replicas may continue as long as the memory is not needed. A failed replica is retried only if W cannot be reached
  * without it, since it will fetch missing chunks from its peers anyway.
  */
-import { type CancelTimer, type NodeFailure, QuorumError } from "@quorumfs/core";
+import { type CancelTimer, type ErrorDetails, type NodeFailure, QuorumError } from "@quorumfs/core";
 import type { ChunkHeader } from "@quorumfs/proto";
 import {
   type ChunkPlacement,
@@ -23,6 +23,8 @@ const stallMs = 2_000;
 // A chunk that was written to the stream may still sit in our buffers and the kernel's. Draining them at 1 Mbit/s takes
 // this long.
 const transitAllowanceMsMax = 35_000;
+// A full node is asked again after this time, if the quorum is still in doubt.
+const fullForMs = 1000;
 
 export class ChunkUpload implements ChunkStorage, Straggler {
   readonly #options: OutgoingChunk;
@@ -32,6 +34,8 @@ export class ChunkUpload implements ChunkStorage, Straggler {
   readonly #storedOn = new Set<number>();
   /** The latest error of each node that has failed. */
   readonly #failures = new Map<number, QuorumError>();
+  /** A full node gets no back-off, which would delay its reads, and the refusal of the next upload. */
+  readonly #fullUntilMs = new Map<number, number>();
   /** The most progress that a write to each node has made. */
   readonly #progressByNode = new Map<number, number>();
   #settled = false;
@@ -72,6 +76,8 @@ export class ChunkUpload implements ChunkStorage, Straggler {
       if (hasQuorum(placement, (node) => this.#storedOn.has(node))) return this.#onQuorum();
       const refusal = this.#permanentRefusal(placement);
       if (refusal) return this.#fail(refusal);
+      if (isQuorumImpossible(placement, (node) => this.#isFull(node)))
+        return this.#fail(this.#shortfallError(placement, { storageFull: true }));
       this.#startWrites(placement);
       const transitAllowanceMs = Math.max(
         0,
@@ -79,7 +85,7 @@ export class ChunkUpload implements ChunkStorage, Straggler {
       );
       const silentMs = this.#context.clock.nowMs() - this.#lastProgressAtMs;
       const remainingMs = this.#options.timeoutMs + transitAllowanceMs - silentMs;
-      if (remainingMs <= 0) return this.#fail(this.#timeoutError(placement));
+      if (remainingMs <= 0) return this.#fail(this.#shortfallError(placement));
       this.#advanceIn(Math.min(remainingMs, this.#nextRetryMs(placement.nodes)));
     } catch (thrown) {
       this.#fail(QuorumError.from(thrown));
@@ -116,6 +122,7 @@ export class ChunkUpload implements ChunkStorage, Straggler {
     if (!isFirstRound && hasQuorum(placement, isExpectedToStore)) return;
     const peers: BulkPeer[] = [];
     for (const node of placement.nodes) {
+      if (nowMs < (this.#fullUntilMs.get(node) ?? -Infinity)) continue;
       const peer = dataNodes.target(node)?.bulk;
       if (peer && !isStarted(node) && peer.backoffRemainingMs(nowMs) === 0) peers.push(peer);
     }
@@ -156,7 +163,8 @@ export class ChunkUpload implements ChunkStorage, Straggler {
     this.#writes.delete(peer.id);
     if (error) {
       this.#failures.set(peer.id, error);
-      peer.recordFailure(clock.nowMs(), error.details.retryAfterMs);
+      if (error.details.storageFull) this.#fullUntilMs.set(peer.id, clock.nowMs() + fullForMs);
+      else peer.recordFailure(clock.nowMs(), error.details.retryAfterMs);
       log.debug("chunk.refused", { chunk: this.#options.title, node: peer.id, code: error.code, error: error.message });
     } else {
       if (write.receipt) this.#options.onReceipt?.(write.receipt);
@@ -258,7 +266,13 @@ export class ChunkUpload implements ChunkStorage, Straggler {
     return isQuorumImpossible(placement, (node) => refusals.has(node)) ? [...refusals.values()][0] : undefined;
   }
 
-  #timeoutError(placement: ChunkPlacement): QuorumError {
+  #isFull(node: number): boolean {
+    return (
+      this.#failures.get(node)?.details.storageFull === true && !this.#writes.has(node) && !this.#storedOn.has(node)
+    );
+  }
+
+  #shortfallError(placement: ChunkPlacement, details: ErrorDetails = {}): QuorumError {
     const { title, timeoutMs } = this.#options;
     const reasons: NodeFailure[] = [];
     for (const node of placement.nodes) {
@@ -272,9 +286,9 @@ export class ChunkUpload implements ChunkStorage, Straggler {
     return new QuorumError({
       code: isFull ? "resource_exhausted" : "quorum_unavailable",
       message: isFull
-        ? `${title} needs ${needed} DataNodes, but too many are refusing new content (${[...fullNodes.values()][0]?.message ?? ""}); delete files or add DataNodes`
+        ? `${title} needs ${needed} DataNodes, but too many are refusing new content (${[...fullNodes.values()][0]?.message ?? ""})`
         : `${title} needs ${needed} DataNodes but only ${got} stored it; no progress for ${Math.round(timeoutMs)} ms`,
-      details: { needed, got, nodes: reasons },
+      details: { ...details, needed, got, nodes: reasons },
     });
   }
 }

@@ -132,6 +132,10 @@ export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
     // less per message.
     duplexRoute(ChunkServiceService.readChunk, (stream, call) => service.readChunk(stream, call)),
     unaryRoute(ChunkServiceService.copyChunk, (request, call) => service.copyChunk(request, call)),
+    unaryRoute(ChunkServiceService.announceReads, ({ uploads }) => {
+      options.chunks.announceReads(uploads.map(uploadFromWire));
+      return Promise.resolve({});
+    }),
     unaryRoute(ChunkServiceService.statChunks, (request, call) => service.statChunks(request, call)),
     unaryRoute(ChunkServiceService.keepChunks, (request, call) => service.keepChunks([request], call)),
     unaryRoute(ChunkServiceService.findPieces, (request, call) => service.findPieces(request, call)),

@@ -16,6 +16,7 @@ import { decodeManifest } from "@quorumfs/rpc";
 import type { TagCheck } from "@quorumfs/security";
 import { quotaError } from "../../cluster/quota.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { storageFullError } from "../../store/chunks/disk-space.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, MutateResult, MutateRequest } from "../../vote/coordinator/operations.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
@@ -76,11 +77,17 @@ export class FileChanges {
     if (bucket.dropsLeadingSlash && isSlashDropped(path)) {
       return largePuts.refuseUnlessApplied(request, leadingSlashError(bucket.name), finish);
     }
-    if (chunks.isFull) {
-      finish(nearlyFull(), undefined);
-      return noop;
-    }
+    if (chunks.isFull) return this.#refuseForSpace(request, finish);
     return manifest ? largePuts.put({ ...request, intent, manifest }, finish) : mutate(request, finish);
+  }
+
+  /** Only a node that is full itself makes the refusal final, since what it knows of the others is seconds old. */
+  #refuseForSpace(request: ChangeRequest, done: Done<ChangeResult>): CancelOperation {
+    const { chunks, coordinator, largePuts, self } = this.#options;
+    const isFinal = !chunks.expectsSpace && !coordinator.hasRoomWithout(self(), request);
+    if (isFinal && request.mayHaveRun) return largePuts.refuseUnlessApplied(request, storageFullError(), done);
+    done(isFinal ? storageFullError() : nearlyFull(self()), undefined);
+    return noop;
   }
 
   #sendKeepNotices(request: ChangeRequest, result: ChangeResult, oldManifest: StoredManifest): void {
@@ -127,7 +134,10 @@ export interface FileChangesOptions {
   readonly history: Pick<VersionHistory, "idOfCreated">;
   readonly notices: KeepNotices;
   readonly replica: Pick<LocalReplica, "manifestOf">;
-  readonly chunks: Pick<ChunkStore, "isFull">;
+  readonly chunks: Pick<ChunkStore, "isFull" | "expectsSpace">;
+  readonly coordinator: Pick<Coordinator, "hasRoomWithout">;
+  /** The number of this node. */
+  readonly self: () => number;
 }
 
 /** S3 clients would list the file `/a`, and their delete of it would remove `a`. */
@@ -140,10 +150,10 @@ function leadingSlashError(bucket: string): QuorumError {
 // The retry delay suggested to clients. Freeing space takes seconds at best.
 const retryAfterMs = 1000;
 
-function nearlyFull(): QuorumError {
+function nearlyFull(node: number): QuorumError {
   return new QuorumError({
     code: "resource_exhausted",
     message: "this DataNode's disk is nearly full and accepts no new content; retry at another DataNode",
-    details: { retryAfterMs },
+    details: { retryAfterMs, nodes: [{ node, reason: "its disk is nearly full" }] },
   });
 }

@@ -95,6 +95,8 @@ export interface ChunkStoreOptions {
   readonly hasStore?: (bucket: BucketId) => boolean;
   readonly holdsShard?: OwedChunksOptions["holdsShard"];
   readonly isPinned?: ReaperOptions["isPinned"];
+  /** Whether a KEEP is about to retire chunks. By default, none is. */
+  readonly expectsKeep?: () => boolean;
   /** Undefined for a store without a node. */
   readonly jobs?: Jobs;
   /** How long an upload is kept while no version references it. */
@@ -154,12 +156,14 @@ export class ChunkStore {
     const cache = new CachePolicy(clock);
     const adopt = (chunk: ChunkKey) => writer.adopt(chunk);
     const reader: ChunkReader = new ChunkReader({ index, files, damage, cache, onUse, adopt });
-    const diskSpace = new DiskSpace({ files, disk, clock, fullBelow });
+    const { expectsKeep = () => false } = options;
+    const diskSpace: DiskSpace = new DiskSpace({ files, disk, clock, fullBelow, expectsKeep, reaper: () => reaper });
     const validityMs = (this.receiptValidityMs = receiptValidityMs(options));
     const receipts = new ReceiptIssuer({ self, newUploads: index.newUploads, validityMs, clock, random });
     this.receipts = receipts;
     const reaper = new Reaper({
       isPinned: options.isPinned,
+      diskSpace,
       index,
       receipts,
       jobs: options.jobs,
@@ -210,7 +214,7 @@ export class ChunkStore {
   }
 
   /**
-   * Starts writing a chunk, once there is buffer space for it.
+   * Starts writing a chunk, once there is buffer space for it. Waits for disk space that is about to be freed.
    *
    * @param sender.fromClient an upload can be aborted only if all its chunks came from clients
    * @returns "held" if the chunk is already durable here
@@ -532,6 +536,16 @@ export class ChunkStore {
   /** Whether new content is refused. Cheap enough to call for every operation. */
   get isFull(): boolean {
     return this.#diskSpace.isFull;
+  }
+
+  /** Whether a chunk has room, or will have within seconds. */
+  get expectsSpace(): boolean {
+    return this.#diskSpace.expectsSpace;
+  }
+
+  /** Keeps the retired chunks of these uploads from giving way, for a few seconds. @throws QuorumError `invalid_argument` */
+  announceReads(uploads: readonly Uint8Array[]): void {
+    this.#reaper.announceReads(uploads);
   }
 
   /** Whether the disk will soon be full. */

@@ -105,19 +105,25 @@ export class ChunkWriter {
     diskSpace.check(isConversion);
     const freeBuffer = this.#bufferSpace.tryAcquire(bufferBytesOf(content), signal);
     const releaseBuffer = freeBuffer ?? (await this.#bufferSpace.acquire(bufferBytesOf(content), signal));
+    let releaseSpace: (() => void) | undefined;
     try {
+      // Writers wait for the disk with their buffer space, so only a few do at a time, and the others stay in order.
+      const freeSpace = diskSpace.tryReserve(bytes, isConversion);
+      releaseSpace = freeSpace ?? (await diskSpace.reserve(bytes, isConversion, signal));
       // The same chunk may have arrived from another sender while this one waited.
-      if (freeBuffer || !hasRow() || !(await this.#isHeld(chunk))) {
+      if ((freeBuffer && freeSpace) || !hasRow() || !(await this.#isHeld(chunk))) {
         return this.#openWrite(chunk, {
           releaseBuffer,
           addToIndex: (place, options) => this.#addToIndex(chunk, place, options),
-          releaseSpace: diskSpace.reserve(bytes, isConversion),
+          releaseSpace,
         });
       }
     } catch (error) {
+      releaseSpace?.();
       releaseBuffer();
       throw error;
     }
+    releaseSpace();
     releaseBuffer();
     return "held";
   }
@@ -150,6 +156,7 @@ export class ChunkWriter {
   /** Rejects all waiting and future writers. */
   refuse(reason: QuorumError): void {
     this.#bufferSpace.close(reason);
+    this.#options.diskSpace.close(reason);
   }
 
   /** Resolves when every file published so far either has its row or never will. */

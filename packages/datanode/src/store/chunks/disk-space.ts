@@ -1,4 +1,13 @@
-import { blockBytes, chunkBytesMax, type Clock, type ContentFiles, type Disk, QuorumError } from "@quorumfs/core";
+import {
+  blockBytes,
+  type CancelSignal,
+  chunkBytesMax,
+  type Clock,
+  type ContentFiles,
+  type Disk,
+  pause,
+  QuorumError,
+} from "@quorumfs/core";
 
 /** Free space is cached for this long, because every client write checks it and a query takes a few microseconds. */
 const sampleMs = 100;
@@ -14,8 +23,24 @@ const workingBytesMax = 256 * 1024 ** 2;
 
 const retryAfterMs = 1000;
 
+/** Retired content gives way until a tenth of the volume, up to this much, is left, so that writes rarely wait. */
+const headroomBytesMax = 4 * 1024 ** 3;
+
+/** Stores, logs and repairs need only a few files, however large the volume is. */
+const reserveInodesMax = 4096;
+
+/** Enough for a KEEP to arrive and its chunks to give way, and well within a client's default timeout. */
+const waitMsMax = 15_000;
+const pollMs = 50;
+
 /** Upper bound on the size of a chunk's file: the footer is smaller than a block. */
 const chunkFileBytesMax = chunkBytesMax + blockBytes;
+
+/** Each chunk takes one inode. */
+export interface Amount {
+  readonly bytes: number;
+  readonly inodes: number;
+}
 
 export interface DiskSpaceOptions {
   readonly files: Pick<ContentFiles, "space">;
@@ -24,11 +49,16 @@ export interface DiskSpaceOptions {
   readonly clock: Clock;
   /** New content is refused when less than this fraction of a volume, its _reserve_, is free. */
   readonly fullBelow: number;
+  /** Whether a KEEP is about to retire chunks. */
+  readonly expectsKeep: () => boolean;
+  readonly reaper: () => { readonly freeable: Amount; hurry(): void };
 }
 
 /**
  * Tracks whether there is disk space for new content, including space reserved for writes in progress. A node is full
  * once the largest chunk would not fit, and then refuses content of any size, so its behavior matches what it reports.
+ *
+ * Retired chunks that nobody reads count as room, since they give way within seconds; new chunks wait for that.
  *
  * The free pages of the store count as room too. Only inline content can use them, so until the store has shrunk, a
  * node that is not full may still refuse chunks.
@@ -37,11 +67,16 @@ export class DiskSpace {
   readonly #options: DiskSpaceOptions;
   /** Set aside for writes in progress; unrelated to the reserve. */
   #reservedBytes = 0;
+  #reservedInodes = 0;
+  #closedBy: QuorumError | undefined;
   #refusals = 0;
   #sampledAtMs = -Infinity;
   /** Free bytes beyond the reserve; negative once the reserve is in use. */
   #spareBytes = Infinity;
+  #spareInodes = Infinity;
   #totalBytes = 0;
+  #reserveInodes = 0;
+  /** Only if the store has a volume of its own. */
   #isRecordVolumeFull = false;
   /** Room in the store, if that shares the volume of the chunks. */
   #reusableBytes = 0;
@@ -52,7 +87,30 @@ export class DiskSpace {
 
   get isFull(): boolean {
     this.#sample();
-    return this.#isRecordVolumeFull || !this.#fitsChunk(this.#reusableBytes);
+    if (this.#fitsChunk(this.#reusableBytes)) return false;
+    // Small files do not wait, so they may borrow only half of the reserve.
+    if (this.#spareBytes < -this.#halfReserveBytes) return true;
+    const { bytes, inodes } = this.#options.reaper().freeable;
+    return !this.#fitsChunk(this.#reusableBytes + bytes, inodes);
+  }
+
+  /** Whether a chunk has room, or will have within seconds. */
+  get expectsSpace(): boolean {
+    const { reaper, expectsKeep } = this.#options;
+    this.#sample();
+    const { bytes, inodes } = reaper().freeable;
+    // Writes in progress may fail, and what they have written so far counts twice.
+    return expectsKeep() || this.#fitsChunk(bytes + this.#reservedBytes, inodes + this.#reservedInodes);
+  }
+
+  /** How much retired content should give way; zero or less if none. */
+  get shortfall(): Amount {
+    this.#sample();
+    const headroomBytes = Math.min(headroomBytesMax, this.#totalBytes / 10);
+    return {
+      bytes: chunkFileBytesMax + headroomBytes + this.#reservedBytes - this.#spareBytes,
+      inodes: 1 + this.#reserveInodes + this.#reservedInodes - this.#spareInodes,
+    };
   }
 
   /** Less than a tenth of the volume is left for new content. */
@@ -66,15 +124,20 @@ export class DiskSpace {
 
   /**
    * @param isConversion shards of stored chunks may use half of the reserve; otherwise a full cluster could never free space by coding
-   * @throws QuorumError `resource_exhausted` if a chunk has no room
+   * @throws QuorumError `resource_exhausted` if a chunk has no room, and none is about to be freed
    */
   check(isConversion = false): void {
-    const { isFull } = this;
-    if (!isFull && this.#fitsChunk(0)) return;
-    const halfReserveBytes = (this.#totalBytes * this.#options.fullBelow) / 2;
-    if (isConversion && this.#fitsChunk(halfReserveBytes)) return;
+    if (this.#hasRoom(isConversion) || this.expectsSpace) return;
     this.#refusals += 1;
-    throw diskFullError(isFull);
+    if (this.isFull) throw storageFullError();
+    throw storageFullError(
+      "this DataNode has room only for small files until its store has shrunk; wait, delete files or add DataNodes",
+    );
+  }
+
+  /** Rejects the writers that wait. */
+  close(reason: QuorumError): void {
+    this.#closedBy ??= reason;
   }
 
   /** Call after deleting files, so that free space is sampled again. */
@@ -83,25 +146,62 @@ export class DiskSpace {
   }
 
   /**
-   * Reserves space.
+   * Like {@link tryReserve}, but waits for space that is about to be freed.
    *
-   * @returns a function that releases the reservation; call it when the data is written or abandoned
-   * @throws QuorumError `resource_exhausted`
+   * @throws QuorumError `resource_exhausted`; `cancelled` by `signal`
    */
-  reserve(bytes: number, isConversion = false): () => void {
-    this.check(isConversion);
+  async reserve(bytes: number, isConversion: boolean, signal: CancelSignal): Promise<() => void> {
+    const { clock, reaper } = this.#options;
+    for (const untilMs = clock.nowMs() + waitMsMax; clock.nowMs() < untilMs;) {
+      this.check(isConversion);
+      reaper().hurry();
+      await pause(clock, pollMs, signal);
+      if (this.#closedBy) throw this.#closedBy;
+      if (signal.aborted)
+        throw new QuorumError({ code: "cancelled", message: "cancelled while waiting for disk space" });
+      const release = this.tryReserve(bytes, isConversion);
+      if (release) return release;
+    }
+    this.#refusals += 1;
+    throw new QuorumError({
+      code: "resource_exhausted",
+      message: "this DataNode's disk is nearly full, and space is being freed too slowly; try again",
+      details: { retryAfterMs, mayHaveRun: false },
+    });
+  }
+
+  /** @returns a function to call when the data is written or abandoned; undefined if there is no room now */
+  tryReserve(bytes: number, isConversion: boolean): (() => void) | undefined {
+    if (!this.#hasRoom(isConversion)) return undefined;
     this.#reservedBytes += bytes;
+    this.#reservedInodes += 1;
     let isReserved = true;
     return () => {
       if (!isReserved) return;
       isReserved = false;
       this.#reservedBytes -= bytes;
       this.#spareBytes -= bytes;
-      if (this.#spareBytes < exactBelowBytes) this.#sampledAtMs = -Infinity;
+      this.#reservedInodes -= 1;
+      this.#spareInodes -= 1;
+      if (this.#spareBytes < exactBelowBytes || this.#spareInodes < 1) this.#sampledAtMs = -Infinity;
     };
   }
 
-  #fitsChunk(extraBytes: number): boolean {
+  get #halfReserveBytes(): number {
+    return (this.#totalBytes * this.#options.fullBelow) / 2;
+  }
+
+  #hasRoom(isConversion: boolean): boolean {
+    this.#sample();
+    return isConversion ? this.#fitsVolume(this.#halfReserveBytes, this.#reserveInodes / 2) : this.#fitsChunk(0);
+  }
+
+  #fitsChunk(extraBytes: number, extraInodes = 0): boolean {
+    return !this.#isRecordVolumeFull && this.#fitsVolume(extraBytes, extraInodes);
+  }
+
+  #fitsVolume(extraBytes: number, extraInodes: number): boolean {
+    if (this.#spareInodes + extraInodes - this.#reservedInodes < 1) return false;
     return this.#spareBytes + extraBytes - this.#reservedBytes >= chunkFileBytesMax;
   }
 
@@ -113,11 +213,17 @@ export class DiskSpace {
     const space = files.space();
     this.#totalBytes = space.totalBytes;
     this.#spareBytes = this.#spareBytesOf(space);
+    const { inodes = { free: Infinity, total: 0 } } = space;
+    this.#reserveInodes = Math.min(reserveInodesMax, inodes.total * this.#options.fullBelow);
+    this.#spareInodes = inodes.free - this.#reserveInodes;
     const recordSpace = disk.space();
     const reusableBytes = this.#reusableBytesOf(recordSpace);
-    this.#isRecordVolumeFull = this.#spareBytesOf(recordSpace) + reusableBytes <= 0;
+    const isSameSize = recordSpace.totalBytes === space.totalBytes;
+    // On a shared volume, the room for chunks decides. Its two samples differ by what was written between them.
+    const isShared = isSameSize && Math.abs(recordSpace.freeBytes - space.freeBytes) < 2 * chunkFileBytesMax;
+    this.#isRecordVolumeFull = !isShared && this.#spareBytesOf(recordSpace) + reusableBytes <= 0;
     // Mistaking two volumes of one size for the same does no harm: chunks are never counted into the store.
-    this.#reusableBytes = recordSpace.totalBytes === space.totalBytes ? reusableBytes : 0;
+    this.#reusableBytes = isSameSize ? reusableBytes : 0;
   }
 
   #reusableBytesOf({ freeBytes, totalBytes, reusableBytes = 0 }: ReturnType<Disk["space"]>): number {
@@ -132,12 +238,13 @@ export class DiskSpace {
   }
 }
 
-function diskFullError(isFull: boolean): QuorumError {
+/** A final refusal. The delay is for clients before 0.5.0, which retry it. */
+export function storageFullError(
+  message = "this DataNode's disk is nearly full and accepts no new content; delete files or add DataNodes",
+): QuorumError {
   return new QuorumError({
     code: "resource_exhausted",
-    message: isFull
-      ? "this DataNode's disk is nearly full and accepts no new content; delete files or add DataNodes"
-      : "this DataNode has room only for small files until its store has shrunk; wait, delete files or add DataNodes",
-    details: { retryAfterMs, mayHaveRun: false },
+    message,
+    details: { storageFull: true, retryAfterMs, mayHaveRun: false },
   });
 }

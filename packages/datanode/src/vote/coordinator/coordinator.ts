@@ -227,6 +227,13 @@ export class Coordinator {
     this.#options.hedges.close();
   }
 
+  /** Whether a write quorum of the file's replicas may have room, if `node` has none. */
+  hasRoomWithout(node: number, { bucket, path }: MutateRequest): boolean {
+    const { store, links } = this.#options;
+    const voters = store.view.place(bucket, path)?.voters;
+    return !voters || hasQuorum(voters, "write", (voter) => voter !== node && !links.full.has(voter));
+  }
+
   /** The error for a put if too many of the file's replicas are full. */
   noRoomErrorFor({ intent, bucket, path, mayHaveRun }: MutateRequest): QuorumError | undefined {
     // A retry must first check whether it already took effect, even if the replicas are full.

@@ -55,7 +55,10 @@ describe("a nearly full disk", () => {
     const node = await start({ files: new MemoryContentFiles({ totalBytes: 10 * mib }) });
     const first = await begin(node, 0, 4 * mib);
     const second = await begin(node, 1, 4 * mib);
-    await expect(begin(node, 2, 2 * mib)).rejects.toMatchObject({ code: "resource_exhausted" });
+    const waiting = begin(node, 2, 2 * mib);
+    const refusal = expect(waiting).rejects.toMatchObject({ message: expect.stringContaining("too slowly") });
+    await node.clock.advance(16_000);
+    await refusal;
     await second.discard();
     const third = await begin(node, 2, 2 * mib);
     await Promise.all([first.discard(), third.discard()]);

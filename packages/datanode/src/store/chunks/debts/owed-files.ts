@@ -44,6 +44,9 @@ const suffixBytes = 9;
 /** Covers 15 seconds at 4,000 large writes a second. Forgetting one only repeats its notice. */
 const confirmationsMax = 65_536;
 
+/** A KEEP normally follows its vote within this time. The sweep after a purge alone waits a second. */
+const keepWithinMs = 3000;
+
 export interface Duty {
   readonly key: Buffer;
   readonly owner: FileOwner;
@@ -68,6 +71,7 @@ export class OwedFiles {
   readonly #confirmations = new GenerationCache<string, { readonly counter: number }>({ entriesMax: confirmationsMax });
   #listener: (reason: DutyReason, isRoutine?: boolean) => void = noop;
   #lastCounter = 0;
+  #removedAtMs = -Infinity;
 
   constructor({ disk, clock }: { readonly disk: Disk; readonly clock: Clock }) {
     this.#disk = disk;
@@ -77,6 +81,11 @@ export class OwedFiles {
 
   get count(): number {
     return this.#table.count();
+  }
+
+  /** Whether this node has just voted to remove content, so that a KEEP is about to retire chunks. */
+  get expectsKeep(): boolean {
+    return this.#clock.nowMs() - this.#removedAtMs < keepWithinMs;
   }
 
   /** At most one listener. */
@@ -106,6 +115,8 @@ export class OwedFiles {
     // The entries of older versions change only on behalf of a vote on their head.
     const change = isTwinBucketId(file.bucket) ? undefined : chunkChangeOf(previous, value);
     if (!change) return undefined;
+    const replacesChunks = previous !== undefined && previous.size > inlineBytesMax && !hasBlock(value);
+    if (replacesChunks || change.reason === "purge") this.#removedAtMs = this.#clock.nowMs();
     this.#listener(change.reason);
     return this.#rowOf(file, change.reason, change.counter);
   }

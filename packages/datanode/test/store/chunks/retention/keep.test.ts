@@ -326,13 +326,11 @@ describe("leases", () => {
     expect(node.store.usage()).toEqual(nothing);
   });
 
-  test("retired chunks are deleted at a bounded rate", async () => {
+  test("retired chunks are deleted batch after batch, without a pause", async () => {
     const node = await start({ retireAfterMs: 0 });
     await putAll(node, 1, 300);
     await node.store.keep(owner, version(1), [range(1, 0, 300)]);
     await node.store.keep(owner, version(2), []);
-    await node.clock.advance(1001);
-    expect(node.store.usage().chunks).toBe(44);
     await node.clock.advance(1001);
     expect(node.store.usage()).toEqual(nothing);
     expect(node.files.places).toEqual([]);

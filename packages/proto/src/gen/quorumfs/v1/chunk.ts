@@ -23,6 +23,14 @@ import {
 } from "@grpc/grpc-js";
 import { Ballot, ErrorDetail } from "./types.js";
 
+export interface AnnounceReadsRequest {
+  /** At most 32,768 ids of 16 bytes. */
+  uploads: Uint8Array[];
+}
+
+export interface AnnounceReadsResponse {
+}
+
 /** The file that a chunk belongs to. */
 export interface ChunkOwner {
   bucket: number;
@@ -360,6 +368,104 @@ export interface AbortUploadResponse {
   /** Bytes that are kept until a version references them or their lease expires. */
   keptBytes: number;
 }
+
+function createBaseAnnounceReadsRequest(): AnnounceReadsRequest {
+  return { uploads: [] };
+}
+
+export const AnnounceReadsRequest: MessageFns<AnnounceReadsRequest> = {
+  encode(message: AnnounceReadsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.uploads) {
+      writer.uint32(10).bytes(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AnnounceReadsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAnnounceReadsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.uploads.push(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AnnounceReadsRequest>, I>>(base?: I): AnnounceReadsRequest {
+    return AnnounceReadsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AnnounceReadsRequest>, I>>(object: I): AnnounceReadsRequest {
+    const message = createBaseAnnounceReadsRequest();
+    message.uploads = object.uploads?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseAnnounceReadsResponse(): AnnounceReadsResponse {
+  return {};
+}
+
+export const AnnounceReadsResponse: MessageFns<AnnounceReadsResponse> = {
+  encode(_: AnnounceReadsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AnnounceReadsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAnnounceReadsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AnnounceReadsResponse>, I>>(base?: I): AnnounceReadsResponse {
+    return AnnounceReadsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AnnounceReadsResponse>, I>>(_: I): AnnounceReadsResponse {
+    const message = createBaseAnnounceReadsResponse();
+    return message;
+  },
+};
 
 function createBaseChunkOwner(): ChunkOwner {
   return { bucket: 0, path: "" };
@@ -3525,6 +3631,20 @@ export const ChunkServiceService = {
     responseSerialize: (value: AbortUploadResponse): Buffer => asBuffer(AbortUploadResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AbortUploadResponse => AbortUploadResponse.decode(value),
   },
+  /**
+   * Says which uploads the caller is reading. For the next five seconds, a lack of space does not shorten the time for
+   * which their retired chunks stay.
+   */
+  announceReads: {
+    path: "/quorumfs.v1.ChunkService/AnnounceReads" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AnnounceReadsRequest): Buffer => asBuffer(AnnounceReadsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AnnounceReadsRequest => AnnounceReadsRequest.decode(value),
+    responseSerialize: (value: AnnounceReadsResponse): Buffer =>
+      asBuffer(AnnounceReadsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AnnounceReadsResponse => AnnounceReadsResponse.decode(value),
+  },
 } as const;
 
 export interface ChunkServiceServer extends UntypedServiceImplementation {
@@ -3564,6 +3684,11 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
    * other calls.
    */
   abortUpload: handleUnaryCall<AbortUploadRequest, AbortUploadResponse>;
+  /**
+   * Says which uploads the caller is reading. For the next five seconds, a lack of space does not shorten the time for
+   * which their retired chunks stay.
+   */
+  announceReads: handleUnaryCall<AnnounceReadsRequest, AnnounceReadsResponse>;
 }
 
 export interface ChunkServiceClient extends Client {
@@ -3701,6 +3826,25 @@ export interface ChunkServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AbortUploadResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Says which uploads the caller is reading. For the next five seconds, a lack of space does not shorten the time for
+   * which their retired chunks stay.
+   */
+  announceReads(
+    request: AnnounceReadsRequest,
+    callback: (error: ServiceError | null, response: AnnounceReadsResponse) => void,
+  ): ClientUnaryCall;
+  announceReads(
+    request: AnnounceReadsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AnnounceReadsResponse) => void,
+  ): ClientUnaryCall;
+  announceReads(
+    request: AnnounceReadsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AnnounceReadsResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -449,7 +449,11 @@ export interface ErrorDetail {
     | boolean
     | undefined;
   /** With UNAVAILABLE: the server refused the caller by a time that it is not sure of. */
-  clockDiffers?: boolean | undefined;
+  clockDiffers?:
+    | boolean
+    | undefined;
+  /** With RESOURCE_EXHAUSTED: the disks are full, and no space is about to be freed. */
+  storageFull?: boolean | undefined;
 }
 
 /** A moment in the life of a DataNode's store. For the fields, see JoinRequest. */
@@ -2532,6 +2536,7 @@ function createBaseErrorDetail(): ErrorDetail {
     deleteMarker: undefined,
     locked: undefined,
     clockDiffers: undefined,
+    storageFull: undefined,
   };
 }
 
@@ -2578,6 +2583,9 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
     if (message.clockDiffers !== undefined) {
       writer.uint32(560).bool(message.clockDiffers);
+    }
+    if (message.storageFull !== undefined) {
+      writer.uint32(640).bool(message.storageFull);
     }
     return writer;
   },
@@ -2707,6 +2715,14 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
             message.clockDiffers = reader.bool();
             continue;
           }
+          case 80: {
+            if (tag !== 640) {
+              break;
+            }
+
+            message.storageFull = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2738,6 +2754,7 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.deleteMarker = object.deleteMarker ?? undefined;
     message.locked = object.locked ?? undefined;
     message.clockDiffers = object.clockDiffers ?? undefined;
+    message.storageFull = object.storageFull ?? undefined;
     return message;
   },
 };
