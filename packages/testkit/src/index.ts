@@ -3,6 +3,7 @@ export { generatePhotos } from "./scale/generated-photos.js";
 export { listingCosts } from "./scale/listing-costs.js";
 export { putCosts } from "./scale/put-costs.js";
 export { measureRestarts } from "./scale/restart-costs.js";
+export { tombstoneCosts } from "./scale/tombstone-costs.js";
 export { Coverage } from "./simulation/coverage.js";
 export { layoutRules } from "./simulation/followed-layout.js";
 export { bytesOf, formatReply, formatRequest, formatValue } from "./simulation/format.js";

@@ -56,6 +56,11 @@ export class Throttle {
     this.#upkeep = new RateLimiter(clock, () => (this.#adapt(), this.#upkeepRate));
   }
 
+  /** Whether the operator has set the limit. */
+  get isFixed(): boolean {
+    return this.#fixedRate() > 0;
+  }
+
   /** The current limit for all jobs together; Infinity if there is none. */
   get bytesPerSecond(): number {
     this.#adapt();

@@ -6,6 +6,9 @@
  * tombstones that it still has because an ERASE was lost.
  *
  * A pass reads the index of tombstones, and only when one is known to be due.
+ *
+ * Listings step over every tombstone, so collection must keep up with any rate of deletes. It therefore takes its pace
+ * from the times of the deletes, and does not slow down for clients: those who delete most would starve it.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -18,6 +21,7 @@ import {
   filePartition,
   type Log,
   type NodeId,
+  pause,
   QuorumError,
   replicasMax,
   replicasOf,
@@ -37,8 +41,13 @@ import { IntegrityRow } from "../scrub/integrity-row.js";
 export const tombstoneGraceMsDefault = 300_000;
 
 /** Each collection takes two voting rounds, so this costs a few per cent of a core. */
-const collectionsPerSecond = 200;
-const collectionsAtOnce = 8;
+const collectionsPerSecondMin = 200;
+/** How much faster than the deletes a pass goes, to make up for the pause before it. */
+const speedUp = 1.5;
+/** As many as a busy client has deletes under way. */
+const collectionsAtOnce = 256;
+/** Shorter waits add up, so that collections share their commits. */
+const waitMinMs = 10;
 
 // The same timeout as a client's. A failed collection is retried in the next pass.
 const timeoutMs = 10_000;
@@ -83,7 +92,6 @@ export class TombstoneCollector {
     this.#options = options;
     this.#index = new TombstoneIndex(disk);
     this.#job = jobs.get("tombstones");
-    this.#job.limit = () => ({ itemsPerSecond: collectionsPerSecond });
     this.#job.watch(() => ({ items: this.#index.count }));
     this.#collector = this.#job.worker({ firstAfterMs: Infinity, work: (signal) => this.#passIfDue(signal) });
     this.#indexer = this.#job.worker({ name: "tombstone-index", work: (signal) => this.#completeIndex(signal) });
@@ -172,19 +180,28 @@ export class TombstoneCollector {
   }
 
   async #collectAll(signal: AbortSignal): Promise<void> {
-    const { clock, log, graceMs } = this.#options;
+    const { clock, log, jobs, graceMs } = this.#options;
     const before = { ...this.counts };
     const inFlight = new Semaphore({ unitsMax: collectionsAtOnce });
+    let nextAtMs = clock.nowMs();
+    let previousDeleteMs = -Infinity;
     for await (const tombstones of this.#index.pages()) {
+      let hasCollected = false;
       for (const tombstone of tombstones) {
         if (!this.#isDue(tombstone)) continue;
-        await this.#job.spend(0, signal);
+        hasCollected = true;
+        nextAtMs += Math.min((tombstone.modifiedAtMs - previousDeleteMs) / speedUp, 1000 / collectionsPerSecondMin);
+        previousDeleteMs = tombstone.modifiedAtMs;
+        const waitMs = nextAtMs - clock.nowMs();
+        if (waitMs >= waitMinMs) await pause(clock, waitMs, signal);
+        if (jobs.throttle.isFixed) await this.#job.spend(0, signal);
+        else this.#job.count({ items: 1 });
         if (signal.aborted) break;
         const release = await inFlight.acquire();
         void this.#collect(tombstone, signal).finally(release);
       }
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-      await this.#job.yieldToClients(signal);
+      if (!hasCollected) await this.#job.yieldToClients(signal);
       if (signal.aborted) break;
     }
     await inFlight.settled();

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { silentLog } from "@quorumfs/core";
+import { noop, silentLog } from "@quorumfs/core";
 import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { TombstoneCollector } from "../../../src/maintain/gc/tombstone-collector.js";
@@ -33,4 +33,33 @@ test("a scan for unlisted tombstones resumes after a restart, and is repeated on
   // Run 4 has failed to start, and run 6 is an earlier release.
   expect(await scannedIn(5)).toBe(0);
   expect(await scannedIn(7, { summarizedSince: 7 })).toBe(600);
+});
+
+test.each([
+  ["keeps up with 2,000 deletes a second", { deletesPerSecond: 2000, fixedRate: 0 }, 3000],
+  ["spreads out rare deletes", { deletesPerSecond: 10, fixedRate: 0 }, 200],
+  ["obeys the operator's rate", { deletesPerSecond: 2000, fixedRate: 400 * 32 * 1024 }, 400],
+])("collection on a busy node %s", async (_, { deletesPerSecond, fixedRate }, expectedPerSecond) => {
+  const [disk, clock, graceMs] = [new MemoryDisk(), new VirtualClock(), 300_000];
+  const { replica } = openReplica(disk, { clock });
+  const remove = (index: number) => {
+    const value = { ...tombstoneOf(1), modifiedAtMs: clock.wallMs() - Math.floor((1000 * index) / deletesPerSecond) };
+    return ask(replica, `file-${index}`, { kind: "accept", ballot: ballot(1), value });
+  };
+  await Promise.all(Array.from({ length: 4000 }, (_, index) => remove(index)));
+  const view = {
+    layout: { partitions: [{ nodes: [1], joining: [] }] },
+    nodes: new Map([[1, { state: "up" }]]),
+    buckets: { get: () => ({ deleting: false }) },
+  };
+  // Two votes on a hard disk.
+  const coordinator = { collect: (_, done) => (clock.after(20, () => done(undefined, { kind: "erasing" })), noop) };
+  const jobs = new Jobs({ clock, log: silentLog, isBusy: () => true, fixedRate: () => fixedRate });
+  const node = { disk, store: { view }, coordinator, isLocal: () => true, run: 1, summarizedSince: 1 };
+  const collector = new TombstoneCollector({ ...node, jobs, clock, log: silentLog, graceMs });
+  collector.start();
+  jobs.start();
+  await clock.advance(graceMs + 1000);
+  expect(Math.abs(collector.counts.collected / expectedPerSecond - 1)).toBeLessThan(0.1);
+  await Promise.all([jobs.close(), clock.advance(100)]);
 });

@@ -1,6 +1,11 @@
 import { expect, test } from "@jest/globals";
 import { countMessages } from "../../../src/scale/put-costs.js";
 import { measureRestarts } from "../../../src/scale/restart-costs.js";
+import { collectionAgainstDeletion } from "../../../src/scale/tombstone-costs.js";
+
+test("with default settings, tombstones are collected as fast as they were made", async () => {
+  expect(await collectionAgainstDeletion(2000)).toBeLessThanOrEqual(1);
+});
 
 test("neither a start nor a catch-up reads the whole store", async () => {
   const chunks = 33_000;
