@@ -32,7 +32,10 @@ function encrypted(plaintext: Buffer, number = 1): Buffer {
 }
 
 function decrypted(stored: Buffer, sizes: number[], range = { offset: 0, length: sizes[0] }): Buffer {
-  const parts = sizes.map((size, index) => ({ number: index + 1, size }));
+  const { parts } = openSealedAttribute(
+    fileOf(sizes.length, (index) => sizes[index]),
+    dataKey,
+  );
   const decryption = new RangeDecryption({ name: "a/b", dataKey, parts }, range);
   const { offset, length } = decryption.stored;
   return Buffer.concat(
@@ -63,6 +66,17 @@ test("every range between the edges of segments and parts is decrypted", () => {
   }
 });
 
+test("every range is found among runs of equal parts, also of empty ones", () => {
+  const sizes = [0, 3, 3, 3, 0, 0, 2, 2, 1];
+  const parts = sizes.map((size) => randomBytes(size));
+  const whole = Buffer.concat(parts);
+  const stored = Buffer.concat(parts.map((part, index) => encrypted(part, index + 1)));
+  for (let offset = 0; offset <= whole.length; offset += 1) {
+    for (let end = offset; end <= whole.length; end += 1)
+      expect(decrypted(stored, sizes, { offset, length: end - offset })).toEqual(whole.subarray(offset, end));
+  }
+});
+
 test("segments cannot be changed, moved, cut off, or taken from another part or attempt", () => {
   const plaintext = randomBytes(3 * segment);
   const [a, b, c] = piecesOf(encrypted(plaintext), storedSegment);
@@ -85,8 +99,11 @@ function fileOf(count: number, sizeOf: (index: number) => number) {
 }
 
 test("the list of parts holds 10,000 of one size, or 1,100 of different sizes", () => {
-  for (const file of [fileOf(10_000, () => 2 ** 29), fileOf(1100, (index) => 2 ** 30 + index)])
-    expect(openSealedAttribute(file, dataKey).parts).toEqual(file.parts);
+  const [regular, irregular] = [fileOf(10_000, () => 2 ** 29), fileOf(1100, (index) => 2 ** 30 + index)];
+  expect(openSealedAttribute(regular, dataKey).parts).toEqual([{ size: 2 ** 29, count: 10_000, step: 1 }]);
+  expect(openSealedAttribute(irregular, dataKey).parts).toEqual(
+    irregular.parts.map(({ size }) => ({ size, count: 1, step: 1 })),
+  );
   expect(() => fileOf(2000, (index) => 2 ** 23 + index)).toThrow("use parts of one size");
 });
 

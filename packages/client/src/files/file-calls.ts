@@ -43,6 +43,7 @@ import type { SeenVersions } from "../retry/seen-versions.js";
 import type { SnapshotNames } from "../snapshots/names.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
 import { sha256, verifiedContent } from "./content-hash.js";
+import { ManifestCache } from "./manifest-cache.js";
 
 /** What a put stores: inline bytes or a manifest. */
 export type PutBody =
@@ -71,7 +72,9 @@ export interface PutCall {
 
 /** The options of a read, and its tracer. */
 export type ReadCall = ReadOptions &
-  Pick<GetOptions, "ciphertext" | "customerKey" | "dataKey"> & { readonly tracer?: OperationTracer | undefined };
+  Pick<GetOptions, "ciphertext" | "customerKey" | "dataKey" | "offset" | "length"> & {
+    readonly tracer?: OperationTracer | undefined;
+  };
 
 /** A version of a file, with its inline bytes or its manifest. */
 export type FoundFile = VoteInfo & { readonly file: FileInfo } & (
@@ -100,6 +103,7 @@ const noBytes = new Uint8Array(0);
 
 export class FileCalls {
   readonly #options: FileCallsOptions;
+  readonly #manifests = new ManifestCache();
   readonly snapshotNames: SnapshotNames;
 
   constructor(options: FileCallsOptions) {
@@ -172,13 +176,21 @@ export class FileCalls {
     const { bucketId, replicas } = this.#locate(bucket, path);
     const consistency = fromConsistency(options.consistency);
     const acceptCiphertext = options.ciphertext || options.customerKey || options.dataKey ? true : undefined;
-    const readVersionRequest = versionRequest({ bucket, path, withContent: true, acceptCiphertext, snapshot }, options);
+    // Only a reader of ranges is likely to come back.
+    const isRange = options.offset !== undefined || options.length !== undefined;
+    const key = isRange ? JSON.stringify([name, options.versionId, snapshot]) : undefined;
+    const known = key === undefined ? undefined : this.#manifests.get(key);
+    const knownManifest = isRange ? (known?.tag ?? "") : undefined;
+    const readVersionRequest = versionRequest(
+      { bucket, path, withContent: true, acceptCiphertext, knownManifest, snapshot },
+      options,
+    );
     return this.#run<FoundFile>({
       verb: "get",
       name,
       request: readVersionRequest ?? {
         $case: "get",
-        value: { bucket, path, consistency, acceptManifest: true, acceptCiphertext },
+        value: { bucket, path, consistency, acceptManifest: true, acceptCiphertext, knownManifest },
       },
       replicas,
       timeoutMs: checkTimeout(options.timeoutMs),
@@ -189,12 +201,19 @@ export class FileCalls {
         const file = toFileInfo(bucket, required(response.file, "file"));
         const { acknowledged, replicas, durability } = toVoteInfo(response.vote);
         if (snapshot === undefined) this.#recordVersion(name, bucketId, file.version);
+        const { manifestTag: tag } = response;
+        if (key && known && known.tag === tag) {
+          this.#manifests.set(key, known);
+          return { kind: "manifest", manifest: known.manifest, file, acknowledged, replicas, durability };
+        }
+        if (key) this.#manifests.delete(key);
         if (response.manifest.length === 0) {
           const bytes = verifiedContent(file, response.content);
           return { kind: "inline", bytes, file, acknowledged, replicas, durability };
         }
         const manifest = decodeManifest(response.manifest);
         checkManifest(manifest, file.size);
+        if (key && tag) this.#manifests.set(key, { manifest, tag, encodedBytes: response.manifest.length });
         return { kind: "manifest", manifest, file, acknowledged, replicas, durability };
       },
     });

@@ -77,8 +77,8 @@ export function* chunksOf(
   range: { readonly offset: number; readonly length: number },
 ): Generator<ChunkPiece, void, undefined> {
   const end = range.offset + range.length;
-  let start = 0;
-  for (const extent of extents) {
+  let { index, start } = seek(extents, range.offset);
+  for (let extent = extents[index]; extent; extent = extents[++index]) {
     const { upload, first, chunkBytes, lastBytes, checksums } = extent;
     const bytes = extentBytes(extent);
     if (start >= end) return;
@@ -93,6 +93,27 @@ export function* chunksOf(
     }
     start += bytes;
   }
+}
+
+/** Walking through this many extents is as fast as a search. */
+const walkedExtentsMax = 32;
+/** Where each extent ends in its file. */
+const endsOfExtents = new WeakMap<readonly Extent[], Float64Array>();
+
+/** An extent that starts at or shortly before `offset`. */
+function seek(extents: readonly Extent[], offset: number): { readonly index: number; readonly start: number } {
+  if (offset === 0 || extents.length <= walkedExtentsMax) return { index: 0, start: 0 };
+  let total = 0;
+  const ends = endsOfExtents.get(extents) ?? Float64Array.from(extents, (extent) => (total += extentBytes(extent)));
+  endsOfExtents.set(extents, ends);
+  let [index, start] = [0, 0];
+  for (let high = ends.length; index < high;) {
+    const middle = (index + high) >>> 1;
+    const end = ends[middle] ?? Infinity;
+    if (end > offset) high = middle;
+    else [index, start] = [middle + 1, end];
+  }
+  return { index, start };
 }
 
 /**

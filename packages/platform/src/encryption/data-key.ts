@@ -9,7 +9,7 @@ import {
   s3SealedAttribute,
 } from "@quorumfs/core";
 import { deriveKey, openValue, sealValue } from "./aead.js";
-import { alteredError, ciphertextSizeOf, type EncryptedPart } from "./segments.js";
+import { alteredError, ciphertextSizeOf, type EncryptedPart, type EncryptedRun } from "./segments.js";
 
 /** Half of the room for attributes: any number of parts of one size, or 1,100 parts whose sizes all differ. */
 const partsTextLengthMax = 8192;
@@ -84,13 +84,13 @@ export function sealedAttributeOf(
 export function openSealedAttribute(
   file: EncryptedFile,
   dataKey: Uint8Array,
-): { readonly parts: readonly EncryptedPart[]; readonly sums: string | undefined } {
+): { readonly parts: readonly EncryptedRun[]; readonly sums: string | undefined } {
   const fields = jsonFieldsOf(file.attributes[s3SealedAttribute]);
   const { parts: text, sums } = fields;
-  const parts = isSignedBy(dataKey, fields) && typeof text === "string" ? partsOfText(text) : undefined;
+  const parts = isSignedBy(dataKey, fields) && typeof text === "string" ? runsOfText(text) : undefined;
   if (
-    parts?.reduce((sum, { size }) => sum + ciphertextSizeOf(size), 0) !== file.size ||
-    parts.reduce((sum, { size }) => sum + size, 0) !== fields["size"]
+    parts?.reduce((sum, { size, count }) => sum + count * ciphertextSizeOf(size), 0) !== file.size ||
+    parts.reduce((sum, { size, count }) => sum + count * size, 0) !== fields["size"]
   )
     throw alteredError(file.name);
   return { parts, sums: typeof sums === "string" ? sums : undefined };
@@ -132,14 +132,12 @@ function textOfParts(parts: readonly EncryptedPart[]): string {
   );
 }
 
-function partsOfText(text: string): EncryptedPart[] | undefined {
-  const parts: EncryptedPart[] = [];
-  let number = 0;
+function runsOfText(text: string): EncryptedRun[] | undefined {
+  const runs: EncryptedRun[] = [];
   for (const run of text.split(",")) {
     const [, size, count = "1", step = "1"] = /^([\da-z]+)(?:\*([\da-z]+))?(?:\+([\da-z]+))?$/.exec(run) ?? [];
-    const end = parts.length + parseInt(count, 36);
-    if (size === undefined || end > partsMax) return undefined;
-    while (parts.length < end) parts.push({ number: (number += parseInt(step, 36)), size: parseInt(size, 36) });
+    if (size === undefined) return undefined;
+    runs.push({ size: parseInt(size, 36), count: parseInt(count, 36), step: parseInt(step, 36) });
   }
-  return parts;
+  return runs.reduce((sum, { count }) => sum + count, 0) <= partsMax ? runs : undefined;
 }

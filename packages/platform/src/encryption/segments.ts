@@ -19,6 +19,13 @@ export interface EncryptedPart {
   readonly size: number;
 }
 
+/** Consecutive parts of one size. Each part's number is `step` above that of the one before it, or above 0. */
+export interface EncryptedRun {
+  readonly size: number;
+  readonly count: number;
+  readonly step: number;
+}
+
 interface ByteRange {
   readonly offset: number;
   readonly length: number;
@@ -102,20 +109,16 @@ export class RangeDecryption {
   #segment: Buffer | undefined;
   #filledBytes = 0;
 
-  constructor(object: { name: string; dataKey: Uint8Array; parts: readonly EncryptedPart[] }, range: ByteRange) {
+  constructor(object: { name: string; dataKey: Uint8Array; parts: readonly EncryptedRun[] }, range: ByteRange) {
     this.#name = object.name;
     this.#dataKey = object.dataKey;
-    let [plaintextAt, storedAt, storedStart, storedEnd] = [0, 0, 0, 0];
-    for (const { number, size } of object.parts) {
+    let [storedStart, storedEnd] = [0, 0];
+    for (const { number, size, plaintextAt, storedAt } of partsIn(object.parts, range)) {
       const [start, end] = [range.offset - plaintextAt, range.offset + range.length - plaintextAt];
-      if (range.length > 0 && start < size && end > 0) {
-        const index = Math.floor(Math.max(0, start) / segmentBytes);
-        if (this.#spans.length === 0) storedStart = storedAt + index * (segmentBytes + overheadBytes);
-        storedEnd = storedAt + ciphertextSizeOf(Math.min(size, segmentCountOf(end) * segmentBytes));
-        this.#spans.push({ number, size, start, end: Math.min(size, end), index });
-      }
-      plaintextAt += size;
-      storedAt += ciphertextSizeOf(size);
+      const index = Math.floor(Math.max(0, start) / segmentBytes);
+      if (this.#spans.length === 0) storedStart = storedAt + index * (segmentBytes + overheadBytes);
+      storedEnd = storedAt + ciphertextSizeOf(Math.min(size, segmentCountOf(end) * segmentBytes));
+      this.#spans.push({ number, size, start, end: Math.min(size, end), index });
     }
     this.stored = { offset: storedStart, length: storedEnd - storedStart };
   }
@@ -149,6 +152,26 @@ export class RangeDecryption {
     if (!plaintext || !span.stream.salt.equals(salt)) throw alteredError(this.#name);
     if (offset + segmentBytes >= span.end) this.#spans.shift();
     return plaintext.subarray(Math.max(0, span.start - offset), span.end - offset);
+  }
+}
+
+/** The parts that a range of the plaintext touches, and where they start. The others are passed over run by run. */
+function* partsIn(runs: readonly EncryptedRun[], { offset, length }: ByteRange) {
+  if (length === 0) return;
+  let [numberBefore, plaintextAt, storedAt] = [0, 0, 0];
+  for (const { size, count, step } of runs) {
+    const skipped = offset < plaintextAt ? 0 : size === 0 ? count : Math.floor((offset - plaintextAt) / size);
+    for (let index = skipped; index < count && plaintextAt + index * size < offset + length; index += 1) {
+      yield {
+        number: numberBefore + (index + 1) * step,
+        size,
+        plaintextAt: plaintextAt + index * size,
+        storedAt: storedAt + index * ciphertextSizeOf(size),
+      };
+    }
+    numberBefore += count * step;
+    plaintextAt += count * size;
+    storedAt += count * ciphertextSizeOf(size);
   }
 }
 

@@ -2,7 +2,7 @@
  * A manifest as stored in records and sent in votes: CRC-32C of what follows (4 bytes, little-endian), then the message
  * `Manifest`. The checksum is end-to-end: the client computes it, and every replica stores it.
  */
-import { type Extent, type Manifest, QuorumError } from "@quorumfs/core";
+import { type Extent, type Manifest, QuorumError, sameBytes } from "@quorumfs/core";
 import { type Extent as ExtentMessage, Manifest as ManifestMessage } from "@quorumfs/proto";
 import { crc32c } from "@quorumfs/platform";
 
@@ -35,7 +35,11 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   }
   try {
     const { extents, pages, hashState } = ManifestMessage.decode(message);
-    const decoded = { extents: extents.map(fromMessage), hashState: new Uint8Array(hashState) };
+    let previous: Extent | undefined;
+    const decoded = {
+      extents: extents.map((extent) => (previous = fromMessage(extent, previous))),
+      hashState: new Uint8Array(hashState),
+    };
     return pages ? { ...decoded, pages: fromMessage(pages) } : decoded;
   } catch (cause) {
     throw new QuorumError({ code: "corrupt", message: "a manifest could not be decoded", cause });
@@ -46,6 +50,11 @@ function toMessage({ upload, first, chunkBytes, lastBytes, checksums }: Extent):
   return { upload, first, chunkBytes, lastBytes, crc32c: [...checksums] };
 }
 
-function fromMessage({ upload, first, chunkBytes, lastBytes, crc32c: checksums }: ExtentMessage): Extent {
-  return { upload: new Uint8Array(upload), first, chunkBytes, lastBytes, checksums };
+/** Clients keep thousands of extents. So these share their id, and their checksums are copied to an array that fits. */
+function fromMessage(
+  { upload, first, chunkBytes, lastBytes, crc32c: checksums }: ExtentMessage,
+  previous?: Extent,
+): Extent {
+  const id = previous && sameBytes(previous.upload, upload) ? previous.upload : new Uint8Array(upload);
+  return { upload: id, first, chunkBytes, lastBytes, checksums: checksums.slice() };
 }

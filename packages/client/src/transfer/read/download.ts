@@ -8,6 +8,7 @@ import {
   type ChunkPiece,
   chunksOf,
   type Extent,
+  type Manifest,
   noop,
   checkManifest,
   extentBytes,
@@ -314,6 +315,9 @@ export async function readExtent(
   return bytes;
 }
 
+/** What was read from the pages of a manifest, which the client may have cached. */
+const pagedExtents = new WeakMap<Manifest, readonly Extent[]>();
+
 /**
  * Finds the extents of a version: in its manifest or, for a very large file, in the manifest's pages.
  *
@@ -326,12 +330,15 @@ export async function locateChunks(
 ): Promise<ChunkedFile> {
   const owner = await ownerOf(context, ownerName, lifetime);
   if (!manifest.pages) return { name, owner, extents: manifest.extents };
+  const extents = pagedExtents.get(manifest);
+  if (extents) return { name, owner, extents };
   const length = extentBytes(manifest.pages);
   if (length > pagesBytesMax)
     throw corrupt(`the manifest of ${name} has ${length} bytes; the limit is ${pagesBytesMax}`);
   const inner = decodeManifest(await readExtent(context, { name, owner, timeoutMs, lifetime }, manifest.pages));
   if (inner.pages) throw corrupt(`the manifest of ${name} is nested too deeply`);
   checkManifest(inner, size);
+  pagedExtents.set(manifest, inner.extents);
   return { name, owner, extents: inner.extents };
 }
 

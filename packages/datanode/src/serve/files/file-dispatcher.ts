@@ -1,6 +1,6 @@
 /** Validates, admits, coordinates and answers every file operation, whether it is a unary call or part of a session. */
 import {
-  AssertionError,
+  assert,
   type Clock,
   envelopesUnknownError,
   hasFeature,
@@ -30,6 +30,7 @@ import type { CancelOperation, Done, ReadResult } from "../../vote/coordinator/o
 import type { Lister } from "../../content/listing/lister.js";
 import { AdmittedCalls, type AdmittedCallsOptions } from "./admitted-calls.js";
 import { Call, type CallOptions, type FileOperationMessage, type FileResult } from "./call.js";
+import { contentFields, readUnlessKnown } from "./known-manifest.js";
 import { checkFile, consistencyOf, parseDelete, listQuery, parsePut } from "./requests.js";
 import { ciphertextRefusal, fileInfo, listResponse, voteOf, withRequestId } from "./responses.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
@@ -44,8 +45,6 @@ export interface FileDispatcherOptions extends AdmittedCallsOptions {
   readonly random: Random;
   readonly log: Log;
 }
-
-const noBytes = new Uint8Array(0);
 
 const kindOf = {
   put: "write",
@@ -195,17 +194,11 @@ export class FileDispatcher {
       const file = fileInfo(request.path, value, bucket);
       const refusal = ciphertextRefusal(request, file);
       if (refusal) return refusal;
-      const vote = voteOf(bucket, place, holders);
-      switch (value.content.kind) {
-        case "inline":
-          return { $case: "get", value: { file, content: value.content.bytes, vote, manifest: noBytes } };
-        case "manifest":
-          if (!request.acceptManifest) return tooLargeToGet(request, value.size);
-          return { $case: "get", value: { file, content: noBytes, vote, manifest: value.content.bytes } };
-        case "omitted":
-        case "none":
-          throw new AssertionError("a read that asked for content must return it");
-      }
+      if (value.content.kind === "manifest" && !request.acceptManifest) return tooLargeToGet(request, value.size);
+      const { content, manifest, manifestTag } = contentFields(bucket.id, value, request.knownManifest);
+      const isKnown = manifestTag !== undefined && manifestTag === request.knownManifest;
+      assert(value.content.kind !== "omitted" || isKnown, "a read that asked for content must return it");
+      return { $case: "get", value: { file, content, vote: voteOf(bucket, place, holders), manifest, manifestTag } };
     });
   }
 
@@ -219,12 +212,12 @@ export class FileDispatcher {
   }
 
   #read(
-    request: StatRequest,
+    request: StatRequest & Pick<GetRequest, "knownManifest">,
     options: { readonly withContent: boolean; readonly call: Call },
     done: Done<FileResult>,
     resultOf: (bucket: BucketView, found: ReadResult) => FileResult | QuorumError,
   ): CancelOperation {
-    const { path } = request;
+    const { path, knownManifest: known } = request;
     const { withContent, call } = options;
     const { deadlineMs, requestId, tracer } = call;
     checkFile(request);
@@ -232,15 +225,15 @@ export class FileDispatcher {
     const subject = { kind: withContent ? "get" : "stat", bucket: request.bucket, path } as const;
     return this.#calls.run(subject, call, done, (bucket, finish) => {
       checkFileRules(this.#options.store.view, { path });
-      return this.#options.coordinator.read(
-        { bucket, path, consistency, withContent, deadlineMs, requestId, tracer },
-        (error, readResult) => {
-          const refusal = readResult || error?.code === "not_found" ? call.checkTags?.(readResult?.value) : undefined;
-          const result = refusal ?? (readResult ? resultOf(bucket, readResult) : error);
-          if (!result || result instanceof QuorumError) finish(result, undefined);
-          else finish(undefined, result);
-        },
-      );
+      const { coordinator } = this.#options;
+      const read = { bucket, path, consistency, withContent, deadlineMs, requestId, tracer };
+      const onRead: Done<ReadResult> = (error, readResult) => {
+        const refusal = readResult || error?.code === "not_found" ? call.checkTags?.(readResult?.value) : undefined;
+        const result = refusal ?? (readResult ? resultOf(bucket, readResult) : error);
+        if (!result || result instanceof QuorumError) finish(result, undefined);
+        else finish(undefined, result);
+      };
+      return known ? readUnlessKnown(coordinator, { request: read, known }, onRead) : coordinator.read(read, onRead);
     });
   }
 

@@ -42,11 +42,12 @@ import { deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
 import type { OperationSubject } from "./admitted-calls.js";
 import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault } from "./call.js";
 import type { FileChanges } from "./file-changes.js";
+import { contentFields, manifestTagOf } from "./known-manifest.js";
 import { checkFile, listQuery, type MutationParams, parseMutation } from "./requests.js";
 import { ciphertextRefusal, fileInfo, voteOf, withRequestId } from "./responses.js";
 import { snapshotFileInfo, type SnapshotReads } from "./snapshot-reads.js";
 import { asPromise } from "../../content/files/current-file.js";
-import type { VersionHistory } from "../../content/files/history.js";
+import type { ReadOptions, VersionHistory } from "../../content/files/history.js";
 import {
   type VersionChangeResult,
   type VersionedChanges,
@@ -106,12 +107,15 @@ export class VersionCalls {
 
   async #read(request: ReadVersionRequest, scope: CallScope): Promise<ReadVersionResponse> {
     const { history, snapshots } = this.#options;
-    const { path, versionId, snapshot, withContent } = request;
+    const { path, versionId, snapshot, withContent, knownManifest: known } = request;
     const { bucket, signal } = scope;
     const displayName = `${snapshot === undefined ? bucket.name : snapshotBucketName({ bucket: bucket.name, snapshot })}/${path}`;
-    const found: (ReadResult & { readonly isEntry?: boolean }) | undefined = await (snapshot === undefined
-      ? history.version(fileOf(path, scope), parseVersionId(versionId), { withContent, signal })
-      : snapshots.read(fileOf(path, scope), snapshot, { withContent, signal }));
+    const read = (options: ReadOptions): Promise<(ReadResult & { readonly isEntry?: boolean }) | undefined> =>
+      snapshot === undefined
+        ? history.version(fileOf(path, scope), parseVersionId(versionId), options)
+        : snapshots.read(fileOf(path, scope), snapshot, options);
+    let found = await read({ withContent: withContent && !known, signal });
+    if (known && found && manifestTagOf(bucket.id, found.value) !== known) found = await read({ withContent, signal });
     const forbidden = scope.call.checkTags?.(found && !blockOf(found.value).isMarker ? found.value : undefined);
     if (forbidden) throw forbidden;
     if (!found) throw versionNotFound(displayName, versionId || undefined);
@@ -119,11 +123,9 @@ export class VersionCalls {
     if (blockOf(value).isMarker) throw deleteMarkerError(displayName, blockOf(value));
     const refusal = withContent && ciphertextRefusal(request, value);
     if (refusal) throw refusal;
-    const { content } = value;
     return {
       file: snapshot === undefined ? versionInfo(path, value, { isEntry }) : snapshotFileInfo(path, value),
-      content: content.kind === "inline" ? content.bytes : noBytes,
-      manifest: content.kind === "manifest" ? content.bytes : noBytes,
+      ...contentFields(bucket.id, value, known),
       vote: voteOf(bucket, place, holders),
     };
   }

@@ -286,7 +286,11 @@ export interface GetRequest {
    * The caller knows that the content of a file with the attribute `s3:envelope` is encrypted. Unless this is set, such
    * a file is refused as PERMISSION_DENIED.
    */
-  acceptCiphertext?: boolean | undefined;
+  acceptCiphertext?:
+    | boolean
+    | undefined;
+  /** Asks for a `manifest_tag`. Empty, or the tag of a manifest of this path that the caller has kept. */
+  knownManifest?: string | undefined;
 }
 
 export interface GetResponse {
@@ -297,6 +301,8 @@ export interface GetResponse {
     | undefined;
   /** Replaces `content` for large files, and says where the bytes are (see Value.manifest). */
   manifest: Uint8Array;
+  /** Opaque. If it equals `known_manifest`, the caller's manifest is the file's, and `manifest` may be empty. */
+  manifestTag?: string | undefined;
 }
 
 export interface StatRequest {
@@ -368,7 +374,11 @@ export interface ReadVersionRequest {
     | boolean
     | undefined;
   /** In place of version_id: the file as this snapshot shows it. */
-  snapshot?: string | undefined;
+  snapshot?:
+    | string
+    | undefined;
+  /** See GetRequest. */
+  knownManifest?: string | undefined;
 }
 
 /** The fields are those of GetResponse. */
@@ -377,6 +387,7 @@ export interface ReadVersionResponse {
   content: Uint8Array;
   vote: Vote | undefined;
   manifest: Uint8Array;
+  manifestTag?: string | undefined;
 }
 
 export interface ChangeVersionRequest {
@@ -2320,7 +2331,14 @@ export const PutResponse: MessageFns<PutResponse> = {
 };
 
 function createBaseGetRequest(): GetRequest {
-  return { bucket: "", path: "", consistency: 0, acceptManifest: false, acceptCiphertext: undefined };
+  return {
+    bucket: "",
+    path: "",
+    consistency: 0,
+    acceptManifest: false,
+    acceptCiphertext: undefined,
+    knownManifest: undefined,
+  };
 }
 
 export const GetRequest: MessageFns<GetRequest> = {
@@ -2339,6 +2357,9 @@ export const GetRequest: MessageFns<GetRequest> = {
     }
     if (message.acceptCiphertext !== undefined) {
       writer.uint32(40).bool(message.acceptCiphertext);
+    }
+    if (message.knownManifest !== undefined) {
+      writer.uint32(50).string(message.knownManifest);
     }
     return writer;
   },
@@ -2396,6 +2417,14 @@ export const GetRequest: MessageFns<GetRequest> = {
             message.acceptCiphertext = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.knownManifest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2418,12 +2447,19 @@ export const GetRequest: MessageFns<GetRequest> = {
     message.consistency = object.consistency ?? 0;
     message.acceptManifest = object.acceptManifest ?? false;
     message.acceptCiphertext = object.acceptCiphertext ?? undefined;
+    message.knownManifest = object.knownManifest ?? undefined;
     return message;
   },
 };
 
 function createBaseGetResponse(): GetResponse {
-  return { file: undefined, content: noBytes, vote: undefined, manifest: noBytes };
+  return {
+    file: undefined,
+    content: noBytes,
+    vote: undefined,
+    manifest: noBytes,
+    manifestTag: undefined,
+  };
 }
 
 export const GetResponse: MessageFns<GetResponse> = {
@@ -2439,6 +2475,9 @@ export const GetResponse: MessageFns<GetResponse> = {
     }
     if (message.manifest.length !== 0) {
       writer.uint32(34).bytes(message.manifest);
+    }
+    if (message.manifestTag !== undefined) {
+      writer.uint32(42).string(message.manifestTag);
     }
     return writer;
   },
@@ -2488,6 +2527,14 @@ export const GetResponse: MessageFns<GetResponse> = {
             message.manifest = reader.bytes();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.manifestTag = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2509,6 +2556,7 @@ export const GetResponse: MessageFns<GetResponse> = {
     message.content = object.content ?? noBytes;
     message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
     message.manifest = object.manifest ?? noBytes;
+    message.manifestTag = object.manifestTag ?? undefined;
     return message;
   },
 };
@@ -3038,7 +3086,15 @@ export const ListResponse: MessageFns<ListResponse> = {
 };
 
 function createBaseReadVersionRequest(): ReadVersionRequest {
-  return { bucket: "", path: "", versionId: "", withContent: false, acceptCiphertext: undefined, snapshot: undefined };
+  return {
+    bucket: "",
+    path: "",
+    versionId: "",
+    withContent: false,
+    acceptCiphertext: undefined,
+    snapshot: undefined,
+    knownManifest: undefined,
+  };
 }
 
 export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
@@ -3060,6 +3116,9 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
     }
     if (message.snapshot !== undefined) {
       writer.uint32(50).string(message.snapshot);
+    }
+    if (message.knownManifest !== undefined) {
+      writer.uint32(58).string(message.knownManifest);
     }
     return writer;
   },
@@ -3125,6 +3184,14 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
             message.snapshot = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.knownManifest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3148,12 +3215,19 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
     message.withContent = object.withContent ?? false;
     message.acceptCiphertext = object.acceptCiphertext ?? undefined;
     message.snapshot = object.snapshot ?? undefined;
+    message.knownManifest = object.knownManifest ?? undefined;
     return message;
   },
 };
 
 function createBaseReadVersionResponse(): ReadVersionResponse {
-  return { file: undefined, content: noBytes, vote: undefined, manifest: noBytes };
+  return {
+    file: undefined,
+    content: noBytes,
+    vote: undefined,
+    manifest: noBytes,
+    manifestTag: undefined,
+  };
 }
 
 export const ReadVersionResponse: MessageFns<ReadVersionResponse> = {
@@ -3169,6 +3243,9 @@ export const ReadVersionResponse: MessageFns<ReadVersionResponse> = {
     }
     if (message.manifest.length !== 0) {
       writer.uint32(34).bytes(message.manifest);
+    }
+    if (message.manifestTag !== undefined) {
+      writer.uint32(42).string(message.manifestTag);
     }
     return writer;
   },
@@ -3218,6 +3295,14 @@ export const ReadVersionResponse: MessageFns<ReadVersionResponse> = {
             message.manifest = reader.bytes();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.manifestTag = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3239,6 +3324,7 @@ export const ReadVersionResponse: MessageFns<ReadVersionResponse> = {
     message.content = object.content ?? noBytes;
     message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
     message.manifest = object.manifest ?? noBytes;
+    message.manifestTag = object.manifestTag ?? undefined;
     return message;
   },
 };

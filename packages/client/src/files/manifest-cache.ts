@@ -1,0 +1,51 @@
+/**
+ * The long manifests of files that are read in ranges. An entry is used only after a DataNode has voted on the read and
+ * confirmed its tag, so the cache needs no invalidation and grants no access.
+ */
+import { extentBytes, type Manifest } from "@quorumfs/core";
+
+/** About 25 parts. A shorter manifest costs next to nothing. */
+const entryBytesMin = 1024;
+/** In encoded bytes: 200,000 parts, which take about 30 MB once they are decoded. */
+const totalBytesMax = 8 * 1024 * 1024;
+
+export interface TaggedManifest {
+  readonly manifest: Manifest;
+  /** See `GetResponse.manifest_tag`. */
+  readonly tag: string;
+  readonly encodedBytes: number;
+}
+
+export class ManifestCache {
+  /** The least recently used comes first. */
+  readonly #entries = new Map<string, TaggedManifest>();
+  #totalBytes = 0;
+
+  get(key: string): TaggedManifest | undefined {
+    return this.#entries.get(key);
+  }
+
+  /** Call it after each use, too. */
+  set(key: string, entry: TaggedManifest): void {
+    this.delete(key);
+    const bytes = bytesOf(entry);
+    if (bytes < entryBytesMin || bytes > totalBytesMax) return;
+    this.#entries.set(key, entry);
+    this.#totalBytes += bytes;
+    for (const oldest of this.#entries.keys()) {
+      if (this.#totalBytes <= totalBytesMax) break;
+      this.delete(oldest);
+    }
+  }
+
+  delete(key: string): void {
+    const entry = this.#entries.get(key);
+    if (entry) this.#totalBytes -= bytesOf(entry);
+    this.#entries.delete(key);
+  }
+}
+
+/** Pages count, because `locateChunks` keeps their extents for as long as the manifest lives. */
+function bytesOf({ manifest: { pages }, encodedBytes }: TaggedManifest): number {
+  return encodedBytes + (pages ? extentBytes(pages) : 0);
+}
