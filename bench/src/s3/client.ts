@@ -16,7 +16,7 @@ export const bucket = "bench";
 export const region = "us-east-1";
 
 const payload = "UNSIGNED-PAYLOAD";
-const signedHeaders = "host;x-amz-content-sha256;x-amz-date";
+const alwaysSigned = "host;x-amz-content-sha256;x-amz-date";
 const noBody: Buffer = Buffer.alloc(0);
 
 interface Request {
@@ -24,6 +24,8 @@ interface Request {
   readonly key?: string;
   /** In canonical form: sorted and encoded. */
   readonly query?: string;
+  /** As `name:value`, with the name in lower case. */
+  readonly extraHeaders?: readonly string[] | undefined;
   readonly body?: Buffer;
   readonly sink?: BodySink;
 }
@@ -55,14 +57,14 @@ export class S3Client implements Disposable {
   }
 
   /** Downloads an object, and fails unless it has exactly this content. */
-  async verify(key: string, content: Buffer): Promise<void> {
+  async verify(key: string, content: Buffer, extraHeaders?: Request["extraHeaders"]): Promise<void> {
     let offset = 0;
     let isSame = true;
     const sink: BodySink = (bytes) => {
       isSame &&= bytes.equals(content.subarray(offset, offset + bytes.length));
       offset += bytes.length;
     };
-    await this.#send({ method: "GET", key, sink });
+    await this.#send({ method: "GET", key, extraHeaders, sink });
     if (!isSame || offset !== content.length) throw new Error(`${key} has the wrong content`);
   }
 
@@ -88,9 +90,15 @@ export class S3Client implements Disposable {
     this.#connection?.close();
   }
 
-  #send({ method, key, query = "", body = noBody, sink = () => undefined }: Request): Promise<void> {
+  #send({ method, key, query = "", extraHeaders, body = noBody, sink = () => undefined }: Request): Promise<void> {
     const path = key === undefined ? `/${bucket}` : `/${bucket}/${key}`;
     const headers = [`host:${this.#endpoint.address}`, `x-amz-content-sha256:${payload}`, `x-amz-date:${this.#date}`];
+    let signedHeaders = alwaysSigned;
+    if (extraHeaders) {
+      headers.push(...extraHeaders);
+      headers.sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+      signedHeaders = headers.map(nameOf).join(";");
+    }
     const canonical = [method, path, query, ...headers, "", signedHeaders, payload].join("\n");
     const toSign = `AWS4-HMAC-SHA256\n${this.#date}\n${this.#scope}\n${hash("sha256", canonical)}`;
     const signature = hmac(this.#signingKey, toSign).toString("hex");
@@ -104,6 +112,10 @@ export class S3Client implements Disposable {
     if (!this.#connection?.isOpen) this.#connection = new HttpConnection(this.#endpoint);
     return this.#connection.request(head.join("\r\n"), body, sink);
   }
+}
+
+function nameOf(header: string): string {
+  return header.slice(0, header.indexOf(":"));
 }
 
 function hmac(key: Buffer, text: string): Buffer {

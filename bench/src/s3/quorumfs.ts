@@ -28,6 +28,9 @@ export interface QuorumFsOptions {
 
 export interface PlaintextOptions extends QuorumFsOptions, ServerOptions {
   readonly gateways: number;
+  readonly gatewayArgs?: readonly string[];
+  /** The number of DataNodes. Default: 3. */
+  readonly replicas?: number;
   /** Whether the bucket's default is SSE-KMS. */
   readonly encrypts?: boolean;
   /** Creates the key for the load. Default: one that may do everything. */
@@ -38,10 +41,10 @@ interface TlsOptions extends QuorumFsOptions, Pick<ServerOptions, "clone"> {
   readonly isOneProcess?: boolean;
 }
 
-/** One SuperNode, three DataNodes and the gateways, on loopback. The gateways come first in `pids`. */
-export async function startPlaintext(options: PlaintextOptions): Promise<Store> {
-  const { directory, profile, clone, scheme } = options;
-  const cluster = await BenchCluster.start({ parent: directory, profile, clone });
+/** One SuperNode, the DataNodes and the gateways, on loopback. The gateways come first in `pids`. */
+export async function startPlaintext(options: PlaintextOptions): Promise<Store & Pick<BenchCluster, "connect">> {
+  const { directory, profile, clone, scheme, replicas = 3, gatewayArgs = [] } = options;
+  const cluster = await BenchCluster.start({ parent: directory, profile, clone, replicas });
   const gateways: ServerProcess[] = [];
   const stop = async (): Promise<void> => {
     await Promise.all(gateways.map((gateway) => gateway.stop()));
@@ -62,11 +65,13 @@ export async function startPlaintext(options: PlaintextOptions): Promise<Store> 
         ...["--data-dir", join(cluster.directory, name)],
         ...["--log-dir", join(cluster.directory, "logs"), "--log-format", "none"],
         ...(options.encrypts ? ["--kms-key-file", keyFile] : []),
+        ...gatewayArgs,
       ];
       gateways.push(await ServerProcess.start(name, "s3", args, { profile, clone }));
     }
     const pids = [...gateways, ...cluster.servers].map(({ pid }) => pid);
-    return { endpoints: gateways.map(({ address }) => ({ address })), credentials, pids, [Symbol.asyncDispose]: stop };
+    const endpoints = gateways.map(({ address }) => ({ address }));
+    return { endpoints, credentials, pids, connect: () => cluster.connect(), [Symbol.asyncDispose]: stop };
   } catch (error) {
     await stop();
     throw error;

@@ -1,15 +1,16 @@
 /** `npm run bench -- scale`: measures the work that must not grow with the size of a cluster or of its contents. */
 import { parseArgs } from "node:util";
-import { type Cost, listingCosts, putCosts } from "@quorumfs/testkit";
+import { type Cost, listingCosts, putCosts, tombstoneCosts } from "@quorumfs/testkit";
 import { describeMachine } from "../machine.js";
 import { writeResults } from "../results-file.js";
 import { catchUpRateCosts } from "./catch-up-rate.js";
+import { historyCosts } from "./history.js";
 import { idleNodeCosts } from "./idle-nodes.js";
 import { restartCosts } from "./restarts.js";
 
 const usage = `npm run bench -- scale [options]
 
-Measures listings, writes, starts, catch-up and control traffic in large clusters and stores. Each line says how.
+Measures listings, reads, writes, starts, catch-up and control traffic in large clusters and stores. Each line says how.
 Exits with 1 if a result is above its goal.
 
   --only TEXT          only the lines whose names contain this
@@ -17,7 +18,15 @@ Exits with 1 if a result is above its goal.
 `;
 
 /** The lines of the table. */
-const costs: readonly Cost[] = [...listingCosts, ...putCosts, ...restartCosts, ...catchUpRateCosts, ...idleNodeCosts];
+const costs: readonly Cost[] = [
+  ...listingCosts,
+  ...putCosts,
+  ...restartCosts,
+  ...catchUpRateCosts,
+  ...idleNodeCosts,
+  ...historyCosts,
+  ...tombstoneCosts,
+];
 
 export async function benchScale(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({
