@@ -2525,10 +2525,12 @@ interface GatewayInfo {
   readonly state: "up" | "down";
   /** Why a gateway that is up cannot serve reads, or writes; absent if it can. */
   readonly fault?: string | undefined;
+  /** Why Vault refuses a gateway that is up. Only requests that need a named key fail. */
+  readonly keyServiceFault?: string | undefined;
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
-interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version" | "fault"> {
+interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version" | "fault" | "keyServiceFault"> {
   /** The names of the access keys that were used since the last report. */
   readonly usedKeys: readonly string[];
   /** Removes the gateway from the list. */

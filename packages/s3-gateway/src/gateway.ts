@@ -74,7 +74,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     log,
   });
   const health = new Health(parts);
-  const reports = new Reports({ ...parts, health });
+  const reports = new Reports({ ...parts, health, kms });
   let page: Promise<MetricsPage> | undefined;
   const metricsPage = async (scope: MetricsScope): Promise<string> => {
     const sources = { fs, health, instruments, readings, clock, server: identity.address };

@@ -6,11 +6,13 @@
  *   runs only for a health check of a cluster with several DataNodes, and after a read has failed.
  * - Its clients' writes. A probe that wrote would need a bucket of its own, and keep every disk busy.
  *
- * A full cluster is healthy: a load balancer must let the deletes through that make room.
+ * A full cluster is healthy: a load balancer must let the deletes through that make room. So is a gateway whose key
+ * service is down: all gateways share that, and plain objects do not need it.
  */
 import type { BucketInfo, NodeHealth, QuorumFs } from "@quorumfs/client";
 import { type Clock, type ErrorCode, isInternalBucket, type Log, QuorumError } from "@quorumfs/core";
 import { SharedCheck } from "@quorumfs/service/http";
+import { KeyServiceError } from "./named-keys.js";
 import type { S3Error } from "./s3-error.js";
 
 const probeTimeoutMs = 5000;
@@ -98,8 +100,9 @@ export class Health {
     if (this.#failedWrites && writes.has(operation)) this.#failedWrites = undefined;
   }
 
-  noteFailure(operation: string, object: { bucket: BucketInfo; path: string }, { code, cause }: S3Error): void {
-    if (code === "SlowDown" || code === "XMinioStorageFull") return;
+  noteFailure(operation: string, object: { bucket: BucketInfo; path: string }, failure: S3Error): void {
+    const { code, cause } = failure;
+    if (failure instanceof KeyServiceError || code === "SlowDown" || code === "XMinioStorageFull") return;
     if (!(cause instanceof QuorumError) || !outageCodes.includes(cause.code)) return;
     const nowMs = this.#options.clock.nowMs();
     if (reads.has(operation)) this.#readFailedAtMs = nowMs;

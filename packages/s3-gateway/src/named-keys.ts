@@ -2,12 +2,16 @@
 import { type ErrorCode, type KeyService, QuorumError } from "@quorumfs/core";
 import { S3Error, type S3ErrorCode } from "./s3-error.js";
 
-/** SDKs retry only the last. */
+/** It concerns only the requests that need a key, and says nothing about the health of the gateway. */
+export class KeyServiceError extends S3Error {}
+
+/** SDKs retry only the last two. */
 const s3CodeOf: Partial<Record<ErrorCode, S3ErrorCode>> = {
   not_found: "KMS.NotFoundException",
   precondition_failed: "KMS.KMSInvalidStateException",
   permission_denied: "AccessDenied",
   unavailable: "ServiceUnavailable",
+  resource_exhausted: "SlowDown",
 };
 
 export function withS3Errors(keys: KeyService): KeyService {
@@ -16,6 +20,7 @@ export function withS3Errors(keys: KeyService): KeyService {
     wrap: (dataKey, use) => keys.wrap(dataKey, use).catch(rethrow),
     unwrap: (wrapped, use) => keys.unwrap(wrapped, use).catch(rethrow),
     currentVersion: (keyName) => keys.currentVersion(keyName).catch(rethrow),
+    fault: () => keys.fault?.(),
     close: () => keys.close(),
   };
 }
@@ -23,7 +28,9 @@ export function withS3Errors(keys: KeyService): KeyService {
 function rethrow(cause: unknown): never {
   const { code, message } = QuorumError.from(cause);
   const s3Code = s3CodeOf[code];
-  throw s3Code ? new S3Error(s3Code, `${message.charAt(0).toUpperCase()}${message.slice(1)}.`, { cause }) : cause;
+  throw s3Code
+    ? new KeyServiceError(s3Code, `${message.charAt(0).toUpperCase()}${message.slice(1)}.`, { cause })
+    : cause;
 }
 
 /** @throws S3Error `NotImplemented`, as MinIO does */

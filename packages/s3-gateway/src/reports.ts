@@ -1,7 +1,7 @@
 /** Periodically reports to the SuperNode that this gateway is running, its URL, its health, and the access keys used. */
 import { hostname } from "node:os";
 import type { GatewayReport, QuorumFs } from "@quorumfs/client";
-import { addressOf, type Clock, type Log, pause, QuorumError, routineOf } from "@quorumfs/core";
+import { addressOf, type Clock, type KeyService, type Log, pause, QuorumError, routineOf } from "@quorumfs/core";
 import { installedVersion } from "@quorumfs/platform";
 import type { S3GatewayConfig } from "./config.js";
 import type { Health } from "./health.js";
@@ -15,6 +15,7 @@ type Identity = Pick<GatewayReport, "address" | "url" | "version">;
 export interface ReportsOptions {
   readonly fs: Pick<QuorumFs, "gateways">;
   readonly health: Pick<Health, "check" | "last">;
+  readonly kms?: Pick<KeyService, "fault"> | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -57,13 +58,14 @@ export class Reports {
   }
 
   async #send(identity: Identity, stopping = false): Promise<void> {
-    const { fs, health, log } = this.#options;
+    const { fs, health, kms, log } = this.#options;
     const { writes } = health.last ?? {};
     const fault = writes && `${writes.reason} (${writes.detail})`;
+    const keyServiceFault = kms?.fault?.();
     const usedKeys = [...this.#usedKeys];
     this.#usedKeys = new Set();
     try {
-      await fs.gateways.report({ ...identity, usedKeys, stopping, fault }, { timeoutMs });
+      await fs.gateways.report({ ...identity, usedKeys, stopping, fault, keyServiceFault }, { timeoutMs });
     } catch (thrown) {
       for (const name of usedKeys) this.#usedKeys.add(name);
       log.debug("s3.not-reported", { reason: QuorumError.from(thrown).message });

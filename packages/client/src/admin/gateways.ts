@@ -25,11 +25,13 @@ export interface GatewayInfo {
   readonly state: "up" | "down";
   /** Why a gateway that is up cannot serve reads, or writes; absent if it can. */
   readonly fault?: string | undefined;
+  /** Why Vault refuses a gateway that is up. Only requests that need a named key fail. */
+  readonly keyServiceFault?: string | undefined;
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
 
-export interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version" | "fault"> {
+export interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version" | "fault" | "keyServiceFault"> {
   /** The names of the access keys that were used since the last report. */
   readonly usedKeys: readonly string[];
   /** Removes the gateway from the list. */
@@ -120,9 +122,10 @@ export function gatewaysOf(control: ControlPlane): Gateways {
   return {
     async list(options = {}) {
       const { gateways } = await control.ask(AccessServiceService.listGateways, {}, toCallOptions(options));
-      return gateways.map(({ up, lastSeenAtMs, fault, ...gateway }) => ({
+      return gateways.map(({ up, lastSeenAtMs, fault, keyServiceFault, ...gateway }) => ({
         ...gateway,
         ...(fault !== undefined && { fault }),
+        ...(keyServiceFault !== undefined && { keyServiceFault }),
         state: up ? "up" : "down",
         lastSeenAt: wallDate(lastSeenAtMs),
       }));

@@ -13,7 +13,7 @@ export interface KeyUse {
  * - `not_found`: no key has the name
  * - `precondition_failed`: the key of that name is not the one that wrapped the data key, or cannot be used
  * - `corrupt`: the wrapped key or its context has been changed
- * - `permission_denied`, `unavailable`: the service refuses, or is down
+ * - `permission_denied`, `unavailable`, `resource_exhausted`: the service refuses, is down, or is at its rate limit
  */
 export interface KeyService {
   /** For SSE-S3, and for requests that name no key. */
@@ -23,6 +23,8 @@ export interface KeyService {
   unwrap(wrapped: string, use: KeyUse): Promise<Uint8Array>;
   /** The version that `wrap` uses now. */
   currentVersion(keyName: string): Promise<string>;
+  /** Why the service refuses this process, for operators. It calls nobody. */
+  fault?(): string | undefined;
   close(): void;
 }
 
@@ -83,5 +85,7 @@ export type KmsSettings =
       readonly token: SecretSource;
       readonly caFile?: string | undefined;
       readonly timeoutMs: number;
+      /** How long a call waits for a rate limit. Default: `timeoutMs`. */
+      readonly throttledMsMax?: number;
       readonly defaultKeyName: string;
     };

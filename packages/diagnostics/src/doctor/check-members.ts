@@ -93,9 +93,13 @@ function downAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[])
 
 export function checkGateways({ gateways = [] }: Facts): readonly CheckResult[] {
   if (gateways.length === 0) return [];
-  const faults = gateways.flatMap(({ address, state, fault }): readonly CheckResult[] => {
+  const faults = gateways.flatMap(({ address, state, fault, keyServiceFault }): readonly CheckResult[] => {
     const name = `the S3 gateway at ${address}`;
     if (fault !== undefined) return [error(`${name} cannot serve: ${fault}`, "mend the DataNodes, or its way to them")];
+    if (keyServiceFault !== undefined) {
+      const remedy = "put a valid token into --kms-vault-token-file, or restart with a new QUORUMFS_KMS_VAULT_TOKEN";
+      return [error(`${name} cannot use named keys: ${keyServiceFault}`, remedy)];
+    }
     const advice =
       "check its log: it has crashed, hangs, or is cut off or locked out; one that is gone is forgotten after an hour";
     return state === "down" ? [warning(`${name} does not report`, advice)] : [];

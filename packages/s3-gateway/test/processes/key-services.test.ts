@@ -196,14 +196,15 @@ describeProgram("vault")("Vault", () => {
   test("a key that is missing, unfit or from elsewhere is refused with the reason", async () => {
     await post("transit/keys/signing", { type: "ed25519" });
     const put = (SSEKMSKeyId: string) => send(s3, "PutObject", { ...object, Body: "x", ...kms, SSEKMSKeyId });
-    await expect(put("typo")).rejects.toMatchObject({ name: "KMS.NotFoundException" });
+    for (const name of ["typo", "main.", "main-"])
+      await expect(put(name)).rejects.toMatchObject({ name: "KMS.NotFoundException" });
     await expect(put("signing")).rejects.toThrow("aes256-gcm96");
     await expect(send(cluster.s3Client({ endpoint: url }), "GetObject", object)).rejects.toThrow(
       "from Vault, but a different key",
     );
   });
 
-  test("while it hangs or is sealed, requests for a key get 503, others work, and nothing is lost", async () => {
+  test("while it hangs or is sealed, requests for a key get 503, others work, the gateway stays ready, and nothing is lost", async () => {
     const expectOutage = (reason: string) => {
       const error = { name: "ServiceUnavailable", message: expect.stringContaining(reason) };
       const requests = [read(), send(s3, "PutObject", { ...object, Body: "lost", ...kms })];
@@ -211,19 +212,56 @@ describeProgram("vault")("Vault", () => {
     };
     vault.kill("SIGSTOP");
     await expectOutage("key service is unavailable (no answer in 3000 ms)").finally(() => vault.kill("SIGCONT"));
+    const sinceMs = performance.now();
     await post("sys/seal");
     await expectOutage("sealed");
+    // Writes of three objects that fail for five seconds count as an outage, if the DataNodes are the reason.
+    await waitUntil(
+      "writes have failed for long enough",
+      async () => {
+        const isLate = performance.now() - sinceMs > 5000;
+        for (const Key of ["x", "y", "z"])
+          await expect(send(s3, "PutObject", { ...object, Key, Body: "lost", ...kms })).rejects.toThrow("sealed");
+        return isLate;
+      },
+      60_000,
+    );
+    expect((await fetch(`http://${gateway.address}/minio/health/ready`)).status).toBe(200);
     await send(s3, "PutObject", { ...object, Key: "plain", Body: "x" });
     await post("sys/unseal", { key: /Unseal Key: (\S+)/.exec(output)[1] });
     await untilReadable();
   });
 
-  test("a revoked token is named as the reason, and a new one in the file takes effect", async () => {
+  test("requests, the log and doctor name a revoked token, and a new one in the file takes effect", async () => {
     await post("auth/token/revoke", { token });
     await expect(read()).rejects.toThrow("its token has expired");
+    await gateway.said("kms.token-refused");
+    const isReported = async () => (await cluster.admin.gateways.list()).some((one) => one.keyServiceFault);
+    await waitUntil("the gateway has reported it", isReported, 60_000);
+    await expect(quorumfs(["doctor"])).rejects.toThrow(/Vault\s+refuses\s+the\s+token/);
     expect(gateway.stdout + gateway.stderr).not.toContain(token);
     await renewToken();
     await untilReadable();
+    await waitUntil("the report is withdrawn", async () => !(await isReported()), 60_000);
+  });
+
+  test("an idle gateway renews its token, and warns when that is near its maximum lifetime", async () => {
+    const { auth } = await post("auth/token/create", { policies: ["gateway"], ttl: "1h" });
+    const own = { token: auth.client_token };
+    const secondsLeftAfterStart = async (until: (program: Program) => Promise<unknown>) => {
+      // This makes the token look old.
+      await post("auth/token/renew", { ...own, increment: "5m" });
+      const started = await cluster.startGateway("idle", ...flags, `--kms-vault-token-file=${at("old-token")}`);
+      await using program = started.program;
+      await until(program);
+      return await secondsLeft();
+    };
+    const secondsLeft = async () => (await post("auth/token/lookup", own)).data.ttl;
+    writeFileSync(at("old-token"), own.token);
+    const untilRenewed = () => waitUntil("it is renewed", async () => (await secondsLeft()) > 300, 60_000);
+    expect(await secondsLeftAfterStart(untilRenewed)).toBeGreaterThan(3000);
+    await post("sys/auth/token/tune", { max_lease_ttl: "20m" });
+    expect(await secondsLeftAfterStart((program) => program.said("near its maximum lifetime"))).toBeGreaterThan(600);
   });
 
   test("an old version of a key is needed until the rewrap, and not after it", async () => {
@@ -236,5 +274,18 @@ describeProgram("vault")("Vault", () => {
     expect(said).toContain("1 rewrapped; nothing in in-vault needs an old key");
     await retireBelow(2);
     expect(await read()).toBe("hidden");
+  });
+
+  test("a rewrap waits for a rate limit, and a request that cannot wait any longer gets SlowDown", async () => {
+    const Bucket = "throttled";
+    await send(s3, "CreateBucket", { Bucket });
+    for (let index = 0; index < 90; index += 1)
+      await send(s3, "PutObject", { Bucket, Key: `${index}`, Body: "a", ...kms });
+    await post("transit/keys/main/rotate");
+    await post("sys/quotas/rate-limit/transit", { path: "transit/", rate: 60 });
+    const said = await quorumfs(["kms", "rewrap", Bucket, ...flags], { QUORUMFS_KMS_VAULT_TOKEN: token });
+    expect(said).toContain("90 rewrapped");
+    await post("sys/quotas/rate-limit/transit", { path: "transit/", rate: 1, interval: "1h" });
+    await expect(read().then(read)).rejects.toMatchObject({ name: "SlowDown" });
   });
 });

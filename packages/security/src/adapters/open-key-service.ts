@@ -21,7 +21,7 @@ interface Ports {
 const rereadMs = 1000;
 
 /**
- * Does not call Vault, so that a gateway starts during an outage and serves what needs no key.
+ * Does not wait for Vault, so that a gateway starts during an outage and serves what needs no key.
  *
  * @throws QuorumError `invalid_argument`, `unavailable` if a file is not valid or cannot be read
  */
@@ -40,7 +40,7 @@ export async function openKeyService(settings: KmsSettings, ports: Ports): Promi
   const ca = settings.caFile === undefined ? undefined : await readSetting(settings.caFile);
   if (ca?.includes("BEGIN CERTIFICATE") === false) throw invalidArgument(`${settings.caFile} has no PEM certificate`);
   const { VaultKeys } = await import("./vault-keys.js");
-  return new VaultKeys({ ...settings, token, ca });
+  return new VaultKeys({ ...settings, ...ports, token, ca });
 }
 
 function readSetting(path: string): Promise<Buffer> {

@@ -1,4 +1,8 @@
-import { keyVersionOf, QuorumError } from "@quorumfs/core";
+import { type ErrorCode, keyVersionOf, QuorumError } from "@quorumfs/core";
+
+export function serviceFailure(code: ErrorCode, predicate: string, cause?: unknown): QuorumError {
+  return new QuorumError({ code, message: `the key service ${predicate}`, cause });
+}
 
 export function noSuchKey(keyName: string): QuorumError {
   return new QuorumError({ code: "not_found", message: `the key service has no key named ${keyName}` });

@@ -72,14 +72,15 @@ export class GatewayList {
   }
 
   /** @throws QuorumError `invalid_argument` */
-  addReport({ address, url: urlText, version, stopping, fault }: ReportGatewayRequest): void {
+  addReport({ address, url: urlText, version, stopping, fault, keyServiceFault }: ReportGatewayRequest): void {
     if ([address, urlText, version].some((text) => text.length > textCharsMax || !/^[!-~]+$/.test(text))) {
       throw invalidArgument(`a gateway's address, URL and version must each have 1 to ${textCharsMax} characters`);
     }
     const url = parseGatewayUrl(urlText);
     const known = this.#reports.get(address);
     if (known?.url !== url || known.version !== version || known.stopping !== stopping) this.#unstored.add(address);
-    this.#note({ address, url, version, stopping, fault: fault?.slice(0, faultCharsMax) }, { isInherited: false });
+    const faults = { fault: fault?.slice(0, faultCharsMax), keyServiceFault: keyServiceFault?.slice(0, faultCharsMax) };
+    this.#note({ address, url, version, stopping, ...faults }, { isInherited: false });
     for (const report of this.#reports.values()) {
       if (this.#reports.size <= gatewaysMax) {
         if (this.#ageMs(report) < forgetAfterMs) break;
@@ -95,12 +96,13 @@ export class GatewayList {
   list(): Gateway[] {
     return [...this.#reports.values()]
       .flatMap((report) => {
-        const { address, url, version, lastSeenAtMs, stopping, isInherited, fault } = report;
+        const { address, url, version, lastSeenAtMs, stopping, isInherited, fault, keyServiceFault } = report;
         const ageMs = this.#ageMs(report);
         const up = !stopping && !isInherited && ageMs < downAfterMs;
         const hasCrashed = !stopping && ageMs >= downAfterMs && ageMs < forgetAfterMs;
         const isListed = up || hasCrashed || this.#isOnDeadHost(report);
-        return isListed ? { address, url, version, lastSeenAtMs, up, ...(up && fault && { fault }) } : [];
+        const faults = up && { ...(fault && { fault }), ...(keyServiceFault && { keyServiceFault }) };
+        return isListed ? { address, url, version, lastSeenAtMs, up, ...faults } : [];
       })
       .sort((a, b) => (a.address < b.address ? -1 : 1));
   }
@@ -124,11 +126,14 @@ export class GatewayList {
     }
   }
 
-  #note({ address, url, version, stopping, fault }: Identity, { isInherited }: Pick<Report, "isInherited">): void {
+  #note(
+    { address, url, version, stopping, fault, keyServiceFault }: Identity,
+    { isInherited }: Pick<Report, "isInherited">,
+  ): void {
     const { clock } = this.#options;
     const times = { lastSeenAtMs: clock.wallMs(), receivedAtMs: clock.nowMs() };
     this.#reports.delete(address);
-    this.#reports.set(address, { address, url, version, stopping, fault, isInherited, ...times });
+    this.#reports.set(address, { address, url, version, stopping, fault, keyServiceFault, isInherited, ...times });
   }
 
   #ageMs({ receivedAtMs }: Report): number {
@@ -148,7 +153,9 @@ export class GatewayList {
     for (const address of this.#unstored) {
       this.#unstored.delete(address);
       const report = this.#reports.get(address);
-      const row = report && ReportGatewayRequest.encode({ ...report, usedKeys: [], fault: undefined }).finish();
+      const row =
+        report &&
+        ReportGatewayRequest.encode({ ...report, usedKeys: [], fault: undefined, keyServiceFault: undefined }).finish();
       try {
         await disk.commit([this.#table.write(Buffer.from(address), row)]);
       } catch (error) {

@@ -347,7 +347,11 @@ export interface ReportGatewayRequest {
   /** Removes the gateway from the list. */
   stopping: boolean;
   /** Why it cannot serve reads, or writes; absent if it can. */
-  fault?: string | undefined;
+  fault?:
+    | string
+    | undefined;
+  /** Why its key service refuses it. Only requests that need a named key fail. */
+  keyServiceFault?: string | undefined;
 }
 
 export interface ReportGatewayResponse {
@@ -368,7 +372,11 @@ export interface Gateway {
   up: boolean;
   lastSeenAtMs: number;
   /** See ReportGatewayRequest.fault. Only for a gateway that is up. */
-  fault?: string | undefined;
+  fault?:
+    | string
+    | undefined;
+  /** See ReportGatewayRequest.key_service_fault. Only for a gateway that is up. */
+  keyServiceFault?: string | undefined;
 }
 
 export interface CreateLinkRequest {
@@ -3368,7 +3376,15 @@ export const AccessChanges: MessageFns<AccessChanges> = {
 };
 
 function createBaseReportGatewayRequest(): ReportGatewayRequest {
-  return { address: "", url: "", version: "", usedKeys: [], stopping: false, fault: undefined };
+  return {
+    address: "",
+    url: "",
+    version: "",
+    usedKeys: [],
+    stopping: false,
+    fault: undefined,
+    keyServiceFault: undefined,
+  };
 }
 
 export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
@@ -3390,6 +3406,9 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     }
     if (message.fault !== undefined) {
       writer.uint32(642).string(message.fault);
+    }
+    if (message.keyServiceFault !== undefined) {
+      writer.uint32(650).string(message.keyServiceFault);
     }
     return writer;
   },
@@ -3455,6 +3474,14 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
             message.fault = reader.string();
             continue;
           }
+          case 81: {
+            if (tag !== 650) {
+              break;
+            }
+
+            message.keyServiceFault = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3478,6 +3505,7 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     message.usedKeys = object.usedKeys?.map((e) => e) || [];
     message.stopping = object.stopping ?? false;
     message.fault = object.fault ?? undefined;
+    message.keyServiceFault = object.keyServiceFault ?? undefined;
     return message;
   },
 };
@@ -3624,7 +3652,15 @@ export const ListGatewaysResponse: MessageFns<ListGatewaysResponse> = {
 };
 
 function createBaseGateway(): Gateway {
-  return { address: "", url: "", version: "", up: false, lastSeenAtMs: 0, fault: undefined };
+  return {
+    address: "",
+    url: "",
+    version: "",
+    up: false,
+    lastSeenAtMs: 0,
+    fault: undefined,
+    keyServiceFault: undefined,
+  };
 }
 
 export const Gateway: MessageFns<Gateway> = {
@@ -3646,6 +3682,9 @@ export const Gateway: MessageFns<Gateway> = {
     }
     if (message.fault !== undefined) {
       writer.uint32(642).string(message.fault);
+    }
+    if (message.keyServiceFault !== undefined) {
+      writer.uint32(650).string(message.keyServiceFault);
     }
     return writer;
   },
@@ -3711,6 +3750,14 @@ export const Gateway: MessageFns<Gateway> = {
             message.fault = reader.string();
             continue;
           }
+          case 81: {
+            if (tag !== 650) {
+              break;
+            }
+
+            message.keyServiceFault = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3734,6 +3781,7 @@ export const Gateway: MessageFns<Gateway> = {
     message.up = object.up ?? false;
     message.lastSeenAtMs = object.lastSeenAtMs ?? 0;
     message.fault = object.fault ?? undefined;
+    message.keyServiceFault = object.keyServiceFault ?? undefined;
     return message;
   },
 };
