@@ -249,6 +249,20 @@ interface ProcessProbe {
   sample(): ProcessSample;
   close(): void;
 }
+type Part = "records" | "logs" | "audit" | "uploads" | "setAside" | "ballast";
+/** See `MeasuredVolume` in maintenance.proto. */
+interface VolumeMeasurement {
+  readonly id: string;
+  readonly host: string;
+  readonly paths: string[];
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+  readonly entries: {
+    readonly inode: string;
+    readonly part: Part;
+    readonly bytes: number;
+  }[];
+}
 interface DataKey {
   /** The key's number, which starts at 1 and grows with each rotation. */
   readonly number: number;
@@ -771,6 +785,12 @@ interface Checkup {
   readonly processFacts: () => ProcessFacts;
   readonly diskProbe: DiskProbe;
 }
+interface NodeVolumes {
+  readonly volumes: VolumeMeasurement[];
+  /** The ids of the volumes with the chunks, and with the store. */
+  readonly chunkVolume: string;
+  readonly recordVolume: string;
+}
 /** Samples the resource usage of this process. */
 interface Probe {
   sample(): {
@@ -816,6 +836,8 @@ interface DataNodeOptions {
   readonly probe: Probe;
   /** Without it the node reports no machine diagnostics. */
   readonly checkup?: Checkup;
+  /** Without it the node does not report what takes its space. */
+  readonly measureVolumes?: () => Promise<NodeVolumes>;
   readonly log: Log;
   /** Where spans go; default: nowhere. */
   readonly tracer?: Tracer;

@@ -3765,6 +3765,72 @@ interface FileLoss {
     readonly to?: string;
   };
 }
+/**
+ * Disk space in bytes, with all copies and shards. Content that several share counts once, under the first of `current`,
+ * `versions` and `snapshots`.
+ */
+interface BucketParts {
+  readonly current: number;
+  readonly versions: number;
+  readonly snapshots: number;
+  /** Content that no file has named yet, and whose lease is running. */
+  readonly uploads: number;
+  /** Content that nothing needs any more. */
+  readonly waiting: number;
+}
+interface VolumeParts extends BucketParts {
+  /** The stores and their journals, without the content of small files. */
+  readonly records: number;
+  readonly logs: number;
+  readonly audit: number;
+  /** Quarantined chunks and old stores. */
+  readonly setAside: number;
+  /** A file that holds room for a start on a full volume. */
+  readonly ballast: number;
+}
+interface UsedSpace<Parts> {
+  /** The sum of the parts. */
+  readonly usedBytes: number;
+  readonly parts: Parts;
+  /** When the last lease of `uploads` ends, unless it is renewed. */
+  readonly uploadsExpireAt: WallDate | undefined;
+  /** When the last of `waiting` is due, unless it is being read. Undefined if none of it has a time yet. */
+  readonly freedAt: WallDate | undefined;
+}
+interface BucketSpace extends UsedSpace<BucketParts> {
+  readonly id: number;
+  /** Empty if the bucket was deleted. */
+  readonly name: string;
+}
+/** One file system. Unless it compresses, the used, reserved, other and free bytes add up to its total. */
+interface VolumeSpace extends UsedSpace<VolumeParts> {
+  readonly host: string;
+  /** The cluster's directories on it. */
+  readonly paths: readonly string[];
+  /** The DataNodes that use it. */
+  readonly nodes: readonly number[];
+  readonly totalBytes: number;
+  /** Empty, but not for new content. */
+  readonly reserveBytes: number;
+  /** Used by other programs, by the file system itself, and by nodes that have not answered. */
+  readonly otherBytes: number;
+  readonly freeBytes: number;
+  /** Those that take space here, the largest first. */
+  readonly buckets: readonly BucketSpace[];
+}
+interface SpaceReport {
+  readonly volumes: readonly VolumeSpace[];
+  /** Summed over the volumes. */
+  readonly buckets: readonly BucketSpace[];
+  /** A DataNode is counting its records, so `current`, `versions`, `snapshots` and `records` are right only as a sum. */
+  readonly isCounting: boolean;
+  /** The nodes that have not answered, such as `DataNode 2`. */
+  readonly missing: readonly {
+    readonly member: string;
+    readonly code: ErrorCode;
+    readonly message: string;
+  }[];
+}
 /** What the DataNodes say about one file. */
 interface FileState {
   /** `bucket/path`. */
@@ -4386,6 +4452,13 @@ interface Checkup {
   health(options?: MaintenanceOptions): Promise<readonly NodeHealth[]>;
   /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
   quorums(options?: OperationOptions): Promise<QuorumHealth>;
+  /**
+   * What takes the space on each volume, and in each bucket. It comes from counters, so the number of files does not
+   * matter. Nodes that do not answer, or run a release before 0.5.0, are listed as `missing`.
+   *
+   * @throws QuorumError `permission_denied` without the `observe` right; `unavailable` if no node answers
+   */
+  space(options?: OperationOptions): Promise<SpaceReport>;
 }
 /**
  * Controls which DataNodes hold which files. The SuperNode moves data while clients keep reading and writing. A change
@@ -4843,10 +4916,12 @@ export {
   type BucketActivity,
   type BucketEncryption,
   type BucketInfo,
+  type BucketParts,
   type BucketSettings,
   type BucketSettingsChange,
   type BucketSettingsInfo,
   type BucketSite,
+  type BucketSpace,
   type BucketStoreChange,
   type BucketStoreInfo,
   type BucketUsage,
@@ -5030,6 +5105,7 @@ export {
   type SnapshotRestore,
   type SnapshotSchedule,
   type Snapshots,
+  type SpaceReport,
   type StartScrubOptions,
   type StatResult,
   type StateOptions,
@@ -5054,11 +5130,14 @@ export {
   type UploadPartOptions,
   type UploadedPart,
   type Uploads,
+  type UsedSpace,
   type ValidityOptions,
   type VersionEntry,
   type VersionInfo,
   type VersionOptions,
   type VersionOrigin,
+  type VolumeParts,
+  type VolumeSpace,
   type VoteInfo,
   type WantedAttributes,
   type Watch,

@@ -102,6 +102,7 @@ export type { Conflict, Conflicts } from "./model/conflicts.js";
 export type { FileLoss, Recovery, RecoveryPlan, RecoveryRisk } from "./model/recovery.js";
 export type { EmptiedQuarantine, Quarantine, QuarantineInfo } from "./model/quarantine.js";
 export type { DamageInfo, NodeScrub, ScrubInfo } from "./model/scrub.js";
+export type { BucketParts, BucketSpace, SpaceReport, UsedSpace, VolumeParts, VolumeSpace } from "./model/space.js";
 export type { FileState, StateQuery, StateSummary } from "./model/file-state.js";
 export type { NodeInfo, NodeLoadInfo, SyncInfo } from "./model/node.js";
 export { connect, type ConnectOptions } from "./connect.js";

@@ -27,6 +27,7 @@ import type { Recovery } from "./model/recovery.js";
 import type { Quarantine } from "./model/quarantine.js";
 import type { NodeScrub } from "./model/scrub.js";
 import type { Snapshots } from "./model/snapshot.js";
+import type { SpaceReport } from "./model/space.js";
 import type { StateQuery } from "./model/file-state.js";
 import type { ClusterEvent, EventPage } from "./model/event.js";
 import type { LayoutChange, LayoutInfo, LayoutPlan, NodeChange, PartitionInfo } from "./model/layout.js";
@@ -368,6 +369,13 @@ export interface Checkup {
   health(options?: MaintenanceOptions): Promise<readonly NodeHealth[]>;
   /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
   quorums(options?: OperationOptions): Promise<QuorumHealth>;
+  /**
+   * What takes the space on each volume, and in each bucket. It comes from counters, so the number of files does not
+   * matter. Nodes that do not answer, or run a release before 0.5.0, are listed as `missing`.
+   *
+   * @throws QuorumError `permission_denied` without the `observe` right; `unavailable` if no node answers
+   */
+  space(options?: OperationOptions): Promise<SpaceReport>;
 }
 
 /**

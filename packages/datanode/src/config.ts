@@ -385,6 +385,8 @@ export interface BinaryConfig extends LogConfig {
   /** Undefined if the store is in the data directory. */
   readonly metadataDirectory?: string | undefined;
   readonly socketDirectory?: string | undefined;
+  /** `--data-dir`, if `dataDirectory` is that of one process or disk. */
+  readonly machineDirectory?: string;
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -465,6 +467,7 @@ export function configFor({ number, count, machine, disk }: Slot, config: Binary
     }),
     metrics: metrics && { ...metrics, port: forThisProcess(metrics.port) },
     join: disk?.joinToken === undefined ? config.join : new Secret(disk.joinToken),
+    machineDirectory: config.dataDirectory,
     dataDirectory: disk?.path ?? processDirectory(config.dataDirectory, number),
   };
 }

@@ -16,6 +16,7 @@ import type { ReencryptionOptions } from "./maintain/scrub/reencryption.js";
 import type { SpareDirectory } from "./maintain/spare/spare-records.js";
 import type { AuditFiles } from "./observe/audit/audit-files.js";
 import type { Checkup } from "./maintain/checkup-routes.js";
+import type { NodeVolumes } from "./maintain/space-route.js";
 import type { EarlierEvent } from "./observe/event-outbox.js";
 import type { StoreMeter } from "./observe/store-meter.js";
 import type { Probe } from "./serve/admission/load-meter.js";
@@ -53,6 +54,8 @@ export interface DataNodeOptions {
   readonly probe: Probe;
   /** Without it the node reports no machine diagnostics. */
   readonly checkup?: Checkup;
+  /** Without it the node does not report what takes its space. */
+  readonly measureVolumes?: () => Promise<NodeVolumes>;
   readonly log: Log;
   /** Where spans go; default: nowhere. */
   readonly tracer?: Tracer;

@@ -21,6 +21,7 @@ import { Maintenance } from "./maintain/maintain.js";
 import { Digests } from "./maintain/resync/digests.js";
 import { startReencryption } from "./maintain/scrub/reencryption.js";
 import { checkupRoutes, healthRoute } from "./maintain/checkup-routes.js";
+import { spaceRoute } from "./maintain/space-route.js";
 import { SpareRecords } from "./maintain/spare/spare-records.js";
 import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
 import { AuditHeads } from "./observe/audit/audit-heads.js";
@@ -299,6 +300,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       ...vote.routes,
       ...maintain.routes,
       jobsRoute(jobs),
+      spaceRoute({ ...shared, store: local.store, digests, measureVolumes: options.measureVolumes }),
       time.route,
       healthRoute(diskFault),
     ]);

@@ -5,6 +5,14 @@ export { examine } from "./doctor/checks.js";
 export { type Facts, gatewaysOf, gatherFacts } from "./doctor/facts.js";
 export { type Finding, type FindingLevel, summaryOf, summaryText } from "./doctor/finding.js";
 export { describePlan, evennessText, percentText } from "./plan-description.js";
+export {
+  bucketTitle,
+  describeBucketSpace,
+  describeVolumeSpace,
+  spaceCaveats,
+  type SpaceLine,
+  volumeTitle,
+} from "./space-description.js";
 export { behindText, emptyDownNodes, lacksOnlyCopies, type Obstacle, obstacleOf } from "./sync-obstacles.js";
 export {
   afterText,

@@ -9,11 +9,12 @@ import {
   type Random,
   type Route,
   Semaphore,
+  unaryRoute,
 } from "@quorumfs/core";
-import type { Bucket } from "@quorumfs/proto";
+import { type Bucket, MaintenanceServiceService } from "@quorumfs/proto";
 import { RefusalAudit } from "@quorumfs/security";
 import type { Metrics } from "@quorumfs/service/metrics";
-import type { ProcessFacts } from "@quorumfs/service/process";
+import type { ProcessFacts, VolumeMeasurement } from "@quorumfs/service/process";
 import { AccessKeys } from "./access/access-keys.js";
 import { accessRoutes } from "./access/access-routes.js";
 import { Documents } from "./access/documents.js";
@@ -110,6 +111,7 @@ export interface LeaderOptions {
   readonly gauges: Pick<Metrics, "gauge">;
   readonly instruments: SuperNodeInstruments;
   readonly processFacts?: () => ProcessFacts;
+  readonly measureVolumes?: () => Promise<VolumeMeasurement[]>;
   readonly network: Network;
   readonly clock: ReportedClock;
   readonly random: Random;
@@ -299,6 +301,10 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...settingsRoutes(settings),
     ...snapshotRoutes({ ...snapshotOptions, snapshots }),
     ...usage.routes,
+    unaryRoute(MaintenanceServiceService.getSpace, async () => ({
+      volumes: (await options.measureVolumes?.()) ?? [],
+      content: undefined,
+    })),
     ...replicationRoutes({ state, sites, clock }),
     ...sites.routes,
     ...passes.routes,

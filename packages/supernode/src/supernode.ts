@@ -13,7 +13,7 @@ import {
 } from "@quorumfs/core";
 import type { Login } from "@quorumfs/security";
 import { Metrics } from "@quorumfs/service/metrics";
-import type { ProcessFacts } from "@quorumfs/service/process";
+import type { ProcessFacts, VolumeMeasurement } from "@quorumfs/service/process";
 import { watchedDisk } from "@quorumfs/storage";
 import type { Authority } from "./authority/authority.js";
 import type { TlsSetting } from "./authority/tls-setting.js";
@@ -55,6 +55,8 @@ export interface SuperNodeOptions {
   readonly metrics?: Metrics;
   /** Facts about its process and host. Omit if it does not have a process of its own. */
   readonly processFacts?: () => ProcessFacts;
+  /** Without it, the SuperNode does not report what takes its space. */
+  readonly measureVolumes?: () => Promise<VolumeMeasurement[]>;
   /** If undefined, the cluster has no TLS, and all callers have all rights. */
   readonly security?: SuperNodeSecurity | undefined;
   /**

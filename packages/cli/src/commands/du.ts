@@ -16,7 +16,7 @@ export const du = command({
   operands: "[remote..]",
   shape: "[BUCKET[/PATH]...]",
   describe: "Add up the sizes of files; without a path, of each bucket",
-  details: "Each file counts once, however many replicas it has. For the space used on the disks, see status.",
+  details: "Each file counts once, however many replicas it has. For the space used on the disks, see df.",
   options: {
     depth: {
       alias: "d",

@@ -8,6 +8,7 @@ import { cat } from "./cat.js";
 import { completion } from "./completion.js";
 import { context } from "./context.js";
 import { cp } from "./cp.js";
+import { df } from "./df.js";
 import { diff } from "./diff.js";
 import { doctor } from "./doctor.js";
 import { du } from "./du.js";
@@ -77,6 +78,7 @@ export const commands: readonly Command[] = [
   ls,
   find,
   du,
+  df,
   stat,
   explain,
   share,

@@ -1,13 +1,16 @@
-import { type Clock, invalidArgument } from "@quorumfs/core";
-import { AdminServiceService, MaintenanceServiceService, type ProcessFacts } from "@quorumfs/proto";
+import { type Clock, invalidArgument, QuorumError } from "@quorumfs/core";
+import { AdminServiceService, MaintenanceServiceService, NodeRole, type ProcessFacts } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type NodeDisk, type NodeProcess, toProcessInfo } from "../model/process.js";
 import { required } from "../model/required.js";
+import type { SpaceReport } from "../model/space.js";
 import { toCallOptions } from "../operation/call-options.js";
+import type { OperationOptions } from "../options.js";
 import type { Checkup } from "../quorumfs.js";
 import { checkNodes, checkQuorums } from "./health.js";
+import { addUpSpace } from "./space.js";
 
 /** The most files that one call of `disks` writes on each node. */
 const filesMax = 100;
@@ -34,6 +37,7 @@ export function checkupOf({ control, view, clock, nodes }: CheckupOptions): Chec
   return {
     health: (options = {}) => checkNodes(nodes, options),
     quorums: (options = {}) => checkQuorums({ nodes, view: view() }, options),
+    space: (options = {}) => askForSpace({ control, view, nodes }, options),
     superNode: (options = {}) =>
       timedProcessInfo(
         () => control.channel.unary(AdminServiceService.getStatus, {}, toCallOptions(options)),
@@ -63,5 +67,27 @@ export function checkupOf({ control, view, clock, nodes }: CheckupOptions): Chec
         error ? { node, error } : { node, syncMs: answer.tookUs.map((microseconds) => microseconds / 1000) },
       );
     },
+  };
+}
+
+async function askForSpace(
+  { control, view, nodes }: Omit<CheckupOptions, "clock">,
+  options: OperationOptions,
+): Promise<SpaceReport> {
+  const { getSpace } = MaintenanceServiceService;
+  const present = [...nodes().keys()].filter((id) => view()?.nodes.get(id)?.role !== NodeRole.NODE_ROLE_LOST);
+  const [dataNodes, superNode] = await Promise.all([
+    askNodes(nodes, { ...options, nodes: present }, (channel, call) => channel.unary(getSpace, {}, call)),
+    control.channel.unary(getSpace, {}, toCallOptions(options)).catch((thrown: unknown) => QuorumError.from(thrown)),
+  ]);
+  const answers = dataNodes.flatMap(({ node, answer }) => (answer ? { node, ...answer } : []));
+  const failures = dataNodes.flatMap(({ node, error }) => (error ? { member: `DataNode ${node}`, error } : []));
+  const isComplete = failures.length === 0;
+  const hasFailed = superNode instanceof QuorumError;
+  if (hasFailed && answers.length === 0) throw superNode;
+  if (hasFailed) failures.push({ member: "the SuperNode", error: superNode });
+  return {
+    ...addUpSpace(hasFailed ? answers : [...answers, superNode], { isComplete }),
+    missing: failures.map(({ member, error: { code, message } }) => ({ member, code, message })),
   };
 }

@@ -33,6 +33,10 @@ export function preservedId({ to }: EpochSpan): number {
   return firstPreservedId + to;
 }
 
+export function isPreservedId(id: number): boolean {
+  return id >= firstPreservedId;
+}
+
 export function isWithin(epoch: number, { from, to }: EpochSpan): boolean {
   return from <= epoch && epoch < to;
 }

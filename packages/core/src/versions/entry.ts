@@ -33,7 +33,12 @@ export function entryPath(path: string, id: number): string {
 export function parseEntryPath(text: string): { readonly path: string; readonly id: number } {
   const [, path, digits] = entryPattern.exec(text) ?? [];
   if (path === undefined || digits === undefined) throw invalidArgument("the path does not name an older version");
-  return { path: checkPath(path), id: Number.MAX_SAFE_INTEGER - Number.parseInt(digits, 16) };
+  return { path: checkPath(path), id: entryIdOf(digits) };
+}
+
+/** The id at the end of an entry's path, which is not checked. */
+export function entryIdOf(text: string): number {
+  return Number.MAX_SAFE_INTEGER - Number.parseInt(text.slice(-idDigits), 16);
 }
 
 /**

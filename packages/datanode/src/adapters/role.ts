@@ -44,6 +44,7 @@ import { metricsAddressFor } from "../metrics-settings.js";
 import { openAuditFilesWithKeyCopy } from "../observe/audit/adapters/open-audit-files.js";
 import { StoreMeter } from "../observe/store-meter.js";
 import { openEncryption } from "../store/open-encryption.js";
+import { nodeVolumeMeter } from "./node-volumes.js";
 
 const version = installedVersion();
 
@@ -256,6 +257,7 @@ async function startRun(
       probe,
       tracer,
       checkup: { processFacts, diskProbe: openDiskProbe(storesDirectory) },
+      measureVolumes: nodeVolumeMeter({ ...config, storesDirectory }),
       log,
       version,
       metrics: (page.run = new Metrics({ log })),

@@ -69,6 +69,12 @@ const keys = {
 };
 
 /**
+ * The format of the stored totals and digests. After a run with another one, they are counted anew. Releases before
+ * 0.5.0 cannot parse a row that has this number, and so do the same.
+ */
+const summariesFormat = 2;
+
+/**
  * Opens the identity for one run, durably incrementing the incarnation before it is used. Two runs with the same
  * incarnation would share ballots, and two values could be accepted under one ballot.
  *
@@ -94,15 +100,15 @@ export async function openIdentity(options: {
   const identity = { storeId, runId, member, fault, isUnchecked, isForgiven: table.get(keys.forgiven) !== undefined };
   const earlierStarts = StoreHistory.decode(table.get(keys.history) ?? new Uint8Array()).starts;
   const lastRun = readIncarnation(table);
-  const [since, until] = new TextDecoder().decode(table.get(keys.summarized)).split(" ").map(Number);
-  const summarizedSince = since !== undefined && until === lastRun ? since : lastRun + 1;
+  const [format, since, until] = new TextDecoder().decode(table.get(keys.summarized)).split(",").map(Number);
+  const summarizedSince = format === summariesFormat && since !== undefined && until === lastRun ? since : lastRun + 1;
   if (fault !== undefined) return { ...identity, incarnation: lastRun, summarizedSince, starts: earlierStarts };
   const incarnation = lastRun + 1;
   const starts = [...earlierStarts, { incarnation, runId, commits: disk.commits }].slice(-startsMax);
   await disk.commit([
     table.write(keys.storeId, storeId),
     table.write(keys.incarnation, encoder.encode(String(incarnation))),
-    table.write(keys.summarized, encoder.encode(`${summarizedSince} ${incarnation}`)),
+    table.write(keys.summarized, encoder.encode([summariesFormat, summarizedSince, incarnation].join(","))),
     table.write(keys.history, StoreHistory.encode({ starts }).finish()),
     ...(areCommitsLost ? [lostCommitsWrite(disk, false)] : []),
     ...(forgive ? [table.write(keys.fault, undefined)] : []),

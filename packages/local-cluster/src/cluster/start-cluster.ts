@@ -4,9 +4,15 @@ import { startConsole } from "@quorumfs/console";
 import { invalidArgument, type Log, replicasMax, silentLog, type Tracer } from "@quorumfs/core";
 import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
 import { Metrics } from "@quorumfs/service/metrics";
-import { processFacts } from "@quorumfs/service/process";
+import { measureVolumes, processFacts } from "@quorumfs/service/process";
 import { openDiskProbe, setAsideStoresIn } from "@quorumfs/storage";
-import { type DataNodeConfig, dataNodeConfig, openAuditFiles, startDataNode } from "@quorumfs/datanode";
+import {
+  type DataNodeConfig,
+  dataNodeConfig,
+  nodeVolumeMeter,
+  openAuditFiles,
+  startDataNode,
+} from "@quorumfs/datanode";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { startSuperNode, type SuperNodeConfig, superNodeConfig } from "@quorumfs/supernode";
 import { freePorts } from "../adapters/free-ports.js";
@@ -185,6 +191,7 @@ function superNodeMember(options: {
       startSuperNode({
         ...ports,
         processFacts,
+        measureVolumes: () => measureVolumes({ data: [join(dataDir, party)] }),
         version,
         metrics: newMetrics(),
         runLifecycle: ({ address }, bucket, pass) => {
@@ -224,6 +231,7 @@ function dataNodeMember(options: {
         setAsideStores: setAsideStoresIn(join(dataDir, `datanode-${id}`)),
         auditFiles: openAuditFiles({ directory: join(dataDir, `datanode-${id}`, "audit"), log: ports.log }),
         ...(tracer && { tracer }),
+        measureVolumes: nodeVolumeMeter({ dataDirectory: join(dataDir, `datanode-${id}`) }),
         checkup: { processFacts, diskProbe: openDiskProbe(join(dataDir, `datanode-${id}`)) },
         version,
         config: dataNodeConfig({ ...settings, host, port, nodeId: id, supernode: superNode }),

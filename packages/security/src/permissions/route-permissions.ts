@@ -220,6 +220,7 @@ export const routePermissions = {
   "/quorumfs.v1.MaintenanceService/DescribeProcess": observe,
   "/quorumfs.v1.MaintenanceService/GetMemory": nodes,
   "/quorumfs.v1.MaintenanceService/GetScrub": observe,
+  "/quorumfs.v1.MaintenanceService/GetSpace": observe,
   "/quorumfs.v1.MaintenanceService/ListJobs": observe,
   "/quorumfs.v1.MaintenanceService/ListPlaintextCallers": observe,
   "/quorumfs.v1.MaintenanceService/PauseScrub": operate,

@@ -5,6 +5,7 @@ export { type ProcessProbe, processProbe, type ProcessSample } from "./adapters/
 export { type Binary, type Host, printError, runBinary, type Running } from "./adapters/run-binary.js";
 export { type Supervised, Supervisor } from "./supervisor.js";
 export { keepBallast, releaseBallastIfFull } from "./adapters/ballast.js";
+export { measureVolumes, volumeIdOf, type VolumeMeasurement } from "./adapters/measure-volumes.js";
 export { hasParent } from "./adapters/parent.js";
 export { type SharedStart, startInProcess } from "./adapters/shared-process.js";
 export { shrinkWhenIdle } from "./adapters/idle-memory.js";

@@ -33,6 +33,7 @@ const leaderMethods: readonly Method<unknown, unknown>[] = [
   FeedServiceService.startFeed,
   FeedServiceService.setFeed,
   ...Object.values(SiteServiceService),
+  MaintenanceServiceService.getSpace,
   MaintenanceServiceService.listPlaintextCallers,
   RecoveryServiceService.planRecovery,
   RecoveryServiceService.startRecovery,

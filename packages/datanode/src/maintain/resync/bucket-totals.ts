@@ -1,6 +1,17 @@
 import { Buffer } from "node:buffer";
-import { type BucketId, type FileHash, recordHashHigh, recordHashLow } from "@quorumfs/core";
-import { type BucketCount, ScanPart } from "@quorumfs/proto";
+import {
+  type BucketId,
+  bucketId,
+  entryIdOf,
+  type FileHash,
+  isPreservedId,
+  isTwinBucketId,
+  recordHashHigh,
+  recordHashLow,
+  twinBucketId,
+} from "@quorumfs/core";
+import { type BucketCount, type FileBytes, ScanPart } from "@quorumfs/proto";
+import { pathOfKey } from "../../store/records/record-key.js";
 import type { StoredRecord } from "../../store/records/record.js";
 import type { WindowRequest } from "../../store/records/window.js";
 
@@ -13,21 +24,47 @@ const tallyBytes = 28;
 export interface Tally {
   readonly files: number;
   readonly bytes: number;
+  /** The part of `bytes` that is in the store, and not in chunks. */
+  readonly inlineBytes: number;
   /** The two halves of the 64-bit digest. */
   readonly low: number;
   readonly high: number;
 }
 
-export const storedTallyBytes = 20;
+export type BucketFileBytes = Record<"current" | "versions" | "snapshots", FileBytes>;
+
+/** Where a record is counted. */
+export interface TallyPlace {
+  readonly bucket: BucketId;
+  readonly partition: number;
+  /** See {@link isPreservedKey}. */
+  readonly isPreserved: boolean;
+}
+
+/** Added to the id of a twin, this gives an id that no bucket has. */
+const preservedOffset = 2 ** 31;
+
+/** Whether this is the record of a file that is preserved for snapshots. */
+export function isPreservedKey(bucket: BucketId, key: Buffer): boolean {
+  return isTwinBucketId(bucket) && isPreservedId(entryIdOf(pathOfKey(key)));
+}
+
+/** A preserved file counts in its twin like an older version, and once more under an id of its own. */
+export function totalsIdsOf({ bucket, isPreserved }: TallyPlace): readonly BucketId[] {
+  return isPreserved ? [bucket, bucketId(bucket + preservedOffset)] : [bucket];
+}
+
+export const storedTallyBytes = 28;
 /** A row of {@link Totals}, in memory and on disk: u32 partition, then its tally. */
 const storedRowBytes = 4 + storedTallyBytes;
 
 /** @returns the offset after it */
-export function writeTally(target: Buffer, offset: number, { files, low, high, bytes }: Tally): number {
+export function writeTally(target: Buffer, offset: number, { files, low, high, bytes, inlineBytes }: Tally): number {
   target.writeInt32LE(files, offset);
   target.writeInt32LE(low | 0, offset + 4);
   target.writeInt32LE(high | 0, offset + 8);
-  return target.writeDoubleLE(bytes, offset + 12);
+  target.writeDoubleLE(bytes, offset + 12);
+  return target.writeDoubleLE(inlineBytes, offset + 20);
 }
 
 export function tallyAt(source: Buffer, offset: number): Tally {
@@ -36,11 +73,18 @@ export function tallyAt(source: Buffer, offset: number): Tally {
     low: source.readInt32LE(offset + 4),
     high: source.readInt32LE(offset + 8),
     bytes: source.readDoubleLE(offset + 12),
+    inlineBytes: source.readDoubleLE(offset + 20),
   };
 }
 
 export function sumOf(a: Tally, b: Tally): Tally {
-  return { files: a.files + b.files, bytes: a.bytes + b.bytes, low: a.low ^ b.low, high: a.high ^ b.high };
+  return {
+    files: a.files + b.files,
+    bytes: a.bytes + b.bytes,
+    inlineBytes: a.inlineBytes + b.inlineBytes,
+    low: a.low ^ b.low,
+    high: a.high ^ b.high,
+  };
 }
 
 /** What replacing one record of a file by another adds to the totals. Tombstones count for nothing. */
@@ -49,14 +93,19 @@ export function tallyOf(hash: FileHash, before: StoredRecord | undefined, after:
   return {
     files: (added ? 1 : 0) - (removed ? 1 : 0),
     bytes: (added?.size ?? 0) - (removed?.size ?? 0),
+    inlineBytes: inlineBytesOf(added) - inlineBytesOf(removed),
     low: (removed ? recordHashLow(hash, removed.version) : 0) ^ (added ? recordHashLow(hash, added.version) : 0),
     high: (removed ? recordHashHigh(hash, removed.version) : 0) ^ (added ? recordHashHigh(hash, added.version) : 0),
   };
 }
 
+function inlineBytesOf(record: StoredRecord | undefined): number {
+  return record && !record.hasManifest ? record.size : 0;
+}
+
 /**
- * One bucket's totals: a row of 24 bytes for each partition that has had files, in order. Rows for all partitions would
- * take 240 MB for 10,000 buckets, however small they are and however few partitions the node holds.
+ * One bucket's totals: a row of 32 bytes for each partition that has had files, in order. Rows for all partitions would
+ * take 330 MB for 10,000 buckets, however small they are and however few partitions the node holds.
  */
 class Totals {
   /** The sum of all rows' files. */
@@ -143,8 +192,12 @@ export class BucketTotals {
     return rows * storedRowBytes;
   }
 
-  add({ bucket, partition }: { readonly bucket: BucketId; readonly partition: number }, change: Tally): void {
+  add(place: TallyPlace, change: Tally): void {
     if (change.files === 0 && change.low === 0 && change.high === 0 && change.bytes === 0) return;
+    for (const id of totalsIdsOf(place)) this.#addTo(id, place.partition, change);
+  }
+
+  #addTo(bucket: BucketId, partition: number, change: Tally): void {
     let totals = this.#buckets.get(bucket);
     if (!totals) this.#buckets.set(bucket, (totals = new Totals()));
     totals.add(partition, change);
@@ -159,7 +212,7 @@ export class BucketTotals {
   /** @param bytes from {@link encode} */
   load(bucket: BucketId, bytes: Buffer): void {
     for (let at = 0; at < bytes.length; at += storedRowBytes) {
-      this.add({ bucket, partition: bytes.readUInt32LE(at) }, tallyAt(bytes, at + 4));
+      this.#addTo(bucket, bytes.readUInt32LE(at), tallyAt(bytes, at + 4));
     }
   }
 
@@ -198,6 +251,25 @@ export class BucketTotals {
       tallies.push(tally);
     }
     return Buffer.concat(tallies);
+  }
+
+  /** The sizes of a bucket's files in all partitions. */
+  fileBytesOf(bucket: BucketId): BucketFileBytes {
+    const twin = twinBucketId(bucket);
+    const [older, snapshots] = [this.#bytesIn(twin), this.#bytesIn(bucketId(twin + preservedOffset))];
+    const versions = { inline: older.inline - snapshots.inline, chunked: older.chunked - snapshots.chunked };
+    return { current: this.#bytesIn(bucket), versions, snapshots };
+  }
+
+  #bytesIn(bucket: BucketId): FileBytes {
+    const totals = this.#buckets.get(bucket);
+    const sum = { inline: 0, chunked: 0 };
+    for (let row = 0; totals && row < totals.rows; row += 1) {
+      const { bytes, inlineBytes } = totals.tallyAt(row);
+      sum.inline += inlineBytes;
+      sum.chunked += bytes - inlineBytes;
+    }
+    return sum;
   }
 
   /** See `CountBucketsRequest`. */

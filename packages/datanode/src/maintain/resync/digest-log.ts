@@ -2,7 +2,7 @@
  * Persists the digests and the bucket totals, so that a restart loads them instead of reading all records.
  *
  * Digest changes are committed together with their records, so the two match after any crash. They are logged in short
- * rows, 36 bytes per record. When the log is long, the changed partitions' digests are written in full as a checkpoint,
+ * rows, 45 bytes per record. When the log is long, the changed partitions' digests are written in full as a checkpoint,
  * and the log starts over. Writing a sub-range's digest with each record would be simpler, but would add an LMDB key to
  * every write.
  *
@@ -27,31 +27,39 @@ import {
   type TableWrite,
 } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
-import { BucketTotals, storedTallyBytes, sumOf, type Tally, tallyAt, writeTally } from "./bucket-totals.js";
+import {
+  BucketTotals,
+  storedTallyBytes,
+  sumOf,
+  type Tally,
+  tallyAt,
+  type TallyPlace,
+  totalsIdsOf,
+  writeTally,
+} from "./bucket-totals.js";
 
 const keyKinds = { state: 0, checkpoint: 1, changes: 2, totals: 3 } as const;
 const epochBytes = 8;
 const stateOffsets = { run: 12, hasTotals: 16, end: 17 } as const;
-const changeOffsets = { subRange: 2, low: 4, high: 8, bucket: 12, tally: 16 } as const;
+const changeOffsets = { subRange: 2, low: 4, high: 8, bucket: 12, isPreserved: 16, tally: 17 } as const;
 const changeBytes = changeOffsets.tally + storedTallyBytes;
 
 /** A later run always has higher epochs, so rows of different epochs are never confused. */
 const epochsPerRun = 2 ** 20;
 
-/** Each commit rewrites the whole last row, which averages about 300 bytes. */
+/** Each commit rewrites the whole last row, which averages about 400 bytes. */
 const changesPerRow = 16;
 
 /** Allows 64 changes per partition. A checkpoint writes at most 2 MiB, or 32 bytes per change. */
 const rowsMaxDefault = 4096;
 
 /**
- * A checkpoint is one commit, so larger totals are counted after each start instead. Enough for 340 buckets with files
- * in all of 1,024 partitions, or 10,000 buckets in 35.
+ * A checkpoint is one commit, so larger totals are counted after each start instead. Enough for 256 buckets with files
+ * in all of 1,024 partitions, or 10,000 buckets in 26.
  */
 const totalsBytesMax = 8 * 2 ** 20;
 
-export interface RecordChange extends DigestChange {
-  readonly bucket: BucketId;
+export interface RecordChange extends DigestChange, TallyPlace {
   readonly tally: Tally;
 }
 
@@ -202,14 +210,20 @@ export class DigestLog {
     if (this.#rowNumber >= (this.#options.rowsMax ?? rowsMaxDefault)) this.#isCheckpointDue = true;
   }
 
-  #append({ partition, subRange, low, high, bucket, tally }: RecordChange): void {
-    this.#isDirty[partition] = 1;
-    this.#dirtyBuckets.add(bucket);
+  #markDirty(change: RecordChange): void {
+    this.#isDirty[change.partition] = 1;
+    for (const id of totalsIdsOf(change)) this.#dirtyBuckets.add(id);
+  }
+
+  #append(change: RecordChange): void {
+    const { partition, subRange, low, high, bucket, isPreserved, tally } = change;
+    this.#markDirty(change);
     this.#rowBuffer.writeUInt16LE(partition, this.#rowLength);
     this.#rowBuffer.writeUInt16LE(subRange, this.#rowLength + changeOffsets.subRange);
     this.#rowBuffer.writeInt32LE(low | 0, this.#rowLength + changeOffsets.low);
     this.#rowBuffer.writeInt32LE(high | 0, this.#rowLength + changeOffsets.high);
     this.#rowBuffer.writeUInt32LE(bucket, this.#rowLength + changeOffsets.bucket);
+    this.#rowBuffer.writeUInt8(Number(isPreserved), this.#rowLength + changeOffsets.isPreserved);
     this.#rowLength = writeTally(this.#rowBuffer, this.#rowLength + changeOffsets.tally, tally);
   }
 
@@ -289,8 +303,7 @@ export class DigestLog {
       for (const change of changesIn(value)) {
         digests.apply(change);
         totals?.add(change, change.tally);
-        this.#isDirty[change.partition] = 1;
-        this.#dirtyBuckets.add(change.bucket);
+        this.#markDirty(change);
       }
       // Start a new row instead of continuing a partial one.
       this.#beginRow(Math.max(this.#rowNumber, number + 1));
@@ -347,6 +360,7 @@ function* changesIn(row: Buffer): Generator<RecordChange> {
       low: row.readInt32LE(offset + changeOffsets.low),
       high: row.readInt32LE(offset + changeOffsets.high),
       bucket: bucketId(row.readUInt32LE(offset + changeOffsets.bucket)),
+      isPreserved: row[offset + changeOffsets.isPreserved] === 1,
       tally: tallyAt(row, offset + changeOffsets.tally),
     };
   }

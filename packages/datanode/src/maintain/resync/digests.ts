@@ -19,7 +19,6 @@ import {
   type Clock,
   DigestTable,
   type Disk,
-  type FileHash,
   fileHashOf,
   type Log,
   noop,
@@ -48,7 +47,7 @@ import {
 import { openRecord, type StoredRecord } from "../../store/records/record.js";
 import { isCollectable } from "../../store/records/tombstone-index.js";
 import type { WindowRequest } from "../../store/records/window.js";
-import { BucketTotals, tallyOf } from "./bucket-totals.js";
+import { type BucketFileBytes, BucketTotals, isPreservedKey, tallyOf } from "./bucket-totals.js";
 import { DigestLog, type RecordChange } from "./digest-log.js";
 import { RecentRecords } from "./recent-records.js";
 
@@ -144,6 +143,16 @@ export class Digests implements RecordChanges {
     return this.#needsRebuild ? undefined : this.#totals?.countsOf(buckets, weights);
   }
 
+  /** Whether the totals are unknown, or include damaged records. */
+  get isCounting(): boolean {
+    return this.#needsRebuild || !this.#totals;
+  }
+
+  /** @returns undefined until the totals are known */
+  fileBytesOf(bucket: BucketId): BucketFileBytes | undefined {
+    return this.#totals?.fileBytesOf(bucket);
+  }
+
   /**
    * Rebuilds the digests from all records: immediately if they are unknown, and shortly after startup if that is cheap.
    *
@@ -170,6 +179,7 @@ export class Digests implements RecordChanges {
     const hash = fileHashOf(key.bytes);
     const change: RecordChange = {
       bucket,
+      isPreserved: isPreservedKey(bucket, key.bytes),
       tally: tallyOf(hash, recordBefore, record),
       partition,
       subRange: subRangeOf(hash),
@@ -266,7 +276,7 @@ export class Digests implements RecordChanges {
     const position = lastKey ?? "end";
     for (const { key, bucket, partition, record } of unsynced) {
       if (!record || hasReached(after, key.bytes) || !hasReached(position, key.bytes)) continue;
-      addRecord(rebuild, { bucket, partition, hash: fileHashOf(key.bytes) }, record);
+      addRecord(rebuild, { bucket, partition, key: key.bytes }, record);
     }
     rebuild.position = position;
     return scanned;
@@ -275,11 +285,12 @@ export class Digests implements RecordChanges {
 
 function addRecord(
   { digests, totals }: Rebuild,
-  file: { readonly bucket: BucketId; readonly partition: number; readonly hash: FileHash },
+  { bucket, partition, key }: { readonly bucket: BucketId; readonly partition: number; readonly key: Buffer },
   record: StoredRecord,
 ): void {
-  digests.toggle(file.partition, file.hash, record.accepted);
-  totals.add(file, tallyOf(file.hash, undefined, record));
+  const hash = fileHashOf(key);
+  digests.toggle(partition, hash, record.accepted);
+  totals.add({ bucket, partition, isPreserved: isPreservedKey(bucket, key) }, tallyOf(hash, undefined, record));
 }
 
 function addRow(
@@ -291,7 +302,7 @@ function addRow(
   if (!record) return;
   const bucket = bucketOfKey(key);
   const partition = partitionOf(bucket, pathOfKey(key), partitions);
-  addRecord(rebuild, { bucket, partition, hash: fileHashOf(key) }, record);
+  addRecord(rebuild, { bucket, partition, key }, record);
 }
 
 function remainingRange(position: Rebuild["position"]): KeyRange {

@@ -6,6 +6,7 @@
 import type { Buffer } from "node:buffer";
 import { type BucketId, type Clock, type Disk, noop, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
 import { asBuffer } from "../records/as-buffer.js";
+import { type BucketChunks, diskBytesOf, isEmpty, noCounters, withPiece } from "./bucket-chunks.js";
 import { bucketPartOf, isShardKey } from "./chunk-key.js";
 import { type ChunkRow, type LeaseRow, openChunkRow, openLeaseRow, retiredKey } from "./chunk-rows.js";
 import { ChunkSummary, type ChunkTotals, noTotals, type SummaryRuns } from "./chunk-summary.js";
@@ -68,6 +69,8 @@ export class ChunkIndex {
   readonly digests: KeptDigests;
   /** Covers durable rows only. */
   readonly totals: ChunkTotals = noTotals();
+  /** Covers durable rows only, and has only the buckets with chunks. */
+  readonly buckets: BucketChunks = new Map();
   /**
    * Uploads that are abortable although their row does not say so yet, by key in Latin-1. Most uploads are voted on
    * within milliseconds, and protecting one that is still in this set needs no commit. The others are persisted about
@@ -107,13 +110,19 @@ export class ChunkIndex {
       summary: disk.table("chunk-summary"),
     };
     this.digests = new KeptDigests(this.tables.digests, options.partitionOf);
-    this.#summary = new ChunkSummary({ table: this.tables.summary, digests: this.digests, runs: options.runs });
+    this.#summary = new ChunkSummary({
+      table: this.tables.summary,
+      digests: this.digests,
+      buckets: this.buckets,
+      runs: options.runs,
+    });
     this.#areDigestsStale = options.runs.summarizedSince === options.runs.incarnation;
     const newLeaseEndMs = () => clock.wallMs() + leaseMs;
     const keptTimestampOf = (uploadKey: Buffer) => (hasStore(bucketPartOf(uploadKey)) ? clock.wallMs() : undefined);
     this.#changeOptions = {
       tables: this.tables,
       digests: this.digests,
+      buckets: this.buckets,
       newUploads: this.newUploads,
       // The reaper must persist it within a second.
       onNewUpload: () => clock.pace?.use(),
@@ -132,7 +141,7 @@ export class ChunkIndex {
 
   /** Loads the totals and the digests, before the first change. @returns false if they have to be counted */
   loadSummary(): boolean {
-    if (!this.hasSummary || !this.#summary.loadDigests()) return false;
+    if (!this.hasSummary || !this.#summary.load()) return false;
     Object.assign(this.totals, this.#summary.totals);
     return true;
   }
@@ -168,7 +177,11 @@ export class ChunkIndex {
         totals.shards += 1;
         totals.shardBytes += row?.size ?? 0;
       }
-      if (!row || row.retiredAtMs === 0) continue;
+      if (!row) continue;
+      totals.diskBytes += diskBytesOf(key, row);
+      const bucket = bucketPartOf(key);
+      this.buckets.set(bucket, withPiece(this.buckets.get(bucket) ?? noCounters, key, row, 1));
+      if (row.retiredAtMs === 0) continue;
       totals.retiredBytes += row.size;
       if (!tables.retired.get(retiredKey(row.retiredAtMs, key))) unlisted.push({ key, atMs: row.retiredAtMs });
     }
@@ -283,6 +296,10 @@ export class ChunkIndex {
       }
       this.#committingChange = undefined;
       change.addTo(this.totals);
+      for (const [bucket, counters] of change.buckets) {
+        if (isEmpty(counters)) this.buckets.delete(bucket);
+        else this.buckets.set(bucket, counters);
+      }
       for (const entry of change.toggledEntries) this.digests.toggle(entry);
       for (const effect of change.effects) effect();
       for (const complete of completions) complete();
@@ -292,13 +309,13 @@ export class ChunkIndex {
   }
 
   #withSummary(change: IndexChange): readonly TableWrite[] {
-    const { writes, toggledEntries } = change;
+    const { writes } = change;
     if (writes.length === 0 && !this.#isSummaryDue) return writes;
     this.#isSummaryDue = false;
     const totals = { ...this.totals };
     change.addTo(totals);
     const isSound = !this.#hasMetDamage && !this.#options.owesInventory();
-    return [...writes, ...this.#summary.writesFor(isSound ? totals : undefined, toggledEntries)];
+    return [...writes, ...this.#summary.writesFor(isSound ? totals : undefined, change)];
   }
 
   #fail(cause: unknown): QuorumError {

@@ -75,6 +75,12 @@ export function isShardKey(chunkKey: Uint8Array): boolean {
   return chunkKey.length === ownerEnd + uploadIdBytes + indexBytes + shardIdBytes;
 }
 
+/** The number of data and parity shards in the scheme of a shard. */
+export function schemeWidthOf(shardKey: Buffer): number {
+  const at = shardKey.length - shardIdBytes;
+  return shardKey.readUInt8(at) + shardKey.readUInt8(at + 1);
+}
+
 /** The bucket of any of these keys. */
 export function bucketPartOf(key: Buffer): BucketId {
   return bucketId(key.readUInt32BE(0));

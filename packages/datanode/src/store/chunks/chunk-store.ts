@@ -21,7 +21,7 @@ import {
   QuorumError,
   type Random,
 } from "@quorumfs/core";
-import type { StoredShard } from "@quorumfs/proto";
+import type { ChunkSpace, StoredShard } from "@quorumfs/proto";
 import type { Jobs } from "../../jobs/jobs.js";
 import type {
   ChosenVersion,
@@ -35,6 +35,7 @@ import type {
 import { CachePolicy } from "./cache-policy.js";
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
+import { chunkSpaceOf } from "./chunk-space.js";
 import type { SummaryRuns } from "./chunk-summary.js";
 import { OwedChunks, type OwedChunksOptions } from "./debts/owed-chunks.js";
 import type { KeptDigests } from "./kept-digests.js";
@@ -520,6 +521,11 @@ export class ChunkStore {
       const last = page.at(-1);
       range = last ? { start: keyAfter(last.key) } : undefined;
     }
+  }
+
+  /** The disk space of each bucket that has chunks here. */
+  space(): Promise<ReadonlyMap<BucketId, ChunkSpace>> {
+    return chunkSpaceOf(this.#index, this.#options);
   }
 
   usage(): ChunkUsage {

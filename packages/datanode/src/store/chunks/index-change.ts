@@ -1,7 +1,8 @@
 import { Buffer } from "node:buffer";
 import { type Ballot, type Table, type TableWrite, type UploadStanding, zeroBallot } from "@quorumfs/core";
 import { asBuffer } from "../records/as-buffer.js";
-import { isShardKey, ownerPartOf, uploadPartOf } from "./chunk-key.js";
+import { type BucketChunks, diskBytesOf, noCounters, withPiece } from "./bucket-chunks.js";
+import { bucketPartOf, isShardKey, ownerPartOf, uploadPartOf } from "./chunk-key.js";
 import type { ChunkTables } from "./chunk-index.js";
 import {
   type ChunkRow,
@@ -32,6 +33,8 @@ interface Upload {
 export interface IndexChangeOptions {
   readonly tables: ChunkTables;
   readonly digests: Pick<KeptDigests, "entryOf">;
+  /** The counters before this change. */
+  readonly buckets: Pick<BucketChunks, "get">;
   /** See `ChunkIndex.newUploads`. */
   readonly newUploads: Set<string>;
   readonly onNewUpload: () => void;
@@ -57,6 +60,8 @@ export interface IndexChangeOptions {
 export class IndexChange {
   /** The entries that this change adds to the digests, or removes from them. */
   readonly toggledEntries: ToggledEntry[] = [];
+  /** The new counters of the buckets that this change concerns. */
+  readonly buckets: BucketChunks = new Map();
   /** What has to run once this change is durable. */
   readonly effects: (() => void)[] = [];
   readonly #options: IndexChangeOptions;
@@ -109,6 +114,7 @@ export class IndexChange {
   addTo(totals: ChunkTotals): void {
     totals.chunks += this.#totals.chunks;
     totals.bytes += this.#totals.bytes;
+    totals.diskBytes += this.#totals.diskBytes;
     totals.shards += this.#totals.shards;
     totals.shardBytes += this.#totals.shardBytes;
     totals.retiredBytes += this.#totals.retiredBytes;
@@ -191,6 +197,7 @@ export class IndexChange {
     // Most uploads are not kept yet, and their KEEP puts them into the digests.
     if (this.#get(this.#tables.kept, uploadKey)) this.updateDigests(key);
     this.#addToTotals(key, 1, row.size);
+    this.#count(key, row, 1);
     this.addPlace(row.place, key);
     this.#ensureOwnerRow(uploadKey);
     if (!this.#addLeasedBytes(uploadKey, row.size)) this.#reportIfLate(uploadKey);
@@ -232,6 +239,7 @@ export class IndexChange {
     this.#delete(this.#tables.chunks, key);
     this.#delete(this.#tables.places, placeKey(row.place));
     this.#addToTotals(key, -1, -row.size);
+    this.#count(key, row, -1);
     this.#totals.retiredBytes -= row.size;
     this.#options.onDropped(this, key);
   }
@@ -333,6 +341,13 @@ export class IndexChange {
     if (!this.hasAny(leases, ownerKey) && !this.hasAny(kept, ownerKey)) this.#delete(owners, ownerKey);
   }
 
+  #count(key: Buffer, row: ChunkRow, sign: 1 | -1): void {
+    const bucket = bucketPartOf(key);
+    const before = this.buckets.get(bucket) ?? this.#options.buckets.get(bucket) ?? noCounters;
+    this.buckets.set(bucket, withPiece(before, key, row, sign));
+    this.#totals.diskBytes += sign * diskBytesOf(key, row);
+  }
+
   #addToTotals(key: Buffer, chunks: number, bytes: number): void {
     this.#totals.chunks += chunks;
     this.#totals.bytes += bytes;
@@ -403,6 +418,9 @@ export class IndexChange {
   }
 
   #putChunk(key: Buffer, row: ChunkRow): void {
+    const before = this.chunk(key);
+    if (typeof before === "object") this.#count(key, before, -1);
+    this.#count(key, row, 1);
     this.#put(this.#tables.chunks, key, encodeChunkRow(key, row));
     this.updateDigests(key);
   }

@@ -128,6 +128,11 @@ export class StoredRecord {
     return this.#has(tombstoneFlag);
   }
 
+  /** Whether the file's bytes are in chunks, and not in the store. */
+  get hasManifest(): boolean {
+    return this.#has(manifestFlag);
+  }
+
   get isVersioned(): boolean {
     return this.#has(versionedFlag);
   }

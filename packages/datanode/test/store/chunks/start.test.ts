@@ -53,6 +53,22 @@ describe("a start", () => {
     expect([await restart(afterEarlierRelease), summary()]).toEqual([true, before]);
   });
 
+  test.each(["intact", "damaged", "lost"])(
+    "knows each bucket's space if the row of its counters is %s",
+    async (state) => {
+      await fill();
+      const before = await node.store.space();
+      expect(before.get(owner.bucket)).toMatchObject({ copyBytes: 510, waitingBytes: 2 * 4096 });
+      const table = node.disk.table("chunk-summary");
+      const { key, value } = table.rows.at(-1);
+      const changed = { intact: value, damaged: Buffer.from(value).fill(7, 8, 9), lost: undefined }[state];
+      await node.disk.commit([{ table, key, value: changed }]);
+      expect([await restart(), await node.store.space()]).toEqual([state !== "intact", before]);
+      await node.store.saveSummary();
+      expect([await restart(), await node.store.space()]).toEqual([false, before]);
+    },
+  );
+
   test("counts only once after an earlier release", async () => {
     await fill();
     await restart(afterEarlierRelease);

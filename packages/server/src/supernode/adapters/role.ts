@@ -5,7 +5,14 @@ import { doubledFile, exposureWarning, installedVersion, ownDirectory, systemRan
 import type { FlagValues } from "@quorumfs/service/flags";
 import { createLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
-import { hasParent, keepBallast, processFacts, releaseBallastIfFull, type Binary } from "@quorumfs/service/process";
+import {
+  hasParent,
+  keepBallast,
+  measureVolumes,
+  processFacts,
+  releaseBallastIfFull,
+  type Binary,
+} from "@quorumfs/service/process";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { ClusterSecret } from "@quorumfs/security";
 import { startSuperNode } from "@quorumfs/supernode";
@@ -119,6 +126,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
       disk,
       repair,
       processFacts,
+      measureVolumes: () => measureVolumes({ data: [dataDirectory], logs: config.logDirectory }),
       security: security && {
         tlsMode: security.tlsMode,
         open: (clusterId, clusterClock) => security.tls.open(clusterId, clusterClock),

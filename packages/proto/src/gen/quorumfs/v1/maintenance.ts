@@ -84,6 +84,79 @@ export namespace TimeState {
   export type UNRECOGNIZED = typeof TimeState.UNRECOGNIZED;
 }
 
+export interface GetSpaceRequest {
+}
+
+export interface GetSpaceResponse {
+  volumes: MeasuredVolume[];
+  /** Unset for a SuperNode. */
+  content: ContentSpace | undefined;
+}
+
+export interface MeasuredVolume {
+  /** The same in all processes of a host that use this file system. */
+  id: string;
+  host: string;
+  /** The node's directories on it. */
+  paths: string[];
+  totalBytes: number;
+  freeBytes: number;
+  /** Everything but the files of chunks. */
+  entries: MeasuredEntry[];
+}
+
+/** A file or directory. Several nodes may report the same one. */
+export interface MeasuredEntry {
+  inode: string;
+  /** records, logs, audit, uploads, setAside or ballast. */
+  part: string;
+  bytes: number;
+}
+
+export interface ContentSpace {
+  /** The ids of the volumes with the chunks, and with the store. */
+  chunkVolume: string;
+  recordVolume: string;
+  /** The fraction of these volumes that new content must leave free. */
+  reserve: number;
+  quarantineBytes: number;
+  /** The cluster's N. */
+  replicas: number;
+  /** The node is counting its records, so the sizes of files are missing or outdated. */
+  counting: boolean;
+  buckets: BucketContent[];
+}
+
+export interface BucketContent {
+  id: number;
+  /** Empty if the bucket was deleted. */
+  name: string;
+  chunks: ChunkSpace | undefined;
+  current: FileBytes | undefined;
+  versions: FileBytes | undefined;
+  snapshots: FileBytes | undefined;
+}
+
+/** The sizes in a node's records. Their chunks may be on other nodes, and several records may name the same. */
+export interface FileBytes {
+  inline: number;
+  chunked: number;
+}
+
+export interface ChunkSpace {
+  /** Disk space of the copies and shards that a version has named. */
+  keptBytes: number;
+  /** The content of these copies, and that for which these shards stand: all shards of a chunk add up to its size. */
+  copyBytes: number;
+  codedBytes: number;
+  /** Disk space under a lease, and when the last lease ends; 0 without one. */
+  uploadBytes: number;
+  uploadsExpireAtMs: number;
+  /** Disk space that is retired or whose lease is over, and when the last retired chunk is due; 0 without one. */
+  waitingBytes: number;
+  freedAtMs: number;
+}
+
 export interface CheckHealthRequest {
 }
 
@@ -258,6 +331,772 @@ export interface PlaintextCaller {
   /** What it called last, such as `FileService/Session`. */
   method: string;
 }
+
+function createBaseGetSpaceRequest(): GetSpaceRequest {
+  return {};
+}
+
+export const GetSpaceRequest: MessageFns<GetSpaceRequest> = {
+  encode(_: GetSpaceRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetSpaceRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetSpaceRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetSpaceRequest>, I>>(base?: I): GetSpaceRequest {
+    return GetSpaceRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetSpaceRequest>, I>>(_: I): GetSpaceRequest {
+    const message = createBaseGetSpaceRequest();
+    return message;
+  },
+};
+
+function createBaseGetSpaceResponse(): GetSpaceResponse {
+  return { volumes: [], content: undefined };
+}
+
+export const GetSpaceResponse: MessageFns<GetSpaceResponse> = {
+  encode(message: GetSpaceResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.volumes) {
+      MeasuredVolume.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.content !== undefined) {
+      ContentSpace.encode(message.content, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetSpaceResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetSpaceResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.volumes.push(MeasuredVolume.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.content = ContentSpace.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetSpaceResponse>, I>>(base?: I): GetSpaceResponse {
+    return GetSpaceResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetSpaceResponse>, I>>(object: I): GetSpaceResponse {
+    const message = createBaseGetSpaceResponse();
+    message.volumes = object.volumes?.map((e) => MeasuredVolume.fromPartial(e)) || [];
+    message.content = (object.content !== undefined && object.content !== null)
+      ? ContentSpace.fromPartial(object.content)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseMeasuredVolume(): MeasuredVolume {
+  return { id: "", host: "", paths: [], totalBytes: 0, freeBytes: 0, entries: [] };
+}
+
+export const MeasuredVolume: MessageFns<MeasuredVolume> = {
+  encode(message: MeasuredVolume, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.host !== "") {
+      writer.uint32(18).string(message.host);
+    }
+    for (const v of message.paths) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.totalBytes !== 0) {
+      writer.uint32(32).uint64(message.totalBytes);
+    }
+    if (message.freeBytes !== 0) {
+      writer.uint32(40).uint64(message.freeBytes);
+    }
+    for (const v of message.entries) {
+      MeasuredEntry.encode(v!, writer.uint32(50).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MeasuredVolume {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMeasuredVolume();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.host = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.paths.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.totalBytes = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.freeBytes = reader.safeUint64();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.entries.push(MeasuredEntry.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<MeasuredVolume>, I>>(base?: I): MeasuredVolume {
+    return MeasuredVolume.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MeasuredVolume>, I>>(object: I): MeasuredVolume {
+    const message = createBaseMeasuredVolume();
+    message.id = object.id ?? "";
+    message.host = object.host ?? "";
+    message.paths = object.paths?.map((e) => e) || [];
+    message.totalBytes = object.totalBytes ?? 0;
+    message.freeBytes = object.freeBytes ?? 0;
+    message.entries = object.entries?.map((e) => MeasuredEntry.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseMeasuredEntry(): MeasuredEntry {
+  return { inode: "", part: "", bytes: 0 };
+}
+
+export const MeasuredEntry: MessageFns<MeasuredEntry> = {
+  encode(message: MeasuredEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.inode !== "") {
+      writer.uint32(10).string(message.inode);
+    }
+    if (message.part !== "") {
+      writer.uint32(18).string(message.part);
+    }
+    if (message.bytes !== 0) {
+      writer.uint32(24).uint64(message.bytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MeasuredEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMeasuredEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.inode = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.part = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.bytes = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<MeasuredEntry>, I>>(base?: I): MeasuredEntry {
+    return MeasuredEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MeasuredEntry>, I>>(object: I): MeasuredEntry {
+    const message = createBaseMeasuredEntry();
+    message.inode = object.inode ?? "";
+    message.part = object.part ?? "";
+    message.bytes = object.bytes ?? 0;
+    return message;
+  },
+};
+
+function createBaseContentSpace(): ContentSpace {
+  return {
+    chunkVolume: "",
+    recordVolume: "",
+    reserve: 0,
+    quarantineBytes: 0,
+    replicas: 0,
+    counting: false,
+    buckets: [],
+  };
+}
+
+export const ContentSpace: MessageFns<ContentSpace> = {
+  encode(message: ContentSpace, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.chunkVolume !== "") {
+      writer.uint32(10).string(message.chunkVolume);
+    }
+    if (message.recordVolume !== "") {
+      writer.uint32(18).string(message.recordVolume);
+    }
+    if (message.reserve !== 0) {
+      writer.uint32(25).double(message.reserve);
+    }
+    if (message.quarantineBytes !== 0) {
+      writer.uint32(32).uint64(message.quarantineBytes);
+    }
+    if (message.replicas !== 0) {
+      writer.uint32(40).uint32(message.replicas);
+    }
+    if (message.counting !== false) {
+      writer.uint32(48).bool(message.counting);
+    }
+    for (const v of message.buckets) {
+      BucketContent.encode(v!, writer.uint32(58).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ContentSpace {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseContentSpace();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.chunkVolume = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.recordVolume = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.reserve = reader.double();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.quarantineBytes = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.counting = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.buckets.push(BucketContent.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ContentSpace>, I>>(base?: I): ContentSpace {
+    return ContentSpace.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ContentSpace>, I>>(object: I): ContentSpace {
+    const message = createBaseContentSpace();
+    message.chunkVolume = object.chunkVolume ?? "";
+    message.recordVolume = object.recordVolume ?? "";
+    message.reserve = object.reserve ?? 0;
+    message.quarantineBytes = object.quarantineBytes ?? 0;
+    message.replicas = object.replicas ?? 0;
+    message.counting = object.counting ?? false;
+    message.buckets = object.buckets?.map((e) => BucketContent.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseBucketContent(): BucketContent {
+  return { id: 0, name: "", chunks: undefined, current: undefined, versions: undefined, snapshots: undefined };
+}
+
+export const BucketContent: MessageFns<BucketContent> = {
+  encode(message: BucketContent, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.id !== 0) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.chunks !== undefined) {
+      ChunkSpace.encode(message.chunks, writer.uint32(26).fork()).join();
+    }
+    if (message.current !== undefined) {
+      FileBytes.encode(message.current, writer.uint32(34).fork()).join();
+    }
+    if (message.versions !== undefined) {
+      FileBytes.encode(message.versions, writer.uint32(42).fork()).join();
+    }
+    if (message.snapshots !== undefined) {
+      FileBytes.encode(message.snapshots, writer.uint32(50).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BucketContent {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBucketContent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.chunks = ChunkSpace.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.current = FileBytes.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.versions = FileBytes.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.snapshots = FileBytes.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BucketContent>, I>>(base?: I): BucketContent {
+    return BucketContent.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BucketContent>, I>>(object: I): BucketContent {
+    const message = createBaseBucketContent();
+    message.id = object.id ?? 0;
+    message.name = object.name ?? "";
+    message.chunks = (object.chunks !== undefined && object.chunks !== null)
+      ? ChunkSpace.fromPartial(object.chunks)
+      : undefined;
+    message.current = (object.current !== undefined && object.current !== null)
+      ? FileBytes.fromPartial(object.current)
+      : undefined;
+    message.versions = (object.versions !== undefined && object.versions !== null)
+      ? FileBytes.fromPartial(object.versions)
+      : undefined;
+    message.snapshots = (object.snapshots !== undefined && object.snapshots !== null)
+      ? FileBytes.fromPartial(object.snapshots)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseFileBytes(): FileBytes {
+  return { inline: 0, chunked: 0 };
+}
+
+export const FileBytes: MessageFns<FileBytes> = {
+  encode(message: FileBytes, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.inline !== 0) {
+      writer.uint32(8).sint64(message.inline);
+    }
+    if (message.chunked !== 0) {
+      writer.uint32(16).sint64(message.chunked);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileBytes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileBytes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.inline = longToNumber(reader.sint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.chunked = longToNumber(reader.sint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FileBytes>, I>>(base?: I): FileBytes {
+    return FileBytes.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FileBytes>, I>>(object: I): FileBytes {
+    const message = createBaseFileBytes();
+    message.inline = object.inline ?? 0;
+    message.chunked = object.chunked ?? 0;
+    return message;
+  },
+};
+
+function createBaseChunkSpace(): ChunkSpace {
+  return {
+    keptBytes: 0,
+    copyBytes: 0,
+    codedBytes: 0,
+    uploadBytes: 0,
+    uploadsExpireAtMs: 0,
+    waitingBytes: 0,
+    freedAtMs: 0,
+  };
+}
+
+export const ChunkSpace: MessageFns<ChunkSpace> = {
+  encode(message: ChunkSpace, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.keptBytes !== 0) {
+      writer.uint32(8).sint64(message.keptBytes);
+    }
+    if (message.copyBytes !== 0) {
+      writer.uint32(16).uint64(message.copyBytes);
+    }
+    if (message.codedBytes !== 0) {
+      writer.uint32(24).uint64(message.codedBytes);
+    }
+    if (message.uploadBytes !== 0) {
+      writer.uint32(32).sint64(message.uploadBytes);
+    }
+    if (message.uploadsExpireAtMs !== 0) {
+      writer.uint32(40).uint64(message.uploadsExpireAtMs);
+    }
+    if (message.waitingBytes !== 0) {
+      writer.uint32(48).sint64(message.waitingBytes);
+    }
+    if (message.freedAtMs !== 0) {
+      writer.uint32(56).uint64(message.freedAtMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChunkSpace {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChunkSpace();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.keptBytes = longToNumber(reader.sint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.copyBytes = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.codedBytes = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.uploadBytes = longToNumber(reader.sint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.uploadsExpireAtMs = reader.safeUint64();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.waitingBytes = longToNumber(reader.sint64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.freedAtMs = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChunkSpace>, I>>(base?: I): ChunkSpace {
+    return ChunkSpace.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChunkSpace>, I>>(object: I): ChunkSpace {
+    const message = createBaseChunkSpace();
+    message.keptBytes = object.keptBytes ?? 0;
+    message.copyBytes = object.copyBytes ?? 0;
+    message.codedBytes = object.codedBytes ?? 0;
+    message.uploadBytes = object.uploadBytes ?? 0;
+    message.uploadsExpireAtMs = object.uploadsExpireAtMs ?? 0;
+    message.waitingBytes = object.waitingBytes ?? 0;
+    message.freedAtMs = object.freedAtMs ?? 0;
+    return message;
+  },
+};
 
 function createBaseCheckHealthRequest(): CheckHealthRequest {
   return {};
@@ -2327,6 +3166,16 @@ export const MaintenanceServiceService = {
       asBuffer(ListPlaintextCallersResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListPlaintextCallersResponse => ListPlaintextCallersResponse.decode(value),
   },
+  /** What takes the space on this node's volumes. The leading SuperNode answers it, too. */
+  getSpace: {
+    path: "/quorumfs.v1.MaintenanceService/GetSpace" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetSpaceRequest): Buffer => asBuffer(GetSpaceRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetSpaceRequest => GetSpaceRequest.decode(value),
+    responseSerialize: (value: GetSpaceResponse): Buffer => asBuffer(GetSpaceResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetSpaceResponse => GetSpaceResponse.decode(value),
+  },
 } as const;
 
 export interface MaintenanceServiceServer extends UntypedServiceImplementation {
@@ -2357,6 +3206,8 @@ export interface MaintenanceServiceServer extends UntypedServiceImplementation {
   checkHealth: handleUnaryCall<CheckHealthRequest, CheckHealthResponse>;
   /** The callers that recently connected without TLS. SuperNodes answer it, too. */
   listPlaintextCallers: handleUnaryCall<ListPlaintextCallersRequest, ListPlaintextCallersResponse>;
+  /** What takes the space on this node's volumes. The leading SuperNode answers it, too. */
+  getSpace: handleUnaryCall<GetSpaceRequest, GetSpaceResponse>;
 }
 
 export interface MaintenanceServiceClient extends Client {
@@ -2540,6 +3391,22 @@ export interface MaintenanceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListPlaintextCallersResponse) => void,
+  ): ClientUnaryCall;
+  /** What takes the space on this node's volumes. The leading SuperNode answers it, too. */
+  getSpace(
+    request: GetSpaceRequest,
+    callback: (error: ServiceError | null, response: GetSpaceResponse) => void,
+  ): ClientUnaryCall;
+  getSpace(
+    request: GetSpaceRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetSpaceResponse) => void,
+  ): ClientUnaryCall;
+  getSpace(
+    request: GetSpaceRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetSpaceResponse) => void,
   ): ClientUnaryCall;
 }
 
