@@ -19,9 +19,8 @@ export interface SourcePatch {
 
 type Patches = readonly SourcePatch[];
 
-// Modules that only real processes need (gRPC, LMDB, log files) are imported but never used, so they are stubbed.
-const stubbedModules =
-  /^(@grpc|aws4|lmdb|winston|grpc-health-check|hash-wasm|hdr-histogram|prom-client|@opentelemetry)/;
+// Modules that only real processes need (gRPC, log files) are imported but never used, so they are stubbed.
+const stubbedModules = /^(@grpc|aws4|winston|grpc-health-check|hash-wasm|hdr-histogram|prom-client|@opentelemetry)/;
 const stubModuleSource = `
   const nothing = new Proxy(function () {}, { get: (_, name) => (name === Symbol.toPrimitive ? () => "" : nothing) });
   // The bundler copies only own properties but keeps the prototype, so the stub goes in the prototype.

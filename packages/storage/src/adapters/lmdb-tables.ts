@@ -9,11 +9,12 @@
 import { close, closeSync, openSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { assert, type Log, noop, QuorumError, type Table } from "@quorumfs/core";
-import { type Database, open, type RootDatabase } from "lmdb";
+import type { Database, RootDatabase } from "lmdb";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { StoreReader } from "../lmdb/store-reader.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
 import { checkLmdbHeader } from "./lmdb-header.js";
+import { loadLmdb } from "./lmdb-library.js";
 import { checkLmdbTrees, markDamaged, pageFile } from "./lmdb-page-file.js";
 import { syncDirectory } from "./sync-directory.js";
 
@@ -25,6 +26,12 @@ const tablesMax = 32;
  * under `ulimit -v` or into 39 bits, and lmdb-js crashes if it cannot map.
  */
 const mapBytesMin = 16 * 2 ** 20;
+
+/**
+ * For new stores; an existing one keeps its own. LMDB would take the system's, up to 64 KiB. Each commit would then
+ * write more, and a damaged page would cost more records.
+ */
+const newPageBytes = 4096;
 
 /** How long to wait for the cause of a failed batch. */
 const reasonTimeoutMs = 100;
@@ -209,7 +216,7 @@ export class LmdbTables implements Tables {
 }
 
 function openRoot(directory: string): RootDatabase<Uint8Array, Uint8Array> {
-  return open<Uint8Array, Uint8Array>({
+  return loadLmdb().open<Uint8Array, Uint8Array>({
     path: directory,
     noSubdir: false,
     maxDbs: tablesMax,
@@ -218,6 +225,7 @@ function openRoot(directory: string): RootDatabase<Uint8Array, Uint8Array> {
     overlappingSync: false,
     eventTurnBatching: false,
     mapSize: mapBytesMin,
+    pageSize: newPageBytes,
   });
 }
 

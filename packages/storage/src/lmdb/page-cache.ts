@@ -7,8 +7,8 @@
 import type { Buffer } from "node:buffer";
 import type { TreePage } from "./tree-page.js";
 
-/** 8 MiB with pages of 4 KiB: the leaves of some 30,000 records, and the branches above a million. */
-const pagesMax = 2048;
+/** The leaves of some 30,000 records, and the branches above a million. */
+const bytesMax = 8 * 2 ** 20;
 
 /**
  * Whether a row matches a checksum that covers its key. It reveals two kinds of damage that leave the pages
@@ -55,13 +55,14 @@ export class PageCache {
   /** @param options.mayEvict false for a scan, which would replace every page and return to none */
   add(number: number, page: TreePage, { mayEvict }: { readonly mayEvict: boolean }): SoundPage {
     const sound = { page, passed: [], reading: this.#reading };
-    if (this.#pages.size === pagesMax && mayEvict) this.#evict();
+    const pagesMax = bytesMax / page.byteLength;
+    if (this.#pages.size >= pagesMax && mayEvict) this.#evict(pagesMax);
     if (this.#pages.size < pagesMax) this.#pages.set(number, sound);
     return sound;
   }
 
   /** Drops many pages at once, because a Map finds its first entry only by passing over the deleted ones. */
-  #evict(): void {
+  #evict(pagesMax: number): void {
     for (const number of this.#pages.keys()) {
       if (this.#pages.size <= pagesMax - pagesMax / 8) return;
       this.#pages.delete(number);

@@ -163,6 +163,10 @@ export class TreePage {
     this.#checkTiling(isLeaf);
   }
 
+  get byteLength(): number {
+    return this.#bytes.length;
+  }
+
   /** @throws TreeDamage if the page is of another kind, or too new */
   checkHeader({ isLeaf, txn }: Pick<PageExpectation, "isLeaf" | "txn">): void {
     if (this.txn > txn) throw new TreeDamage("a page from a future transaction");

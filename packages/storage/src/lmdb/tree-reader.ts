@@ -28,11 +28,11 @@ import { type Bounds, compareBytes, type PageExpectation, type Tree, TreeDamage,
 
 // Limits on the pages whose place in the tree is remembered until the next commit. Every read passes through branches, but few return
 // to the same leaf.
-const cachedBranchesMax = 1024;
-const cachedLeavesMax = 32;
+const cachedBranchBytesMax = 4 * 2 ** 20;
+const cachedLeafBytesMax = 128 * 1024;
 
-/** How many adjacent leaves a scan fetches with one read. */
-const readAheadPagesMax = 16;
+/** How much of adjacent leaves a scan fetches with one read. */
+const readAheadBytesMax = 64 * 1024;
 
 const unbounded: Bounds = { low: undefined, high: undefined };
 
@@ -153,7 +153,7 @@ export class TreeReader {
   #nextLeaf({ parent, index, bounds }: CheckedPage, leavesRead: number): CheckedPage | undefined {
     if (!parent || index + 1 === parent.page.count) return bounds.high && this.#leafOf(bounds.high);
     if (!parent.children?.has(index + 1))
-      this.#readAhead(parent.page, index + 1, Math.min(leavesRead, readAheadPagesMax));
+      this.#readAhead(parent.page, index + 1, Math.min(leavesRead, this.#pagesIn(readAheadBytesMax)));
     return this.#child(parent, index + 1, { isScan: true });
   }
 
@@ -167,6 +167,10 @@ export class TreeReader {
     const { file, commit } = this.#snapshot;
     if (pages > 1 && first + pages <= commit.lastPage + 1)
       this.#readAheadPages = { first, bytes: file.read(first, pages) };
+  }
+
+  #pagesIn(bytes: number): number {
+    return bytes / this.#snapshot.file.pageBytes;
   }
 
   #fromReadAhead(number: number): Buffer | undefined {
@@ -189,7 +193,7 @@ export class TreeReader {
   /** @returns undefined if the table is empty */
   #descend(pick: (branch: TreePage) => number, withNeighbors = false): CheckedPage | undefined {
     if (this.#tree.depth === 0) return undefined;
-    if (!this.#root || this.#cachedBranches > cachedBranchesMax) {
+    if (!this.#root || this.#cachedBranches > this.#pagesIn(cachedBranchBytesMax)) {
       this.#cachedBranches = 0;
       this.#root = this.#read(undefined, 0);
     }
@@ -209,7 +213,7 @@ export class TreeReader {
     if (cached) return cached;
     const child = this.#read(parent, index, isScan);
     children?.set(index, child);
-    if (child.level === 1 && this.#cachedLeaves.push(child) > cachedLeavesMax) {
+    if (child.level === 1 && this.#cachedLeaves.push(child) > this.#pagesIn(cachedLeafBytesMax)) {
       const oldest = this.#cachedLeaves.shift();
       oldest?.parent?.children?.delete(oldest.index);
     }

@@ -51,7 +51,7 @@ export function startInProcess<S extends Settings, Config>(
   const started = start().finally(() => (isStarting = false));
   const exited = started
     .then(({ ended }) => Promise.race([stopped, ended?.then(() => "left" as const) ?? stopped]))
-    .catch((thrown: unknown) => printError(binary.name, thrown))
+    .catch((thrown: unknown) => (thrown === stopping.signal.reason ? stopped : printError(binary.name, thrown)))
     .then(async (exit) => {
       await closeInTime({ close: cleanup.run }).catch(onStuck);
       return exit;

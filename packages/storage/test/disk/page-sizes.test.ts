@@ -1,0 +1,52 @@
+/** Up to 0.4.0, a store got the page size of the system that created it. */
+import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
+import { QuorumError } from "@quorumfs/core";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { keyOf, readStore, rowOf } from "@quorumfs/test-support/disks";
+import { loadLmdb } from "../../src/adapters/lmdb-library.js";
+import { LmdbTables } from "../../src/adapters/lmdb-tables.js";
+import { pageBytesIn } from "../../src/lmdb/meta-page.js";
+import { StoreReader } from "../../src/lmdb/store-reader.js";
+
+const mib = 2 ** 20;
+const keys = Array.from({ length: 10_000 }, (_, index) => keyOf(index));
+
+describe.each([4096, 16_384, 65_536])("a store with pages of %d bytes", (pageBytes) => {
+  let directory: TemporaryDirectory;
+
+  beforeEach(async () => {
+    directory = await temporaryDirectory("quorumfs-");
+    await loadLmdb().open({ path: directory.path, pageSize: pageBytes, overlappingSync: false }).close();
+    const tables = new LmdbTables(directory.path);
+    await tables.apply(keys.map((key) => ({ table: "records", key, value: rowOf(key, 1, 1000) })));
+    await tables.close();
+  });
+  afterEach(() => directory.remove());
+
+  test("opens with all its rows, and keeps its page size", async () => {
+    const tables = new LmdbTables(directory.path);
+    const rows = [...tables.table("records").range({ start: Buffer.of(0) })];
+    await tables.close();
+    expect(rows.filter(({ key, value }) => rowOf(Buffer.from(key), 1, 1000).equals(value)).length).toBe(keys.length);
+    expect(pageBytesIn(readStore(directory.path))).toBe(pageBytes);
+  });
+
+  test("keeps about 8 MiB of them in memory", () => {
+    const bytes = readStore(directory.path);
+    let reads = 0;
+    const read = (page: number, count: number) => {
+      reads += 1;
+      return bytes.subarray(page * pageBytes, (page + count) * pageBytes);
+    };
+    const file = () => ({ pageBytes, pages: bytes.length / pageBytes, read });
+    const table = new StoreReader({ file, rowChecks: {}, onDamage: (damage) => QuorumError.from(damage) }).table(
+      "records",
+    );
+    for (const key of keys) table.get(key);
+    reads = 0;
+    const cached = keys.toReversed().filter((key) => table.get(key) && reads === 0);
+    const cachedBytes = (bytes.length * cached.length) / keys.length;
+    expect(cachedBytes).toBeGreaterThan(6 * mib);
+    expect(cachedBytes).toBeLessThan(9 * mib);
+  });
+});
