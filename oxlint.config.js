@@ -46,8 +46,9 @@ function noneOf(names) {
   return `(${[ended ? "/(.*[^a-z-]|$)" : "$", others === "" ? "." : `[^${others}]`, ...longer].join("|")})`;
 }
 
+const packageNames = readdirSync(new URL("packages", import.meta.url)).filter((name) => !name.startsWith("."));
 // What a package may import of ours is what its package.json declares; testkit checks that against the allowed graph.
-const packages = readdirSync(new URL("packages", import.meta.url)).map((name) => {
+const packages = packageNames.map((name) => {
   const manifest = JSON.parse(readFileSync(new URL(`packages/${name}/package.json`, import.meta.url), "utf8"));
   const ours = Object.keys(manifest.dependencies ?? {}).filter((dependency) => dependency.startsWith("@quorumfs/"));
   const boundary =

@@ -64,6 +64,7 @@ export async function buildPackages() {
     }),
   ]);
   writeFileSync(join(root, "cjs/package.json"), '{ "type": "commonjs" }\n');
+  writeFileSync(join(root, "cjs/.npmignore"), "*.map\n");
   cpSync(join(root, "types"), join(root, "cjs/types"), { recursive: true });
   const bundled = await bundleCommands(root);
   for (const { path, contents } of bundled) {

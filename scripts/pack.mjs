@@ -33,7 +33,7 @@ function pack(folder) {
 
 /** The same files as in the whole package, but only those of `client` and what it depends on. */
 function stageClient(folder) {
-  const { version, license, type, engines, exports, main, types } = manifestOf(".");
+  const { version, license, repository, type, engines, exports, main, types } = manifestOf(".");
   const parts = neededBy("@quorumfs/client", workspacePackages());
   for (const part of parts) {
     for (const path of [`${part}/dist`, `cjs/${part}/dist`]) {
@@ -60,7 +60,7 @@ function stageClient(folder) {
     name: "@quorumfs/client",
     version,
     description: manifestOf("packages/client").description,
-    ...{ license, type, engines, main, types },
+    ...{ license, repository, type, engines, main, types },
     exports: { ".": exports["."], "./package.json": "./package.json" },
     dependencies: thirdParty("dependencies"),
     optionalDependencies: thirdParty("optionalDependencies"),

@@ -7,7 +7,7 @@ import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { root, setUp } from "./setup.mjs";
 import { manifest, platform, stage } from "./stage.mjs";
-import { isInstalled } from "./test-programs.mjs";
+import { imageNode, isInstalled } from "./test-programs.mjs";
 
 const name = `quorumfs-${manifest.version}-${platform}`;
 const engine = ["docker", "podman"].find(isInstalled);
@@ -80,20 +80,21 @@ function makeChart() {
 async function makeImage() {
   const context = join(scratch, "image");
   await stage(context);
-  // It is for a clone, and would leave out what is built.
-  rmSync(join(context, "deploy/docker/Dockerfile.dockerignore"));
   const tag = `quorumfs:${manifest.version}`;
   run(engine, ["build", "--file", join(context, "deploy/docker/Dockerfile"), "--tag", tag, context]);
   run(engine, ["save", "--output", join(destination, `${name}.image.tar`), tag]);
 }
 
 async function makeArchive() {
+  if (!process.version.startsWith(`v${imageNode}.`))
+    console.error(
+      `warning: the archive gets this Node.js, ${process.version}; make a release with Node.js ${imageNode}`,
+    );
   const folder = join(scratch, name);
   await stage(folder);
   rmSync(join(folder, "deploy/docker"), { recursive: true });
   // The manual and the files that it refers to, as in the npm package.
-  for (const pattern of ["README.md", ...manifest.files.filter((path) => /^(docs|deploy)\/|\.md$/.test(path))]) {
-    const path = pattern.replace("/**", "");
+  for (const path of ["README.md", ...manifest.files.filter((path) => /^(docs|deploy)\/|\.md$/.test(path))]) {
     cpSync(join(root, path), join(folder, path), { recursive: true });
   }
   cpSync(process.execPath, join(folder, "libexec/node"));

@@ -4,6 +4,9 @@ import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, 
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
+/** The version of Node.js in the image and the archive. */
+export const imageNode = "26";
+
 /** The package that has each program. */
 const debian = {
   aws: "awscli",
@@ -11,6 +14,7 @@ const debian = {
   caddy: "caddy",
   chromium: "chromium",
   curl: "curl",
+  gcc: "build-essential",
   haproxy: "haproxy",
   initdb: "postgresql",
   ip: "iproute2",
@@ -53,7 +57,8 @@ const condaForge = {
   "kube-apiserver": "kubernetes-server",
   mc: "minio-client",
   minio: "minio-server",
-  "node@22": "nodejs=22",
+  "node@20.19": "nodejs=20.19",
+  [`node@${imageNode}`]: `nodejs=${imageNode}`,
   "python3.13": "python=3.13",
   "python@boto3": "boto3",
   s5cmd: "s5cmd",
@@ -83,6 +88,13 @@ export async function installTestPrograms({ isSoak = false } = {}) {
   await Promise.all([fromDebian(), installFromCondaForge(fromConda)]);
   const left = [debian, containers, fromConda].flatMap(missing).map(([program]) => program);
   if (left.length > 0) console.error(`SKIPPING the tests that need ${left.join(", ")}: install these to run them`);
+}
+
+/** Installs the image's version of Node.js if needed. @returns its path, or undefined if that has failed */
+export async function installImageNode() {
+  const program = `node@${imageNode}`;
+  await installFromCondaForge({ [program]: condaForge[program] });
+  return pathOf(program);
 }
 
 export function isInstalled(name) {
@@ -130,7 +142,7 @@ async function makeDebianRoot() {
 }
 
 /**
- * Each package gets a folder of its own. Only its program is linked to where npm's scripts find it. `node@22` is the
+ * Each package gets a folder of its own. Only its program is linked to where npm's scripts find it. `node@26` is the
  * program `node` under another name.
  */
 async function installFromCondaForge(packageOf) {

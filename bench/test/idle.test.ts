@@ -5,8 +5,9 @@ test(
   "idle: QuorumFS, and MinIO if it is installed, start and are measured",
   async () => {
     const args = ["idle", "--rounds", "1", "--settle", "1", "--seconds", "1"];
-    const { results } = await runBench<{ rows: Record<string, unknown>[] }>(args);
+    const { results } = await runBench<{ machine: { node: string }; rows: Record<string, unknown>[] }>(args);
 
+    if (isInstalled("node@26")) expect(results.machine.node).toMatch(/^v26\./);
     expect(results.rows.map((row) => row["name"])).toEqual(["QuorumFS", ...(isInstalled("minio") ? ["MinIO"] : [])]);
     for (const row of results.rows) {
       for (const figure of ["usableMs", "cpuMs", "memoryBytes"]) expect(row[figure]).toBeGreaterThan(0);

@@ -1,18 +1,17 @@
 # All of QuorumFS in one image: it runs quorumfs-server, and has the other commands too.
 # From the top of the clone: docker build -f deploy/docker/Dockerfile -t quorumfs .
-FROM node:22-bookworm-slim AS base
+# Use nothing here that needs BuildKit: Debian 12's Docker builds without it.
+FROM node:26-bookworm-slim AS base
 # The health checks in other people's Compose files call curl or wget.
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates curl wget \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/*-old /var/lib/dpkg/*-old /var/log/apt
 # Any user may write to a new volume, which gets its mode from here.
 RUN install -d -o node -g node -m 1777 /var/lib/quorumfs && install -d -m 1777 /data
 
-FROM node:22-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 COPY . /context
-# The context is a clone, or what `npm run release` has built from one. Downloads are kept for the next build.
-RUN --mount=type=cache,target=/cache \
-    if [ -e /context/scripts/stage.mjs ]; then \
-      npm_config_cache=/cache/npm npm_config_store_dir=/cache/pnpm node /context/scripts/stage.mjs /opt/quorumfs; \
+# The context is a clone, or what `npm run release` has built from one.
+RUN if [ -e /context/scripts/stage.mjs ]; then node /context/scripts/stage.mjs /opt/quorumfs; \
     else cp -a /context /opt/quorumfs; fi \
  && sh /opt/quorumfs/deploy/docker/install.sh /image
 

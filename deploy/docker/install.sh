@@ -7,6 +7,7 @@ cd /opt/quorumfs
 # LMDB comes with a binary for each of several versions of Node.js, and with one that suits all.
 for folder in node_modules/@lmdb/*; do
   best=node.abi$(node -p process.versions.modules).glibc.node
+  [ -e "$folder/$best" ] || best=node.napi.glibc.node
   [ ! -e "$folder/$best" ] || find "$folder" -name '*.node' ! -name "$best" -delete
 done
 

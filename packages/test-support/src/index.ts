@@ -1,4 +1,4 @@
-export { debianRoot, isInstalled, pathOf } from "../../../scripts/test-programs.mjs";
+export { debianRoot, imageNode, isInstalled, pathOf } from "../../../scripts/test-programs.mjs";
 export { seededRandom } from "../../local-cluster/src/cluster/seeded-random.js";
 export * from "./clusters/changes.js";
 export * from "./clusters/moves.js";

@@ -1,5 +1,5 @@
 #!/bin/bash
-# base-image.sh DEBIAN.tar NODE_PREFIX: makes a stand-in for the image's base, which has Debian, Node.js and the user node.
+# base-image.sh DEBIAN.tar NODE_PREFIX TAG: makes a stand-in for the image's base, which has Debian, Node.js and the user node.
 set -euo pipefail
 added=$(mktemp -d)
 trap 'rm -rf "$added"' EXIT
@@ -20,4 +20,4 @@ fi
 tar --delete ./etc/passwd ./etc/group < "$1" > "$added/image.tar"
 tar -C "$added" -rf "$added/image.tar" ./etc/{passwd,group} ./home/node ./opt/node ./usr/local/bin/{node,npm,npx}
 docker import --change "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" "${changes[@]}" \
-  "$added/image.tar" node:22-bookworm-slim
+  "$added/image.tar" "$3"

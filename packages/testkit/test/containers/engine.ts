@@ -14,8 +14,8 @@
  * `docker compose` works too. The build takes a minute or two, so add CI's cases to install/manual/containers.ts. While
  * you work on them, name a directory in QUORUMFS_TEST_ENGINE: the image is kept there, until you delete its `release`.
  *
- * The base image is a stand-in: a minimal Debian with conda-forge's Node.js 22. To use the real one, name the file
- * that `docker save node:22-bookworm-slim` writes in QUORUMFS_TEST_BASE_IMAGE.
+ * The base image is a stand-in: a minimal Debian with conda-forge's Node.js 26. To use the real one, name the file
+ * that `docker save node:26-bookworm-slim` writes in QUORUMFS_TEST_BASE_IMAGE.
  */
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -24,10 +24,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe } from "@jest/globals";
-import { buildOnce, clone, debianRoot, isInstalled, pathOf } from "@quorumfs/test-support";
+import { buildOnce, clone, debianRoot, imageNode, isInstalled, pathOf } from "@quorumfs/test-support";
 import { bash, Job, timeoutMs } from "../install/shell.js";
 
-export const baseImage = "node:22-bookworm-slim";
+export const baseImage = `node:${imageNode}-bookworm-slim`;
 export const { version } = JSON.parse(readFileSync(`${clone}package.json`, "utf8")) as { version: string };
 
 const sandbox = fileURLToPath(new URL("sandbox.sh", import.meta.url));
@@ -50,12 +50,12 @@ export class Engine {
     mkdirSync(this.home, { recursive: true });
     const release = join(this.directory, "release");
     if (!existsSync(join(release, "SHA256SUMS"))) {
-      const node = realBase ? "" : join(realpathSync(pathOf("node@22") ?? ""), "../..");
+      const node = realBase ? "" : join(realpathSync(pathOf(`node@${imageNode}`) ?? ""), "../..");
       // The certificates for a further build slow down every start of Node.js in the image.
       const mayDownload = prepare !== "" || kept !== undefined;
       const makeBase = realBase
         ? `docker load --input '${realBase}'`
-        : `${mayDownload ? "" : "NODE_EXTRA_CA_CERTS= "}bash '${baseScript}' '${debianRoot}' '${node}'`;
+        : `${mayDownload ? "" : "NODE_EXTRA_CA_CERTS= "}bash '${baseScript}' '${debianRoot}' '${node}' ${baseImage}`;
       await this.#online(`
         docker image inspect ${baseImage} &> /dev/null || ${makeBase}
         rm -rf '${release}'
@@ -142,7 +142,7 @@ export function describeWithEngine(
 function findObstacle(programs: readonly string[]): string | undefined {
   if (process.platform !== "linux" || process.getuid?.() !== 0) return "containers need Linux and root";
   const engine = isInstalled("podman") ? ["netavark", "aardvark-dns", "docker-compose"] : ["dockerd", "docker"];
-  const lacking = [...engine, "ip", "curl", ...(realBase ? [] : ["node@22"]), ...programs].filter(
+  const lacking = [...engine, "ip", "curl", ...(realBase ? [] : [`node@${imageNode}`]), ...programs].filter(
     (one) => !isInstalled(one),
   );
   if (lacking.length > 0) return `install ${lacking.join(", ").replace("dockerd", "podman or dockerd")}`;

@@ -10,7 +10,7 @@ const programs = fileURLToPath(new URL("programs", import.meta.url));
 /** A new user's empty project folder, outside the clone. */
 export class Folder implements AsyncDisposable {
   readonly #directory: TemporaryDirectory;
-  readonly #clusters: Job[] = [];
+  readonly #jobs: Job[] = [];
 
   private constructor(directory: TemporaryDirectory) {
     this.#directory = directory;
@@ -37,6 +37,13 @@ export class Folder implements AsyncDisposable {
     return new Job(command, args, this.#options(node)).succeed();
   }
 
+  /** Like {@link run}, for a command that may run until the folder is removed. */
+  start(command: string, args: readonly string[], node = process.execPath): Job {
+    const job = new Job(command, args, this.#options(node));
+    this.#jobs.push(job);
+    return job;
+  }
+
   /** Runs `quorumfs-local` until the folder is removed. @returns the SuperNode's address */
   async startCluster(node = process.execPath): Promise<string> {
     const port = await localPorts(2);
@@ -51,13 +58,11 @@ export class Folder implements AsyncDisposable {
       "--console-port",
       "off",
     ];
-    const job = new Job("quorumfs-local", args, this.#options(node));
-    this.#clusters.push(job);
-    return job.said(/^ready .* ([\w.:]+)/m);
+    return this.start("quorumfs-local", args, node).said(/^ready .* ([\w.:]+)/m);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#clusters.map((job) => job.stop("SIGINT")));
+    await Promise.all(this.#jobs.map((job) => job.stop("SIGINT")));
     await this.#directory.remove();
   }
 

@@ -18,6 +18,7 @@ import { describeTracing } from "./manual/tracing.js";
 import { describePackage } from "./package.js";
 import { describeRelease } from "./release.js";
 import { timeoutMs } from "./shell.js";
+import { describeSystems } from "./systems.js";
 import { describeUpgrade } from "./upgrade.js";
 
 describe("installed", () => {
@@ -32,6 +33,7 @@ describe("installed", () => {
   describeServerFlags(installation);
   (isSoak ? describe : describe.skip)("separate", () => describeServices(installation));
   describePackage(installation);
+  describeSystems(installation);
   describeUpgrade(installation);
   describeTracing(installation);
 });

@@ -85,7 +85,7 @@ export class Installation {
 
 /** The files in the Docker build context, so that one pack tests both the Dockerfile's build step and the README's. */
 function dockerContext(): readonly string[] {
-  const ignored = readFileSync(join(repository, "deploy/docker/Dockerfile.dockerignore"), "utf8").trim().split("\n");
+  const ignored = readFileSync(join(repository, ".dockerignore"), "utf8").trim().split("\n");
   const excludes = ignored.flatMap((pattern) => [`:(exclude,glob)${pattern}`, `:(exclude,glob)${pattern}/**`]);
   const args = ["ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", ".", ...excludes];
   const paths = execFileSync("git", args, { cwd: repository, encoding: "utf8" }).split("\0");

@@ -11,7 +11,8 @@ import { timeoutMs } from "./shell.js";
 /** What the package of the last release offered. */
 const released = JSON.parse(readFileSync(join(repository, "compat/0.2.0/installed.json"), "utf8"));
 const { commands } = released;
-const otherMajors = isSoak ? [20, 22, 24].filter((major) => !process.version.startsWith(`v${major}.`)) : [];
+/** systems.ts tests the oldest and the newest. */
+const otherMajors = isSoak ? [22, 24].filter((major) => !process.version.startsWith(`v${major}.`)) : [];
 /** Values of TypeScript's `module` and `moduleResolution`. */
 const moduleSettings = [
   ["nodenext", "nodenext"],

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { buildOnce, isInstalled, localPorts } from "@quorumfs/test-support";
+import { buildOnce, imageNode, isInstalled, localPorts, pathOf } from "@quorumfs/test-support";
 import { version } from "../containers/engine.js";
 import { block, repository } from "./manual/blocks.js";
 import { bash, Job, timeoutMs, withoutRegistry } from "./shell.js";
@@ -78,6 +78,9 @@ export function describeRelease(): void {
             unpack.fill({ "/opt/quorumfs": `${home}/opt`, "/usr/local/bin": `${home}/bin` }).text,
             join(home, "release"),
           ).succeed();
+          // A release has this version. It cannot make the archive here, because conda-forge's has shared libraries.
+          const node = pathOf(`node@${imageNode}`);
+          if (node) await run(`ln -sf ${node} opt/libexec/node`, home).succeed();
           expect(await run("bin/quorumfs --version", home).succeed()).toContain(version);
           const program = `
         const { readdirSync, readFileSync } = require("node:fs");

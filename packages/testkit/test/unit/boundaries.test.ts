@@ -130,7 +130,8 @@ function strayImports(name: string, part: string, dependencies: readonly string[
 
 describe("boundaries", () => {
   test("every package is listed in the dependency graph", () => {
-    expect(readdirSync(packages).sort()).toEqual(Object.keys(allowed).sort());
+    const names = readdirSync(packages).filter((name) => !name.startsWith("."));
+    expect(names.sort()).toEqual(Object.keys(allowed).sort());
   });
 
   test.each(Object.entries(allowed))("%s has only allowed dependencies", (name, dependencies) => {
