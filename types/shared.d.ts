@@ -1901,8 +1901,8 @@ interface PutOptions extends MutationOptions, ProgressOptions {
   readonly resume?: boolean;
   /**
    * Whether a failed put keeps its uploaded chunks for {@link resume}. Otherwise it frees that space before it throws,
-   * unless the vote on the file has begun. Default: true, except that a put without `resume` frees it after
-   * `resource_exhausted`.
+   * or soon afterwards if the vote on the file has begun. Default: true, except after `precondition_failed`, and for a
+   * put without `resume` after `resource_exhausted`.
    */
   readonly keepOnFailure?: boolean;
   /**
@@ -4098,8 +4098,8 @@ interface AbortedUpload {
   /** Summed over all DataNodes. */
   readonly freedBytes: number;
   /**
-   * Bytes that stay until the upload's lease ends, because another DataNode may rely on these chunks: the vote on the
-   * upload has begun, or a layout change has handed them over.
+   * Bytes that stay for now, because a vote on the upload has begun, or a layout change has handed them over. They go
+   * like replaced content once all DataNodes have confirmed that no vote needs them.
    */
   readonly keptBytes: number;
   /** Whether it was an open S3 multipart upload, which is now closed. */
@@ -4554,7 +4554,7 @@ interface Uploads {
   /**
    * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the `write`
    * right. It is idempotent, and never damages a file. An upload that is still running fails, unless the vote on it
-   * has begun; then its chunks stay, and it may still take effect. An unknown id is not an error: nothing is freed.
+   * has begun; then its chunks stay until that has ended, and it may still take effect. An unknown id is no error.
    *
    * @throws QuorumError the same errors as {@link Uploads.list}
    */

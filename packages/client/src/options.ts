@@ -169,8 +169,8 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
   readonly resume?: boolean;
   /**
    * Whether a failed put keeps its uploaded chunks for {@link resume}. Otherwise it frees that space before it throws,
-   * unless the vote on the file has begun. Default: true, except that a put without `resume` frees it after
-   * `resource_exhausted`.
+   * or soon afterwards if the vote on the file has begun. Default: true, except after `precondition_failed`, and for a
+   * put without `resume` after `resource_exhausted`.
    */
   readonly keepOnFailure?: boolean;
   /**

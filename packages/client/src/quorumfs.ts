@@ -488,7 +488,7 @@ export interface Uploads {
   /**
    * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the `write`
    * right. It is idempotent, and never damages a file. An upload that is still running fails, unless the vote on it
-   * has begun; then its chunks stay, and it may still take effect. An unknown id is not an error: nothing is freed.
+   * has begun; then its chunks stay until that has ended, and it may still take effect. An unknown id is no error.
    *
    * @throws QuorumError the same errors as {@link Uploads.list}
    */

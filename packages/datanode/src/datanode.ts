@@ -245,6 +245,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     conflicts,
     digests,
     diskFault,
+    listRunningPuts: serve.listRunningPuts,
     setAsideStores: options.setAsideStores,
     isStoreRebuilt,
     spare,
@@ -272,10 +273,12 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     diskWatch.close();
     time.close();
     await cluster.stop();
-    content.notices.close();
     const backgroundEnded = Promise.all([feed.close(), maintain.close()]);
     // Drain clients first, because their requests still need this node's votes.
-    await Promise.all([listener?.close(closeGraceMs), serve.drain().then(() => vote.drain())]);
+    await Promise.all([
+      listener?.close(closeGraceMs),
+      serve.drain().then(() => Promise.all([content.notices.drain(), vote.drain()])),
+    ]);
     vote.stop();
     fileAudit.close();
     await audit?.close();

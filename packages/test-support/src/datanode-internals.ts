@@ -5,6 +5,8 @@ export { VersionedChanges } from "../../datanode/src/content/files/versioned-cha
 export { buildPieces } from "../../datanode/src/content/pieces/chunk-assembler.js";
 export { targetsOf } from "../../datanode/src/content/pieces/chunk-targets.js";
 export { reportOf } from "../../datanode/src/content/pieces/piece-peers.js";
+export { EndedUploads } from "../../datanode/src/maintain/gc/ended-uploads.js";
+export { Jobs } from "../../datanode/src/jobs/jobs.js";
 export { PieceDelivery } from "../../datanode/src/maintain/reconcile/piece-delivery.js";
 export { Reconciler } from "../../datanode/src/maintain/reconcile/reconciler.js";
 export { planRebuild } from "../../datanode/src/rebuild/rebuild-plan.js";

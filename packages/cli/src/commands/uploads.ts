@@ -120,8 +120,7 @@ function uploadTable(uploads: readonly UnfinishedUpload[]): string {
 }
 
 function abortedLine({ name, uploadId, freedBytes, keptBytes }: AbortedRow): string {
-  const keptText =
-    keptBytes > 0 ? `; ${formatBytes(keptBytes)} stay until the lease ends, because a vote may need them` : "";
+  const keptText = keptBytes > 0 ? `; ${formatBytes(keptBytes)} will be freed once no vote can need them` : "";
   return `${printable(name)}  upload ${uploadId}  freed ${formatBytes(freedBytes)}${keptText}`;
 }
 

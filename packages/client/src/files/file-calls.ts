@@ -62,6 +62,8 @@ export interface PutCall {
   readonly keepModifiedAt?: boolean | undefined;
   /** See `PutRequest.receipts`. */
   readonly receipts?: Uint8Array | undefined;
+  /** See `PutRequest.has_unused_chunks`. */
+  readonly hasUnusedChunks?: boolean | undefined;
   readonly mutation: Mutation;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -141,6 +143,7 @@ export class FileCalls {
           lock,
           keepModifiedAt,
           receipts,
+          hasUnusedChunks: call.hasUnusedChunks,
           ciphertext,
         },
       },

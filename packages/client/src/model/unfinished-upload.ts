@@ -31,8 +31,8 @@ export interface AbortedUpload {
   /** Summed over all DataNodes. */
   readonly freedBytes: number;
   /**
-   * Bytes that stay until the upload's lease ends, because another DataNode may rely on these chunks: the vote on the
-   * upload has begun, or a layout change has handed them over.
+   * Bytes that stay for now, because a vote on the upload has begun, or a layout change has handed them over. They go
+   * like replaced content once all DataNodes have confirmed that no vote needs them.
    */
   readonly keptBytes: number;
   /** Whether it was an open S3 multipart upload, which is now closed. */

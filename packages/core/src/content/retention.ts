@@ -5,8 +5,8 @@
  * - Chunks that the newest known version references are kept.
  * - An upload belongs to a single mutation. Once a chosen version has referenced it, any of its chunks that a newer
  *   version drops can never be referenced again, and may be deleted.
- * - An upload that no version has referenced may still be waiting for its vote. It is deleted only after its lease has
- *   expired and an identity round on its file has settled what could still be chosen.
+ * - An upload that no version has referenced may still be waiting for its vote. It is deleted only after it has
+ *   {@link hasEnded ended}, or its lease has expired and an identity round has settled what could still be chosen.
  * - An abort deletes an upload at once, but only from nodes whose copies no other DataNode has relied on.
  */
 import { type Ballot, compareBallots } from "../register/ballot.js";
@@ -24,9 +24,23 @@ export type UploadStanding =
        * own over to this one.
        */
       readonly abortable?: true;
+      /** Set by an abort that came too late for that, until somebody renews the upload or relies on it again. */
+      readonly abortId?: number;
     }
-  /** A chosen version has referenced the upload. */
+  /** The upload's mutation has taken effect. */
   | { readonly kind: "kept" };
+
+/** Why no vote on an upload is to come. */
+export type UploadEnd =
+  /** Its mutation has taken effect. */
+  | { readonly kind: "closed"; readonly upload: Uint8Array }
+  /** After this abort, no node was running its put, and then an identity round has settled the file. */
+  | { readonly kind: "aborted"; readonly upload: Uint8Array; readonly abortId: number };
+
+/** Whether this ends an upload's lease. An abort does not if the upload has been used since. */
+export function hasEnded(upload: UploadStanding | undefined, end: UploadEnd): boolean {
+  return upload?.kind === "leased" && (end.kind === "closed" || upload.abortId === end.abortId);
+}
 
 /** What happens to a chunk when a DataNode learns of a chosen version. `leave`: it stays as it is for now. */
 export type ChunkFate = "keep" | "retire" | "leave";
@@ -65,16 +79,22 @@ export function renewed(
 ): UploadStanding {
   const untilMs = time.nowMs + time.leaseMs;
   if (!upload) return { kind: "leased", untilMs, abortable: true };
-  return upload.kind === "kept" ? upload : { ...upload, untilMs: Math.max(upload.untilMs, untilMs) };
+  if (upload.kind === "kept") return upload;
+  const { abortId: _cancelled, ...lease } = upload;
+  return { ...lease, untilMs: Math.max(upload.untilMs, untilMs) };
 }
 
-/** Records that another DataNode relies on the local copies, so that the upload can never again be aborted here. */
+/** Records that another DataNode relies on the local copies, so that no abort may delete them at once. */
 export function reliedOn(upload: UploadStanding): UploadStanding {
   return upload.kind === "kept" ? upload : { kind: "leased", untilMs: upload.untilMs };
 }
 
 export function isAbortable(upload: UploadStanding | undefined): boolean {
   return upload?.kind === "leased" && upload.abortable === true;
+}
+
+export function isAborted(upload: UploadStanding | undefined): boolean {
+  return upload?.kind === "leased" && upload.abortId !== undefined;
 }
 
 export function isLeaseOver(upload: UploadStanding, nowMs: number): boolean {

@@ -59,10 +59,11 @@ export class ChunkLane {
       open: () => channel.duplex(ChunkServiceService.exchangeCalls, {}),
       pack: (calls) => ({ calls }),
       unpack: (frame) => frame.replies,
-      bytesOf: ({ call }) =>
-        call?.$case === "stat" || call?.$case === "keep"
-          ? callBytes + (call.value.owner?.path.length ?? 0) + call.value.ranges.length * rangeBytes
-          : callBytes,
+      bytesOf: ({ call }) => {
+        if (call?.$case !== "stat" && call?.$case !== "keep") return callBytes;
+        const closedBytes = (call.$case === "keep" && call.value.closed?.length) || 0;
+        return callBytes + (call.value.owner?.path.length ?? 0) + call.value.ranges.length * rangeBytes + closedBytes;
+      },
       onChange: (isUp) => (this.#connection = isUp ? {} : undefined),
       clock,
       random,

@@ -36,7 +36,7 @@ export interface ContentOptions {
 
 export type Content = Readonly<ReturnType<typeof createContent>>;
 
-/** The caller closes `notices`. */
+/** The caller drains `notices`. */
 export function createContent(options: ContentOptions) {
   const { chunks, owedFiles, store, clock, random, log } = options;
   const { peers, refresh, follow } = options.cluster;

@@ -12,6 +12,7 @@ import type { Conflicts } from "../store/records/conflicts.js";
 import { RecordRepair } from "../vote/coordinator/record-repair.js";
 import type { Voting } from "../vote/vote.js";
 import { dropDeletedBuckets } from "./gc/deleted-buckets.js";
+import { EndedUploads, type EndedUploadsOptions } from "./gc/ended-uploads.js";
 import { TombstoneCollector } from "./gc/tombstone-collector.js";
 import { pullChunksRoute } from "./rebalance/chunk-source.js";
 import { PartitionCleanup } from "./rebalance/leaving.js";
@@ -30,7 +31,7 @@ import { DataIntegrity } from "./scrub/data-integrity.js";
 import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
 import type { SpareRecords } from "./spare/spare-records.js";
 
-export interface MaintenanceOptions extends Content {
+export interface MaintenanceOptions extends Content, Pick<EndedUploadsOptions, "listRunningPuts"> {
   readonly disk: Disk;
   readonly local: LocalState;
   readonly chunks: ChunkStore;
@@ -108,6 +109,7 @@ export class Maintenance {
     this.records = new RecordCatchUp({ ...shared, pace: jobs.get("catch-up") });
     this.catchUp = new CatchUp({ ...shared, records: this.records, chunkComparison: chunkUpkeep.comparison });
     this.tombstones = new TombstoneCollector({ ...shared, graceMs: options.tombstoneGraceMs });
+    new EndedUploads(shared).schedule();
     dropDeletedBuckets({ ...shared, buckets: replica.buckets });
     const lostRecords = (this.lostRecords = new LostRecords({ ...shared, integrity }));
     const quarantine = (this.quarantine = new Quarantine({ ...shared, lostRecords, periodMs: options.quarantineMs }));

@@ -60,13 +60,14 @@ export class Serving {
   readonly routes: readonly Route[];
   readonly metrics: AdmissionSources;
   readonly loadMeter: LoadMeter;
+  readonly listRunningPuts: ChunkRoutesOptions["listRunningPuts"];
   readonly #files: FileRoutes;
   readonly #chunks: ChunkRoutes;
 
   constructor(options: ServingOptions) {
     const { local, vote, observe, audit, fileAudit, limits, tracer, clock, random, log } = options;
     const { self, store, localPartitions } = local;
-    const { chunks, pieces, pages, current, lister, history, versions, notices } = options;
+    const { chunks, pieces, pages, current, lister, history, versions, notices, ownerWalks } = options;
     const { peers, buckets, follow } = options.cluster;
     const { context, replica, links, coordinator, epochs, isLocal } = vote;
     const { operations, lanes, meter, hotFiles, chunkTraffic: traffic } = observe;
@@ -95,11 +96,16 @@ export class Serving {
       largePuts,
       history,
       notices,
+      ownerWalks,
       replica,
       chunks,
       coordinator,
       self: () => self.id,
     });
+    this.listRunningPuts = (holder) => {
+      receipts.voidKeys(holder);
+      return { uploads: largePuts.runningUploads, revision: store.view.revision };
+    };
     const dispatcher = new FileDispatcher({
       store,
       coordinator,
@@ -139,6 +145,7 @@ export class Serving {
       traffic,
       audit: fileAudit,
       receipts,
+      listRunningPuts: this.listRunningPuts,
       withdraw: async (node, receipt) =>
         isLocal(node) ? receipts.withdraw(node, receipt) : pieces.withdrawReceipt(node, receipt),
     });

@@ -159,7 +159,7 @@ export async function headBucket(call: Call): Promise<Answer> {
 }
 
 export async function deleteBucket(call: Call): Promise<Answer> {
-  const { versioning } = await call.bucketInfo();
+  const { id, versioning } = await call.bucketInfo();
   try {
     await call.fs.buckets.delete(call.bucket, { actsFor: auditNameOf(call.identity) });
   } catch (thrown) {
@@ -179,6 +179,10 @@ export async function deleteBucket(call: Call): Promise<Answer> {
     });
   }
   await call.context.buckets.untilGone(call.bucket);
+  // The DataNodes free the parts. Records that are left here go when their uploads count as abandoned.
+  await call.context.uploads.closeAll(id).catch((thrown: unknown) => {
+    call.context.log.warn("s3.upload-not-forgotten", { bucket: call.bucket, error: QuorumError.from(thrown) });
+  });
   return noContent;
 }
 

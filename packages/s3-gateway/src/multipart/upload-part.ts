@@ -1,5 +1,5 @@
 /** UploadPart and UploadPartCopy. */
-import { noop, plaintextSizeOf } from "@quorumfs/core";
+import { noop, plaintextSizeOf, type S3UploadTarget } from "@quorumfs/core";
 import { bodyOfPieces } from "../body/checked-body.js";
 import { type BodyOptions, factsOfBody, type RequestBody } from "../body/request-body.js";
 import { encryptionHeaders } from "../encryption/headers.js";
@@ -15,13 +15,15 @@ import { checksumHeaders } from "../objects/object-headers.js";
 import { rangeOfHeader } from "../objects/range.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
+import { discardUpload } from "./abort-upload.js";
 import { keyOfUpload } from "./upload-key.js";
-import { type OpenUpload, uploadIdOf } from "./upload-records.js";
+import { noSuchUpload, type OpenUpload, uploadIdOf } from "./upload-records.js";
 
 const partBytesMax = 5 * 1024 ** 3;
 
 interface RequestedPart {
   readonly number: number;
+  readonly target: S3UploadTarget;
   readonly upload: OpenUpload;
   readonly key: ObjectKey | undefined;
 }
@@ -73,7 +75,17 @@ function hashOptionsOf({ upload, key }: RequestedPart): Pick<BodyOptions, "isSha
   return { isSha256Given: !key, checksum: upload.checksum?.algorithm };
 }
 
-async function storePart(
+/** A client that gives up aborts its upload while parts are still arriving, and nothing else would free those. */
+async function storePart(call: Call, part: RequestedPart, body: RequestBody) {
+  const { target, upload } = part;
+  const storing = writePart(call, part, body);
+  await storing.catch(noop);
+  if (await call.context.uploads.isOpen(target, upload.uploadId).catch(() => true)) return storing;
+  await discardUpload(call, target, upload.uploadId);
+  throw noSuchUpload(upload.uploadId);
+}
+
+async function writePart(
   { name, signal, fs, context }: Call,
   { number, upload, key }: RequestedPart,
   body: RequestBody,
@@ -110,8 +122,9 @@ async function storePart(
 async function requestedPart(call: Call): Promise<RequestedPart> {
   const { id: bucketId } = await call.bucketInfo();
   const number = partNumberOf(call.parameter("partNumber"));
-  const upload = await call.context.uploads.find({ bucketId, key: call.key }, uploadIdOf(call));
-  return { number, upload, key: await keyOfUpload(call, upload) };
+  const target = { bucketId, key: call.key };
+  const upload = await call.context.uploads.find(target, uploadIdOf(call));
+  return { number, target, upload, key: await keyOfUpload(call, upload) };
 }
 
 function copyRange(header: string | undefined): { readonly offset: number; readonly length: number } | undefined {

@@ -169,6 +169,10 @@ export class UploadRecords {
     await Promise.all(removals);
   }
 
+  async closeAll(bucketId: number): Promise<void> {
+    for await (const upload of this.list(bucketId)) await this.close(upload, upload.uploadId);
+  }
+
   async #remove(name: string): Promise<void> {
     try {
       await this.#fs.delete(name);

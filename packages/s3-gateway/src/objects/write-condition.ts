@@ -61,8 +61,9 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
   // that case, the flag would make the cluster answer `unknown_outcome` to every retry.
   const writeOptions = { requestId: mutation.requestId, mayHaveRun: false };
   if ((ifMatch ?? ifNoneMatch ?? ifSize ?? ifModifiedSecond ?? ifEndsAt) === undefined) return run(writeOptions);
-  // The cluster can check "only if absent" by itself, so a first attempt needs no stat.
-  if ((ifMatch ?? ifEndsAt) === undefined && ifNoneMatch === "*" && !mutation.mayHaveRun) {
+  // The cluster can check "only if absent" by itself, so a first attempt needs no stat, unless that can spare it
+  // reading a large body.
+  if ((ifMatch ?? ifEndsAt) === undefined && ifNoneMatch === "*" && !mutation.mayHaveRun && isRepeatable) {
     return run({ ...writeOptions, ifAbsent: true }).catch((thrown: unknown) => {
       throw isConditionFailure(thrown) ? preconditionFailed("If-None-Match") : thrown;
     });

@@ -171,6 +171,7 @@ export const routePermissions = {
   "/quorumfs.v1.ChunkService/AnnounceReads": "known",
   "/quorumfs.v1.ChunkService/CopyChunk": "each request",
   "/quorumfs.v1.ChunkService/ExchangeCalls": dataNodes,
+  "/quorumfs.v1.ChunkService/ListRunningPuts": dataNodes,
   "/quorumfs.v1.ChunkService/KeepChunks": dataNodes,
   "/quorumfs.v1.ChunkService/FindPieces": dataNodes,
   "/quorumfs.v1.ChunkService/ListUploads": "each request",

@@ -27,7 +27,7 @@ import type { Lifetime } from "../lifetime.js";
 import { type ChunkOwner, ownerOf, type TransferContext } from "../context.js";
 import { Progress } from "../progress.js";
 import type { QueueLimit } from "../../operation/queue-limit.js";
-import { freeFailedUpload } from "./unfinished.js";
+import { freeFailedUpload, freeUpload } from "./unfinished.js";
 import { readChunks } from "../read/download.js";
 import { AppendBase, type AppendScope, mergeableTail, type SavedSha256 } from "./append-base.js";
 import { commit, contentionError, backOffAfterConflict } from "./commit.js";
@@ -77,7 +77,9 @@ class Append {
   #requestId: Uint8Array;
   /** The index of the upload's next chunk. */
   #nextChunkIndex = 0;
-  #lastUpload: Upload | undefined;
+  /** By request id. */
+  readonly #uploads = new Map<Uint8Array, Upload>();
+  #hasLostRace = false;
 
   constructor(context: TransferContext, scope: AppendScope, { progress, requestId, ifVersion }: AppendParams) {
     this.#context = context;
@@ -99,8 +101,12 @@ class Append {
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       // An append cannot be resumed.
-      if (this.#lastUpload) await freeFailedUpload(this.#context, this.#lastUpload.options, error);
+      const upload = this.#uploads.get(this.#requestId);
+      if (upload) await freeFailedUpload(this.#context, upload.options, error);
       throw withRequestId(error, toHex(this.#requestId));
+    } finally {
+      for (const [id, { options }] of this.#uploads)
+        if (id !== this.#requestId) await freeUpload(this.#context, options);
     }
   }
 
@@ -157,6 +163,7 @@ class Append {
         // Without a version in the error, this request id was refused permanently.
         if (error.details.currentVersion === undefined) this.#renewRequestId();
       }
+      this.#hasLostRace = true;
       await backOffAfterConflict(this.#context, lifetime, round);
       base = await this.#readBase();
     }
@@ -240,8 +247,9 @@ class Append {
 
   /** @param progress undefined if the upload includes old content, or is a resend */
   #newUpload(owner: ChunkOwner, progress: Progress | undefined): Upload {
-    this.#lastUpload = new Upload(this.#context, { ...this.#scope, owner, upload: this.#requestId, progress });
-    return this.#lastUpload;
+    const upload = new Upload(this.#context, { ...this.#scope, owner, upload: this.#requestId, progress });
+    this.#uploads.set(this.#requestId, upload);
+    return upload;
   }
 
   #commit(
@@ -258,7 +266,8 @@ class Append {
     const { timeoutMs, signal } = this.#scope;
     const requestId = this.#requestId;
     const mutation = { requestId, mayHaveRun: false, mayBeRepeated: true, seenVersion: 0, condition };
-    return { mutation, attributes, timeoutMs, signal };
+    const hasUnusedChunks = (this.#hasLostRace && this.#uploads.has(requestId)) || undefined;
+    return { mutation, attributes, hasUnusedChunks, timeoutMs, signal };
   }
 }
 

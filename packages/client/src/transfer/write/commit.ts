@@ -18,7 +18,7 @@ import type { Lifetime } from "../lifetime.js";
 import { repairChunks } from "./repair.js";
 import type { Upload } from "./upload.js";
 
-export interface CommitOptions {
+export interface CommitOptions extends Pick<PutCall, "hasUnusedChunks"> {
   readonly extents: readonly Extent[];
   readonly size: number;
   readonly etag: Uint8Array;
@@ -61,6 +61,7 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     lock,
     keepModifiedAt: options.keepModifiedAt,
     receipts: upload.receipts,
+    hasUnusedChunks: options.hasUnusedChunks,
     mutation,
     timeoutMs,
     signal,

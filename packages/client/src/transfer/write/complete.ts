@@ -34,9 +34,7 @@ export async function completeUpload(
 ): Promise<PutResult> {
   const extents = await extentsOfParts(context, scope, parts);
   const size = extentsBytes(extents);
-  if (size <= inlineBytesMax) {
-    return putBytes(context.calls, scope.name, await readParts(context, scope, parts), call);
-  }
+  if (size <= inlineBytesMax) return completeInline(context, scope, parts, call);
   const etag = etagOfParts(parts);
   const attributes = attributesToCommit(call, { size, etag });
   const upload = new Upload(context, scope);
@@ -48,7 +46,7 @@ export async function completeUpload(
     // A random index, because a failed attempt with other parts may have left pages that cannot be overwritten.
     const firstPage = firstPageIndex + Math.floor(context.random.fraction() * firstPageChoices);
     const content = { extents, size, etag, hashState: new Uint8Array(0), attributes, lock: call.lock, firstPage };
-    return commit(context, upload, { ...content, mutation, timeoutMs, signal, repair });
+    return commit(context, upload, { ...content, mutation, timeoutMs, signal, repair, hasUnusedChunks: true });
   };
   let lostError: QuorumError | undefined;
   const onLost = (piece: ChunkPiece, unreachable: readonly NodeFailure[]): QuorumError =>
@@ -69,6 +67,28 @@ export async function completeUpload(
       throw error.code === "precondition_failed" || error.details.locked === true ? error : firstError;
     });
   }
+}
+
+/** Small content goes into the file's record, and its parts are freed. */
+async function completeInline(
+  context: TransferContext,
+  scope: UploadScope,
+  parts: readonly UploadedPart[],
+  call: CheckedPutOptions,
+): Promise<PutResult> {
+  let content: Uint8Array;
+  try {
+    content = await readParts(context, scope, parts);
+  } catch (thrown) {
+    if (QuorumError.from(thrown).code !== "invalid_argument") throw thrown;
+    // An earlier completion may have freed them. No content has this hash, so the put can only find that completion.
+    const condition = { test: { $case: "ifMatch", value: new Uint8Array(32) } } as const;
+    const probe = { ...call, mutation: { ...call.mutation, condition } };
+    return putBytes(context.calls, scope.name, new Uint8Array(0), probe).catch((refusal: unknown) => {
+      throw QuorumError.from(refusal).code === "precondition_failed" ? thrown : refusal;
+    });
+  }
+  return putBytes(context.calls, scope.name, content, { ...call, hasUnusedChunks: true });
 }
 
 function errorForLostChunk(

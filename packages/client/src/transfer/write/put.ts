@@ -13,7 +13,7 @@ import {
 import { streamingHash } from "@quorumfs/platform";
 import type { Mutation, VersionLock } from "@quorumfs/proto";
 import { sha256 } from "../../files/content-hash.js";
-import type { FileCalls } from "../../files/file-calls.js";
+import type { FileCalls, PutCall } from "../../files/file-calls.js";
 import { attributesOf } from "../../files/mutation-request.js";
 import type { ByteSource, FileContent, FileInfo, PutResult } from "../../model/file.js";
 import type { PutOptions, StoredContent, WantedAttributes } from "../../options.js";
@@ -50,15 +50,16 @@ export function putBytes(
   calls: Pick<FileCalls, "put">,
   name: string,
   bytes: Uint8Array,
-  options: CheckedPutOptions,
+  options: CheckedPutOptions & Pick<PutCall, "hasUnusedChunks">,
 ): Promise<PutResult> {
-  const { mutation, lock, timeoutMs, signal, tracer } = options;
+  const { mutation, lock, hasUnusedChunks, timeoutMs, signal, tracer } = options;
   const etag = sha256(bytes);
   const attributes = attributesToCommit(options, { size: bytes.length, etag });
   return calls.put(name, {
     body: { kind: "inline", bytes, etag },
     attributes,
     lock,
+    hasUnusedChunks,
     mutation,
     timeoutMs,
     signal,
@@ -145,10 +146,11 @@ export async function putContent(
 }
 
 /**
- * Whether a failed put keeps its chunks for resuming. By default it does, unless it failed because the disks are full.
+ * Whether a failed put keeps its chunks for resuming. By default it does, unless the disks are full or its condition
+ * has failed.
  */
 function keepsChunksAfter({ code }: QuorumError, { keepOnFailure, resume = false }: CheckedPutOptions): boolean {
-  return keepOnFailure ?? (resume || code !== "resource_exhausted");
+  return keepOnFailure ?? (code !== "precondition_failed" && (resume || code !== "resource_exhausted"));
 }
 
 /**

@@ -203,5 +203,10 @@ export async function freeFailedUpload(
   error: QuorumError,
 ): Promise<void> {
   upload.lifetime.end(error);
-  if (error.code !== "unknown_outcome") await abortChunks(context, upload, { timeoutMs: cleanupTimeoutMs });
+  if (error.code !== "unknown_outcome") await freeUpload(context, upload);
+}
+
+/** Never fails. */
+export async function freeUpload(context: TransferContext, upload: UploadScope): Promise<void> {
+  await abortChunks(context, upload, { timeoutMs: cleanupTimeoutMs });
 }

@@ -5,6 +5,7 @@
  */
 import {
   assignmentsOf,
+  CancelSource,
   type CancelTimer,
   chunkAssignmentOf,
   type ChunkRange,
@@ -31,6 +32,10 @@ const waitingMax = 1024;
 const rangesMax = 65_536;
 // About 3 MiB, more than one version needs. With a longer history, each node has to read the file itself.
 export const noticeRangesMax = 100_000;
+// The closed uploads that a notice takes over from those that it supersedes: ten seconds of a very busy file.
+const closedMax = 1024;
+// A node that stops waits this long for its last notices.
+const drainMsMax = 1000;
 // The notices of a batch share a message and a commit. A receiver can handle batches from 64 nodes at once.
 const batchMax = 16;
 // While files are written concurrently or fast, notices are collected for this long, so that they cost few commits.
@@ -120,6 +125,14 @@ export class KeepNotices {
     queue.add(notice, done);
   }
 
+  /** Sends the queued notices, and closes. The replicas would repeat them, but without the uploads that they close. */
+  async drain(): Promise<void> {
+    const drained = new CancelSource();
+    void Promise.all([...this.#queues.values()].map((queue) => queue.drain())).then(() => drained.abort(undefined));
+    await pause(this.#options.clock, drainMsMax, drained);
+    this.close();
+  }
+
   /** Drops queued notices. Idempotent. */
   close(): void {
     this.#closed = true;
@@ -190,6 +203,8 @@ interface QueuedNotice {
   readonly notice: KeepNotice;
   /** Includes those of the notices that this one has superseded. */
   readonly callbacks: Done[];
+  /** Likewise. */
+  readonly closed: Uint8Array[];
 }
 
 interface QueueOptions {
@@ -204,6 +219,8 @@ class NoticeQueue {
   readonly #waiting = new Map<string, QueuedNotice>();
   #rangeCount = 0;
   #isSending = false;
+  #sending: Promise<void> | undefined;
+  readonly #draining = new CancelSource();
   /** When the latest single notices were sent. */
   readonly #sentAtMs: number[] = [];
 
@@ -216,18 +233,24 @@ class NoticeQueue {
     const place = notice.adds ? `${notice.version.counter}${notice.check ? "?" : ""}` : "";
     const name = `${place}/${notice.owner.bucket}/${notice.owner.path}`;
     const queued = this.#waiting.get(name);
-    if (queued && compareBallots(queued.notice.version, notice.version) > 0) return void queued.callbacks.push(done);
-    const rangeCount = this.#rangeCount - (queued?.notice.ranges.length ?? 0) + notice.ranges.length;
+    const newest = queued && compareBallots(queued.notice.version, notice.version) > 0 ? queued.notice : notice;
+    const rangeCount = this.#rangeCount - (queued?.notice.ranges.length ?? 0) + newest.ranges.length;
     const isFull = this.#waiting.size >= waitingMax || (this.#waiting.size > 0 && rangeCount > rangesMax);
-    if (notice.ranges.length > noticeRangesMax || (isFull && !queued)) {
+    if (newest.ranges.length > noticeRangesMax || (isFull && !queued)) {
       this.#options.onDropped(notice, isFull ? "too many are waiting for this node" : "it is too long for one message");
       return done(false);
     }
-    const callbacks = queued?.callbacks ?? [];
+    const { callbacks = [], closed = [] } = queued ?? {};
     callbacks.push(done);
-    this.#waiting.set(name, { notice, callbacks });
+    if (notice.closed && closed.length < closedMax) closed.push(...notice.closed);
+    this.#waiting.set(name, { notice: newest, callbacks, closed });
     this.#rangeCount = rangeCount;
-    if (!this.#isSending) void this.#sendAll();
+    if (!this.#isSending) this.#sending = this.#sendAll();
+  }
+
+  async drain(): Promise<void> {
+    this.#draining.abort(undefined);
+    await this.#sending;
   }
 
   close(): void {
@@ -243,13 +266,14 @@ class NoticeQueue {
       const batch = this.#takeBatch();
       let isReached = true;
       try {
-        await send(batch.map(({ notice }) => notice));
+        await send(batch.map(({ notice, closed }) => (closed.length > 0 ? { ...notice, closed } : notice)));
       } catch (thrown) {
         isReached = false;
         for (const { notice } of batch) onDropped(notice, QuorumError.from(thrown).message);
       }
       for (const { callbacks } of batch) for (const done of callbacks) done(isReached);
-      if ((batch.length > 1 || this.#isBusy()) && this.#waiting.size < batchMax) await pause(clock, gatherMs);
+      if ((batch.length > 1 || this.#isBusy()) && this.#waiting.size < batchMax)
+        await pause(clock, gatherMs, this.#draining);
     }
     this.#isSending = false;
   }

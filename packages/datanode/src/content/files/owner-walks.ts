@@ -1,15 +1,23 @@
 /**
  * Reads files in order to keep or retire their chunks (PROTOCOL.md, "Large content"). A chunk's owner is the file that
- * it belongs to. `check` and `announce` handle one file, at once. The walks are slow background scans:
+ * it belongs to. `check`, `settle` and `announce` handle one file, at once. The walks are slow background scans:
  *
  * - `lapsed` finds uploads whose lease expired before any version referenced them. It runs an identity round on each
  *   owner, and keeps or retires the local chunks accordingly.
  * - `owners` checks the given files, usually all that have chunks on this node.
  */
-import { type ChunkRange, type CancelSignal, type Clock, type Log, QuorumError, zeroBallot } from "@quorumfs/core";
+import {
+  type ChunkRange,
+  type CancelSignal,
+  type Clock,
+  type Log,
+  QuorumError,
+  type UploadEnd,
+  zeroBallot,
+} from "@quorumfs/core";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
-import type { KeepOptions } from "../../store/chunks/chunk.js";
+import type { ChosenVersion, KeepOptions } from "../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -22,7 +30,7 @@ const operationTimeoutMs = 10_000;
 const ownersPerCommit = 1024;
 
 export interface OwnerWalksOptions {
-  readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "leasedOwners" | "knowsChosenVersion">;
+  readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "leasedUploads" | "knowsChosenVersion">;
   readonly owedFiles: Pick<OwedFiles, "owe">;
   /** Finds the chunks that a file needs now: `read` by a quorum read, `settle` by an identity round. */
   readonly neededChunks: Pick<NeededChunks, "read" | "settle">;
@@ -50,18 +58,28 @@ export class OwnerWalks {
   }
 
   lapsed(signal: AbortSignal): Promise<WalkResult> {
-    const { chunks, neededChunks } = this.#options;
-    return this.#walk(this.#lapsedOwners(), signal, async (owner) => {
-      const file = await this.#fileOf(owner);
-      if (file === "unknown") return;
-      if (file === "deleted") return chunks.release(owner);
-      if (this.#isAtRisk(file)) return;
-      const needed = await neededChunks.settle({ ...file, orTombstone: true }, signal);
-      await chunks.keep(owner, needed?.value.version ?? zeroBallot, needed?.ranges ?? [], {
-        afterIdentityRound: true,
-        ...this.#cautionFor(file, needed),
-      });
+    return this.#walk(this.#lapsedOwners(), signal, (owner) => this.settle(owner, signal));
+  }
+
+  /**
+   * Runs an identity round, which fences off the votes that are under way. Then retires what the file does not name of
+   * the uploads that have lapsed or `ended`.
+   *
+   * @throws QuorumError as {@link check}
+   */
+  async settle(owner: FileOwner, signal: AbortSignal, ended?: readonly UploadEnd[]): Promise<void> {
+    const { chunks, neededChunks, owedFiles } = this.#options;
+    const file = await this.#fileOf(owner);
+    if (file === "unknown") return;
+    if (file === "deleted") return chunks.release(owner);
+    if (this.#isAtRisk(file)) return;
+    const needed = await neededChunks.settle({ ...file, orTombstone: true }, signal);
+    const overtaken = await chunks.keep(owner, needed?.value.version ?? zeroBallot, needed?.ranges ?? [], {
+      afterIdentityRound: true,
+      ended,
+      ...this.#cautionFor(file, needed),
     });
+    if (overtaken.length > 0) await owedFiles.owe(overtaken, "check", { isRoutine: true });
   }
 
   /** A file that cannot be checked now is owed a check. */
@@ -81,7 +99,7 @@ export class OwnerWalks {
   async checkLeased(): Promise<void> {
     const { chunks, owedFiles } = this.#options;
     const owners: FileOwner[] = [];
-    for await (const owner of chunks.leasedOwners()) {
+    for await (const { owner } of chunks.leasedUploads()) {
       if (owners.push(owner) === ownersPerCommit) await owedFiles.owe(owners.splice(0), "check");
     }
     await owedFiles.owe(owners, "check");
@@ -120,11 +138,16 @@ export class OwnerWalks {
    * Reads a file, and tells all nodes which chunks it needs.
    *
    * @param options.isRemoval this node has removed a version of the file, so the version's absence is no accident
+   * @param options.closed uploads whose mutation has taken effect
    * @throws QuorumError as {@link check}, also if too few nodes were reached
    */
   async announce(
     owner: FileOwner,
-    { isRemoval, signal }: { readonly isRemoval: boolean; readonly signal: CancelSignal },
+    {
+      isRemoval,
+      closed,
+      signal,
+    }: { readonly isRemoval: boolean; readonly signal: CancelSignal } & Pick<ChosenVersion, "closed">,
   ): Promise<void> {
     const { neededChunks, notices } = this.#options;
     const file = await this.#fileOf(owner);
@@ -138,7 +161,8 @@ export class OwnerWalks {
     const isProof = needed && file !== "deleted" && !this.#isAtRisk(file) && (isRemoval || !needed.lacksRemoval);
     const fits = needed && needed.ranges.length <= noticeRangesMax;
     const named = fits ? { version: needed.value.version, ranges: needed.ranges } : { version: zeroBallot, ranges: [] };
-    if (await notices.notifyAll({ owner, ...named, ...(!(isProof && fits) && { adds: true, check: true }) })) return;
+    if (await notices.notifyAll({ owner, ...named, ...(isProof && fits ? { closed } : { adds: true, check: true }) }))
+      return;
     throw new QuorumError({ code: "unavailable", message: "no holder of some partition could be reached" });
   }
 
@@ -149,7 +173,7 @@ export class OwnerWalks {
 
   /** Call it after the read, because a recovery may have begun meanwhile. */
   #cautionFor(file: FileRequest, needed: FileChunks | undefined): KeepOptions {
-    if (this.#isAtRisk(file)) return { adds: true };
+    if (this.#isAtRisk(file)) return { adds: true, ended: undefined };
     return needed?.lacksRemoval ? { quarantines: true } : {};
   }
 

@@ -14,6 +14,7 @@ import {
   ChunkServiceService,
   type FindPiecesResponse,
   type FoundPiece,
+  type ListRunningPutsResponse,
   type ReceiptKey,
   type StoredShard,
   SyncServiceService,
@@ -223,7 +224,11 @@ export class PiecePeers {
    */
   keepAll(node: NodeId, notices: readonly KeepNotice[]): Promise<void> {
     if (this.#options.isLocal(node)) return applyNotices(notices, this.#options);
-    const requests = notices.map((notice) => ({ ...notice, ranges: [...notice.ranges] }));
+    const requests = notices.map((notice) => ({
+      ...notice,
+      ranges: [...notice.ranges],
+      closed: notice.closed && Buffer.concat(notice.closed),
+    }));
     const peer = this.#options.peers.find(node);
     return peer?.chunks.keep(requests, { timeoutMs: keepTimeoutMs }) ?? Promise.reject(unknownAddressError(node));
   }
@@ -246,6 +251,15 @@ export class PiecePeers {
     } catch {
       return false;
     }
+  }
+
+  /** For another node than this one. @throws QuorumError also if the node's release does not know the call */
+  async listRunningPuts(node: NodeId, signal: CancelSignal): Promise<ListRunningPutsResponse> {
+    return await this.#peer(node).bulk.unary(
+      ChunkServiceService.listRunningPuts,
+      {},
+      { timeoutMs: findTimeoutMs, signal },
+    );
   }
 
   /** Tells a replica of these files that their notices have been delivered. @throws QuorumError `unavailable` */
@@ -306,11 +320,10 @@ export function applyNotices(
   notices: readonly KeepNotice[],
   { chunks, owedFiles }: Pick<PiecePeersOptions, "chunks" | "owedFiles">,
 ): Promise<void> {
-  const keeping = chunks.keepAll(notices);
-  if (!notices.some(({ check }) => check)) return keeping;
-  return keeping.then(() => {
+  return chunks.keepAll(notices).then((overtaken) => {
     const toCheck = notices.filter(({ check, owner }) => check && chunks.knowsOwner(owner)).map(({ owner }) => owner);
-    return owedFiles.owe(toCheck, "check", { isRoutine: true });
+    toCheck.push(...overtaken);
+    return toCheck.length > 0 ? owedFiles.owe(toCheck, "check", { isRoutine: true }) : undefined;
   });
 }
 

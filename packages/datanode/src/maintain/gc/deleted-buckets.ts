@@ -1,12 +1,14 @@
 /**
  * Removes what a deleted bucket has left in the records: tombstones that were not collected yet, promises, and versions
  * that this replica was never told are deleted. Collecting them would take votes, which such a bucket no longer gets.
- * So each node removes its own, on the proof of the bucket's tombstone in the view.
+ * So each node removes its own, on the proof of the bucket's tombstone in the view. It retires the bucket's chunks too,
+ * such as the parts of uploads that were never completed.
  */
 import { type BucketId, bucketOfTwin, type Clock, isTwinBucketId, type Log } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { Jobs } from "../../jobs/jobs.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ReplicaBuckets } from "../../vote/replica/replica-buckets.js";
 
 export interface DeletedBucketsOptions {
@@ -15,10 +17,11 @@ export interface DeletedBucketsOptions {
   readonly log: Log;
   readonly jobs: Jobs;
   readonly buckets: ReplicaBuckets;
+  readonly chunks: Pick<ChunkStore, "ownersIn" | "release">;
 }
 
 /** Begins with a pass, because the previous process may have left rows. */
-export function dropDeletedBuckets({ buckets, store, jobs, clock, log }: DeletedBucketsOptions): void {
+export function dropDeletedBuckets({ buckets, chunks, store, jobs, clock, log }: DeletedBucketsOptions): void {
   const job = jobs.get("deleted-buckets");
   /** Stored buckets that were neither in the view nor deleted at the last pass. */
   let unknown: readonly BucketId[] = [];
@@ -39,6 +42,10 @@ export function dropDeletedBuckets({ buckets, store, jobs, clock, log }: Deleted
       bucketsLeft -= 1;
       job.count({ items: 1 });
       if (rows > 0) log.info("deleted-buckets.rows-removed", { bucket, rows });
+    }
+    for (const owner of chunks.ownersIn((id) => !view.buckets.has(id) && view.isDeleted(id))) {
+      await chunks.release(owner);
+      if (signal.aborted) return false;
     }
     return true;
   };

@@ -8,6 +8,7 @@ import {
   invalidArgument,
   type Log,
   may,
+  type NodeId,
   nodeId,
   notAllowed,
   QuorumError,
@@ -30,6 +31,7 @@ import {
   type FindPiecesResponse,
   type KeepChunksRequest,
   type KeepChunksResponse,
+  type ListRunningPutsResponse,
   type ListUploadsRequest,
   type ListUploadsResponse,
   type ReadChunkRequest,
@@ -58,13 +60,14 @@ import {
   prefixFromWire,
   rangesFromWire,
   uploadFromWire,
+  uploadsFromWire,
 } from "../../store/chunks/chunk-wire.js";
 import type { ChunkContent, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
 import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
 import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
 import type { Withdraw } from "../../store/chunks/retention/receipt-issuer.js";
-import { isFromNode, votingCaller } from "../../vote/replica/caller.js";
+import { callerOf, isFromNode, votingCaller } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
 import type { TaggedReads } from "../files/tagged-reads.js";
@@ -109,6 +112,7 @@ export interface ChunkRoutesOptions {
   readonly pieces: Pick<PiecePeers, "findHere">;
   readonly receipts: Pick<ReceiptCheck, "withdraw">;
   readonly withdraw: Withdraw;
+  readonly listRunningPuts: (holder: NodeId) => ListRunningPutsResponse;
   readonly owedFiles: OwedFiles;
   /** Called when another node asks this one to check whether it has work to do on these chunks. */
   readonly onReview: (chunks: readonly ChunkKey[]) => void;
@@ -141,6 +145,9 @@ export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
     unaryRoute(ChunkServiceService.findPieces, (request, call) => service.findPieces(request, call)),
     unaryRoute(ChunkServiceService.listUploads, async (request, call) => service.listUploads(request, call)),
     unaryRoute(ChunkServiceService.abortUpload, (request, call) => service.abortUpload(request, call)),
+    unaryRoute(ChunkServiceService.listRunningPuts, async (_request, call) =>
+      options.listRunningPuts(nodeId(votingCaller(call, context))),
+    ),
     duplexRoute(ChunkServiceService.exchangeCalls, (stream, call) => {
       // Throws unless the caller is a DataNode of this cluster.
       votingCaller(call, context);
@@ -285,7 +292,9 @@ class ChunkService {
   async statChunks(request: StatChunksRequest, call: CallContext): Promise<StatChunksResponse> {
     const { signal } = call;
     const { owner, ranges, renew, forVote } = request;
-    const { chunks } = this.#options;
+    const { chunks, context } = this.#options;
+    // Before it carries out an abort, this node asks only the coordinators that it knows.
+    if (forVote && isFromNode(call)) callerOf(call, context);
     const file = ownerFromWire(owner);
     this.#requireAnyRight(call, file, renew ? ["write"] : ["read", "write"]);
     const chunkRanges = rangesFromWire(ranges);
@@ -308,9 +317,16 @@ class ChunkService {
   async keepChunks(requests: readonly KeepChunksRequest[], call: CallContext): Promise<KeepChunksResponse> {
     const { chunks, context, owedFiles } = this.#options;
     votingCaller(call, context);
-    const notices = requests.map(({ owner, version, ranges, adds, check }) => {
+    const notices = requests.map(({ owner, version, ranges, adds, check, closed }) => {
       if (!version) throw invalidArgument("a notice must have a version");
-      return { owner: ownerFromWire(owner), version, ranges: rangesFromWire(ranges), adds, check };
+      return {
+        owner: ownerFromWire(owner),
+        version,
+        ranges: rangesFromWire(ranges),
+        adds,
+        check,
+        closed: closed && uploadsFromWire(closed),
+      };
     });
     await applyNotices(notices, { chunks, owedFiles });
     return {};

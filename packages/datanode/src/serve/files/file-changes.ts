@@ -11,6 +11,7 @@ import {
   noop,
   QuorumError,
   sameBallot,
+  sameBytes,
 } from "@quorumfs/core";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { TagCheck } from "@quorumfs/security";
@@ -21,6 +22,8 @@ import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, MutateResult, MutateRequest } from "../../vote/coordinator/operations.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { KeepNotices } from "../../content/files/keep-notices.js";
+import type { OwnerWalks } from "../../content/files/owner-walks.js";
+import type { KeepNotice } from "../../content/pieces/piece-peers.js";
 import type { LargePuts } from "../large-files/large-puts.js";
 import type { VersionHistory } from "../../content/files/history.js";
 
@@ -28,6 +31,8 @@ import type { VersionHistory } from "../../content/files/history.js";
 export type ChangeRequest = MutateRequest & {
   readonly manifest?: Manifest | undefined;
   readonly receipts?: Uint8Array | undefined;
+  /** See `PutRequest.has_unused_chunks`. */
+  readonly hasUnusedChunks?: boolean | undefined;
   readonly checkBase?: TagCheck | undefined;
   /** The put fails with this, unless an earlier attempt has taken effect. */
   readonly refusal?: QuorumError | undefined;
@@ -91,27 +96,47 @@ export class FileChanges {
   }
 
   #sendKeepNotices(request: ChangeRequest, result: ChangeResult, oldManifest: StoredManifest): void {
-    const { notices } = this.#options;
-    const { value, version, replaced, ranges } = result;
-    const { bucket, path, manifest, mayHaveRun } = request;
+    const { notices, ownerWalks } = this.#options;
+    const { value, version, replaced } = result;
+    const { bucket, path, manifest, requestId, mayHaveRun, hasUnusedChunks } = request;
     const owner = { bucket: bucket.id, path };
-    if (bucket.versioning || hasBlock(value)) {
-      // The file may have older versions, or be preserved for a snapshot. With `adds`, the
-      // notice protects the new version's chunks and retires none. The chunks of an older version are retired only by
-      // the sweep that follows its removal.
-      const createdVersion = { ...value.version, counter: version };
-      if (ranges) void notices.notifyHolders({ owner, version: createdVersion, ranges, adds: true }, []);
-      return;
-    }
-    // The file was overwritten since an earlier attempt, and that writer sends the notices.
-    if (value.version.counter !== version) return;
+    const hasUpload = manifest !== undefined || hasUnusedChunks === true;
+    const keepsPast = bucket.versioning !== undefined || hasBlock(value);
     // We do not know what an earlier attempt replaced, or whether its coordinator sent the notices.
     const mayHaveReplacedChunks = replaced ? replaced.size > inlineBytesMax : mayHaveRun;
-    if (manifest ? !ranges : !mayHaveReplacedChunks) return;
-    const notice = { owner, version: value.version, ranges: ranges ?? [] };
-    const replacedRanges = replacedRangesOf(result, oldManifest);
-    void (replacedRanges ? notices.notifyHolders(notice, replacedRanges) : notices.notifyAll(notice));
+    if (!hasUpload && (keepsPast || !mayHaveReplacedChunks || value.version.counter !== version)) return;
+    // A copy, since the id is a view into the request.
+    const closed = hasUpload ? [new Uint8Array(requestId)] : undefined;
+    const { ranges = [] } = result;
+    const isOwn = isOwnValue(request, result);
+    const send = (notice: KeepNotice, replacedRanges: readonly ChunkRange[] | undefined) =>
+      void (replacedRanges && !hasUnusedChunks
+        ? notices.notifyHolders(notice, replacedRanges)
+        : notices.notifyAll(notice));
+    if (keepsPast) {
+      // The chunks of an older version, or of one that a snapshot shows, go only with the sweep after its removal.
+      const createdVersion = { ...value.version, counter: version };
+      const notice = { owner, version: createdVersion, ranges, adds: true };
+      if (isOwn || result.ranges) send(isOwn ? { ...notice, closed } : notice, []);
+    } else if (isOwn) {
+      send({ owner, version: value.version, ranges, closed }, replacedRangesOf(result, oldManifest));
+    } else {
+      // If this fails, the replicas still owe the notice, and the holders find the upload's mark.
+      ownerWalks.announce(owner, { isRemoval: false, closed, signal: new CancelSource() }).catch(noop);
+    }
   }
+}
+
+/**
+ * Whether the file's value certainly has the chunks that this request names. It may be newer, or the work of an earlier
+ * attempt with other chunks, such as a completion that listed other parts.
+ */
+function isOwnValue({ intent }: ChangeRequest, { value, version, ranges }: ChangeResult): boolean {
+  if (value.version.counter !== version) return false;
+  if (intent.kind !== "put" || intent.content.kind !== "manifest") return value.size <= inlineBytesMax;
+  return (
+    ranges !== undefined && value.content.kind === "manifest" && sameBytes(intent.content.bytes, value.content.bytes)
+  );
 }
 
 /** The chunks of the version that a change has replaced; undefined if they are not known. */
@@ -133,6 +158,7 @@ export interface FileChangesOptions {
   readonly largePuts: LargePuts;
   readonly history: Pick<VersionHistory, "idOfCreated">;
   readonly notices: KeepNotices;
+  readonly ownerWalks: Pick<OwnerWalks, "announce">;
   readonly replica: Pick<LocalReplica, "manifestOf">;
   readonly chunks: Pick<ChunkStore, "isFull" | "expectsSpace">;
   readonly coordinator: Pick<Coordinator, "hasRoomWithout">;

@@ -136,6 +136,7 @@ export class FileDispatcher {
         intent: keepsModifiedAt ? { ...intent, keepsModifiedAt } : intent,
         manifest,
         receipts: request.receipts,
+        hasUnusedChunks: request.hasUnusedChunks,
         checkBase: call.checkTags,
         refusal:
           isPlaintext && subject.siteTurn === undefined

@@ -47,12 +47,18 @@ export interface LargePut extends MutateResult {
 
 export class LargePuts {
   readonly #options: LargePutsOptions;
+  readonly #running = new Set<LargePutRequest>();
 
   constructor(options: LargePutsOptions) {
     this.#options = options;
   }
 
-  put(request: LargePutRequest, done: Done<LargePut>): CancelOperation {
+  /** The uploads whose chunks this node may have counted, and on which it may still begin a vote. */
+  get runningUploads(): Uint8Array[] {
+    return Array.from(this.#running, ({ requestId }) => requestId);
+  }
+
+  put(request: LargePutRequest, onEnd: Done<LargePut>): CancelOperation {
     const { check, mutate, clock } = this.#options;
     const { receipts, mayHaveRun } = request;
     // Take the version's timestamp before the chunks' leases are checked. Replicas then reject the version long before
@@ -60,6 +66,11 @@ export class LargePuts {
     const modifiedAtMs = clock.wallMs();
     // Only the holders know whether a version has referenced the chunk since they gave their receipts.
     const ranges = receipts && !mayHaveRun && check.checkReceipts(request, receipts);
+    this.#running.add(request);
+    const done: Done<LargePut> = (...outcome) => {
+      this.#running.delete(request);
+      onEnd(...outcome);
+    };
     if (!ranges) return start((signal) => this.#put(request, modifiedAtMs, signal), done);
     return mutate({ ...request, modifiedAtMs }, (error, result) =>
       result ? done(undefined, { ...result, ranges }) : done(error, undefined),

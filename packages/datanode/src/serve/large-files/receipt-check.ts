@@ -24,6 +24,7 @@ interface Question {
   readonly wallMs: number;
   readonly layout: number | undefined;
   readonly connection: object | undefined;
+  readonly voidings: number | undefined;
 }
 
 interface KnownKey extends ReceiptKey {
@@ -37,6 +38,8 @@ export class ReceiptCheck {
   /** By node, and then by id. */
   readonly #keys = new Map<NodeId, Map<number, KnownKey>>();
   readonly #beingAsked = new Set<NodeId>();
+  /** How often each node has had its keys voided. */
+  readonly #voidings = new Map<NodeId, number>();
 
   constructor(options: ReceiptCheckOptions) {
     this.#options = options;
@@ -69,8 +72,14 @@ export class ReceiptCheck {
     return true;
   }
 
+  /** Accepts none of the receipts that this node has issued so far, not even under a key that is still on its way. */
+  voidKeys(node: NodeId): void {
+    this.#voidings.set(node, (this.#voidings.get(node) ?? 0) + 1);
+  }
+
   #stillHolds(node: NodeId, asked: Question): boolean {
     const { pieces, store, validityMs, clock } = this.#options;
+    if (this.#voidings.get(node) !== asked.voidings) return false;
     if (clock.nowMs() - asked.nowMs >= validityMs) return false;
     // The monotonic clock stands still while a machine is suspended.
     if (Math.abs(clock.wallMs() - asked.wallMs) >= validityMs) return false;
@@ -81,7 +90,13 @@ export class ReceiptCheck {
     const { pieces, store, clock } = this.#options;
     const connection = pieces.connectionTo(node);
     if (!connection || this.#beingAsked.has(node)) return;
-    const asked = { nowMs: clock.nowMs(), wallMs: clock.wallMs(), layout: store.view.layout?.number, connection };
+    const asked = {
+      nowMs: clock.nowMs(),
+      wallMs: clock.wallMs(),
+      layout: store.view.layout?.number,
+      connection,
+      voidings: this.#voidings.get(node),
+    };
     this.#beingAsked.add(node);
     void pieces
       .receiptKey(node)

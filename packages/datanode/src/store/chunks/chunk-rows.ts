@@ -7,7 +7,8 @@
  *     chunk-places    place   → the chunk's key (no CRC: it is compared with the chunk's row)
  *     chunk-retired   time (48 bits, high byte first), chunk → nothing: the chunks that are retired, oldest first
  *     chunk-leases    upload  → u32 CRC, f64 leased until (wall ms), f64 bytes of its chunks that are not retired,
- *                               and one more byte while the upload can be aborted (see `ChunkIndex.newUploads`)
+ *                               and one more byte while the upload can be aborted (see `ChunkIndex.newUploads`),
+ *                               or else the u48 id of an abort that has to wait
  *     chunk-kept      upload  → u32 CRC; in a bucket that may have shards, also f64 kept since (wall ms)
  *     chunk-owners    owner   → u32 CRC, ballot of the newest chosen version that this node knows
  *
@@ -17,7 +18,7 @@
  * are leased at any time, so that table is quick to scan.
  *
  * Release 0.1.0 treats a lease with the extra byte as damaged, and rewrites it without. So an upload that was voted on
- * under that release is never considered abortable.
+ * under that release is never considered abortable. Releases up to 0.4.0 do the same with the id of an abort.
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
@@ -43,7 +44,10 @@ export interface LeaseRow {
   /** Total size of the upload's chunks that are not retired. */
   readonly bytes: number;
   readonly abortable?: true;
+  readonly abortId?: number;
 }
+
+export const abortIdBytes = 6;
 
 const checksumBytes = 4;
 const chunkOffsets = { size: 4, checksum: 8, retiredAt: 12, place: 20 } as const;
@@ -80,7 +84,9 @@ export function openChunkRow(key: Uint8Array, bytes: Buffer): ChunkRow | undefin
 }
 
 export function encodeLeaseRow(key: Uint8Array, row: LeaseRow): Buffer {
-  const bytes = Buffer.alloc(leaseOffsets.end + (row.abortable ? 1 : 0));
+  const { abortable = false, abortId } = row;
+  const bytes = Buffer.alloc(leaseOffsets.end + (abortId === undefined ? Number(abortable) : abortIdBytes));
+  if (abortId !== undefined) bytes.writeUIntLE(abortId, leaseOffsets.end, abortIdBytes);
   bytes.writeDoubleLE(row.untilMs, leaseOffsets.until);
   bytes.writeDoubleLE(row.bytes, leaseOffsets.bytes);
   return withChecksum(key, bytes);
@@ -90,8 +96,10 @@ export function encodeLeaseRow(key: Uint8Array, row: LeaseRow): Buffer {
 export function openLeaseRow(key: Uint8Array, value: Uint8Array): LeaseRow | undefined {
   const bytes = asBuffer(value);
   const abortable = bytes.length === leaseOffsets.end + 1;
-  if ((bytes.length !== leaseOffsets.end && !abortable) || !isIntact(key, bytes)) return undefined;
+  const isAborted = bytes.length === leaseOffsets.end + abortIdBytes;
+  if ((bytes.length !== leaseOffsets.end && !abortable && !isAborted) || !isIntact(key, bytes)) return undefined;
   const row = { untilMs: bytes.readDoubleLE(leaseOffsets.until), bytes: bytes.readDoubleLE(leaseOffsets.bytes) };
+  if (isAborted) return { ...row, abortId: bytes.readUIntLE(leaseOffsets.end, abortIdBytes) };
   return abortable ? { ...row, abortable } : row;
 }
 

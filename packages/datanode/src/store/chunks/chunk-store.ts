@@ -23,6 +23,7 @@ import {
 } from "@quorumfs/core";
 import type { ChunkSpace, StoredShard } from "@quorumfs/proto";
 import type { Jobs } from "../../jobs/jobs.js";
+import { bucketBytes } from "../records/record-key.js";
 import type {
   ChosenVersion,
   ChunkContent,
@@ -30,6 +31,7 @@ import type {
   ChunkWrite,
   ChunkUsage,
   KeepOptions,
+  LeasedUpload,
   StoredPiece,
 } from "./chunk.js";
 import { CachePolicy } from "./cache-policy.js";
@@ -48,6 +50,7 @@ import {
   chunkKeyOf,
   type FileOwner,
   ownerKeyBytes,
+  ownerKeyOf,
   uploadKeyBytes,
   uploadKeyOf,
 } from "./chunk-key.js";
@@ -61,7 +64,7 @@ import { OwnerRound } from "./retention/owner-round.js";
 import { receiptValidityMs } from "./retention/receipt.js";
 import { ReceiptIssuer, type Withdraw } from "./retention/receipt-issuer.js";
 import { Reaper, type ReaperOptions } from "./retention/reaper.js";
-import { keyAfter, type KeyRange, pageOf, wholeTable } from "./row-range.js";
+import { keyAfter, type KeyRange, pageOf, prefixRange, wholeTable } from "./row-range.js";
 import { ChunkReader } from "./chunk-reader.js";
 import { type AbortResult, UnfinishedUploads, type UploadPage } from "./retention/unfinished-uploads.js";
 import { type StatOptions, UploadLeases } from "./retention/upload-leases.js";
@@ -193,7 +196,7 @@ export class ChunkStore {
     this.digests = index.digests;
     this.#damage = damage;
     this.#leases = leases;
-    this.#unfinishedUploads = new UnfinishedUploads({ index, receipts, files, reader, leaseMs, clock });
+    this.#unfinishedUploads = new UnfinishedUploads({ index, receipts, files, reader, leaseMs, clock, random });
     this.#writer = writer;
     this.#chunkReader = reader;
     this.#keeper = new ChunkKeeper({ index, quarantine, owed, clock, belongsHere, hasStore });
@@ -390,9 +393,15 @@ export class ChunkStore {
     return result;
   }
 
+  /** Called when {@link abortUpload} has had to leave chunks. At most one listener. */
+  onAbortDeferred(listener: () => void): void {
+    this.#unfinishedUploads.onAbortDeferred = listener;
+  }
+
   /**
    * Applies the chosen version of a file and its list of chunks (PROTOCOL.md, KEEP). Resolves when that is durable.
    *
+   * @returns the file, if it needs a check: the notice has kept chunks, but a newer version was known already
    * @throws QuorumError `invalid_argument`; `resource_exhausted`: too many notices in progress; `unavailable`: the disk
    * failed
    */
@@ -401,17 +410,17 @@ export class ChunkStore {
     version: Ballot,
     ranges: readonly ChunkRange[],
     options: KeepOptions = {},
-  ): Promise<void> {
+  ): Promise<readonly FileOwner[]> {
     this.#checkOpen();
-    const { afterIdentityRound = false, adds = false } = options;
+    const { afterIdentityRound = false, adds = false, ended = [] } = options;
     // Pinned chunks are safe when they are retired, and stay readable.
     const quarantines = options.quarantines === true && !this.isPinned(owner);
     if (quarantines) await this.quarantine.ready();
-    await this.#keeper.keep(owner, version, ranges, { afterIdentityRound, adds, quarantines });
+    return await this.#keeper.keep(owner, version, ranges, { afterIdentityRound, adds, quarantines, ended });
   }
 
   /** Like {@link keep}, for several files in one commit. Invalid ranges throw at once. */
-  keepAll(notices: readonly ChosenVersion[]): Promise<void> {
+  keepAll(notices: readonly ChosenVersion[]): Promise<readonly FileOwner[]> {
     const refusal = this.#refusal();
     return refusal ? Promise.reject(refusal) : this.#keeper.keepAll(notices);
   }
@@ -443,7 +452,7 @@ export class ChunkStore {
   }
 
   /**
-   * Retires a file's referenced chunks and its uploads with expired leases. Call it only if the file's bucket was
+   * Retires all chunks of a file, also those of unfinished uploads. Call it only if the file's bucket was
    * deleted, so that no new version can follow. Resolves when the change is durable.
    *
    * @throws QuorumError as {@link keep}
@@ -489,11 +498,23 @@ export class ChunkStore {
     }
   }
 
-  /** Files with uploads that no known version references. A file is yielded once per upload. */
-  async *leasedOwners(): AsyncGenerator<FileOwner, void, undefined> {
-    for await (const { key } of this.#index.scan(this.#index.tables.leases, wholeTable)) {
-      const upload = uploadKeyOf(key);
-      if (upload) yield upload.owner;
+  /** In the order of their files. */
+  async *leasedUploads(): AsyncGenerator<LeasedUpload, void, undefined> {
+    for await (const { key, value } of this.#index.scan(this.#index.tables.leases, wholeTable)) {
+      const [upload, lease] = [uploadKeyOf(key), openLeaseRow(key, value)];
+      if (upload) yield { ...upload, abortId: lease?.abortId, isRetired: lease?.bytes === 0 };
+    }
+  }
+
+  /** The files that have chunks here, in the buckets that are wanted. Any other bucket costs one lookup. */
+  *ownersIn(isWanted: (bucket: BucketId) => boolean): Generator<FileOwner, void, undefined> {
+    for (let start: Uint8Array | undefined = wholeTable.start; start;) {
+      const key: Buffer | undefined = pageOf(this.#index.tables.owners, { start }, 1)[0]?.key;
+      if (!key) return;
+      const owner = ownerKeyOf(key);
+      start = keyAfter(key);
+      if (owner && isWanted(owner.bucket)) yield owner;
+      else if (owner) start = prefixRange(key.subarray(0, bucketBytes)).end;
     }
   }
 

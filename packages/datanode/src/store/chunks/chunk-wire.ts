@@ -43,6 +43,14 @@ export function rangesFromWire(ranges: readonly RangeMessage[]): readonly ChunkR
   return ranges.map(({ upload, first, count }) => ({ upload: uploadFromWire(upload), first, count }));
 }
 
+/** Splits ids that follow each other. @throws QuorumError `invalid_argument` */
+export function uploadsFromWire(ids: Uint8Array): readonly Uint8Array[] {
+  const uploads: Uint8Array[] = [];
+  for (let at = 0; at < ids.length; at += uploadIdBytes)
+    uploads.push(uploadFromWire(ids.subarray(at, at + uploadIdBytes)));
+  return uploads;
+}
+
 /** @throws QuorumError `invalid_argument` */
 export function uploadFromWire(upload: Uint8Array): Uint8Array {
   if (upload.length !== uploadIdBytes) throw invalidArgument(`an upload id must have ${uploadIdBytes} bytes`);

@@ -1,5 +1,5 @@
 import { checksumOfBlocks } from "@quorumfs/core";
-import type { Ballot, ChunkRange } from "@quorumfs/core";
+import type { Ballot, ChunkRange, UploadEnd } from "@quorumfs/core";
 import type { ChunkKey, FileOwner } from "./chunk-key.js";
 
 /** The size and checksum of a chunk, which the sender computed from the same bytes. */
@@ -112,10 +112,24 @@ export interface ChosenVersion extends Pick<KeepOptions, "adds"> {
   readonly version: Ballot;
   /** All chunks that this version references, including manifest pages. */
   readonly ranges: readonly ChunkRange[];
+  /** See `KeepChunksRequest.closed`. */
+  readonly closed?: readonly Uint8Array[] | undefined;
+}
+
+/** An upload with chunks here whose mutation is not known to have taken effect. */
+export interface LeasedUpload {
+  readonly owner: FileOwner;
+  readonly upload: Uint8Array;
+  /** See `UploadStanding`. */
+  readonly abortId: number | undefined;
+  /** All its chunks here are retired. */
+  readonly isRetired: boolean;
 }
 
 export interface KeepOptions {
-  /** Set if the file has other versions, whose chunks are not listed. Nothing is retired then. */
+  /** Uploads of which no version needs any chunk but those that are listed. */
+  readonly ended?: readonly UploadEnd[] | undefined;
+  /** Set if the file has other versions, whose chunks are not listed. Only `ended` retires any then. */
   readonly adds?: boolean | undefined;
   /**
    * Set if an identity round has just found this version, so that no older one can still be chosen. Uploads that it

@@ -362,7 +362,8 @@ export class IndexChange {
     const lease = this.#get(leases, uploadKey);
     const row = lease && openLeaseRow(uploadKey, lease);
     if (row) {
-      const { untilMs, bytes } = row;
+      const { untilMs, bytes, abortId } = row;
+      if (abortId !== undefined) return { standing: { kind: "leased", untilMs, abortId }, bytes };
       const abortable = row.abortable === true || this.#options.newUploads.has(latin1(uploadKey));
       return { standing: abortable ? { kind: "leased", untilMs, abortable } : { kind: "leased", untilMs }, bytes };
     }

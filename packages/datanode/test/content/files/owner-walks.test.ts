@@ -46,6 +46,7 @@ class Subject {
       chunks: {
         keep: async ({ path }, ballot, named, keepOptions) => {
           this.kept.push({ path, counter: ballot.counter, ranges: named.length, ...keepOptions });
+          return [];
         },
         release: async ({ path }) => void this.released.push(path),
         knowsChosenVersion: () => this.knowsChosenVersion,

@@ -6,10 +6,10 @@ import { large, play } from "../recovery/disaster.js";
 import { Uploader } from "./uploader.js";
 
 /** A vote that fails leaves the holders as ignorant as one that is still under way. */
-const failing = { condition: { test: { $case: "ifVersion", value: 7 } } };
+export const failing = { condition: { test: { $case: "ifVersion", value: 7 } } };
 
 /** Plays a story on three nodes. Node 1 has just been given the keys. */
-function withKeys(story, dataNode = {}): Promise<void> {
+export function withKeys(story, dataNode = {}): Promise<void> {
   return play(
     { nodes: 3, replicas: 3, partitions: 2, dataNode: { scrubPeriodMs: 0, ...dataNode } },
     async (disaster) => {

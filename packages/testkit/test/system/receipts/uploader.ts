@@ -80,6 +80,13 @@ export class Uploader {
     return answers.filter((answer) => answer.status === "fulfilled" && answer.value.freedBytes > 0).length;
   }
 
+  /** Asks node 1 about the chunk, as this coordinator would before a vote. */
+  countAs({ clusterId, node }, { owner, upload, index }: Chunk) {
+    const identity = new Map(Object.entries({ "quorumfs-cluster": clusterId, "quorumfs-node": `${node}` }));
+    const request = { owner, ranges: [{ upload, first: index, count: 1 }], renew: true, forVote: true };
+    return this.#unary(1, ChunkServiceService.statChunks, request, identity);
+  }
+
   #writeTo(node: number, { bytes, ...name }: Chunk): Promise<Uint8Array> {
     const stream = this.#channel(node).duplex(ChunkServiceService.writeChunk, {});
     const header = { ...name, size: bytes.length, crc32c: crc32c(bytes), wantsReceipt: true };
@@ -93,8 +100,8 @@ export class Uploader {
     });
   }
 
-  async #unary(node: number, method, request) {
-    const channel = this.#channel(node);
+  async #unary(node: number, method, request, identity = new Map()) {
+    const channel = this.#channel(node, identity);
     try {
       return await channel.unary(method, request, call);
     } finally {
@@ -102,8 +109,8 @@ export class Uploader {
     }
   }
 
-  #channel(node: number) {
+  #channel(node: number, identity = new Map()) {
     const address = `${this.#cluster.dataNodes[node - 1].machine.name}:7001`;
-    return this.#network.connect({ address, purpose: "bulk", identity: new Map() });
+    return this.#network.connect({ address, purpose: "bulk", identity });
   }
 }

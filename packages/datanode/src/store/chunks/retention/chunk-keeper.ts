@@ -14,13 +14,14 @@ import {
   type Clock,
   expiryTimeMs,
   fateOf,
+  hasEnded,
   isAbortable,
   isNews,
   isZeroBallot,
   KeyedQueue,
-  noop,
   QuorumError,
   sameBallot,
+  type UploadEnd,
   type UploadStanding,
   zeroBallot,
 } from "@quorumfs/core";
@@ -78,11 +79,13 @@ interface Notice {
   readonly referencedChunks: ChunkSet;
   readonly afterIdentityRound: boolean;
   /**
-   * The notice covers only one of the file's versions. Such notices may be applied in any order, and retire nothing.
+   * The notice covers only one of the file's versions. Such notices may be applied in any order, and retire only
+   * chunks of the uploads that they end.
    */
   readonly adds: boolean;
   /** See `KeepOptions`. */
   readonly quarantines: boolean;
+  readonly ended: readonly UploadEnd[];
 }
 
 /** A notice that is being applied. */
@@ -92,6 +95,16 @@ interface Job extends Notice {
   readonly mapKey: string;
   readonly hasStore: boolean;
   steps?: Steps;
+  /** It has kept chunks that a newer version, which was applied first, may have replaced. */
+  needsCheck?: boolean;
+}
+
+/** A lease that a notice ends. */
+interface EndingLease {
+  readonly end: UploadEnd;
+  readonly uploadKey: Buffer;
+  /** A vote or a node may have relied on the chunks, and only their absence from the file speaks against them. */
+  readonly isInDoubt: boolean;
 }
 
 /** The chunks of one upload that a notice lists. */
@@ -107,7 +120,7 @@ interface ReferencedSpan {
 }
 
 /** Yields when it has done enough for one change, and is resumed with the next. */
-type Steps = Generator<void, void, IndexChange>;
+type Steps<Result = void> = Generator<void, Result, IndexChange>;
 
 export class ChunkKeeper {
   readonly #options: ChunkKeeperOptions;
@@ -142,15 +155,15 @@ export class ChunkKeeper {
     owner: FileOwner,
     version: Ballot,
     ranges: readonly ChunkRange[],
-    options: Pick<Notice, "afterIdentityRound" | "adds" | "quarantines">,
-  ): Promise<void> {
+    options: Pick<Notice, "afterIdentityRound" | "adds" | "quarantines" | "ended">,
+  ): Promise<readonly FileOwner[]> {
     return this.#submit([{ owner, version, referencedChunks: new ChunkSet(ranges), ...options }]);
   }
 
   /** See `ChunkStore.keepAll`. */
-  keepAll(notices: readonly ChosenVersion[]): Promise<void> {
+  keepAll(notices: readonly ChosenVersion[]): Promise<readonly FileOwner[]> {
     return this.#submit(
-      notices.map(({ owner, version, ranges, adds = false }) => {
+      notices.map(({ owner, version, ranges, adds = false, closed = [] }) => {
         return {
           owner,
           version,
@@ -158,14 +171,15 @@ export class ChunkKeeper {
           adds,
           afterIdentityRound: false,
           quarantines: false,
+          ended: closed.map((upload) => ({ kind: "closed", upload })),
         };
       }),
     );
   }
 
   /** See `ChunkStore.release`. */
-  release(owner: FileOwner): Promise<void> {
-    return this.#submit([
+  async release(owner: FileOwner): Promise<void> {
+    await this.#submit([
       {
         owner,
         version: undefined,
@@ -173,6 +187,7 @@ export class ChunkKeeper {
         afterIdentityRound: true,
         adds: false,
         quarantines: false,
+        ended: [],
       },
     ]);
   }
@@ -182,7 +197,8 @@ export class ChunkKeeper {
     if (this.#noticeCount > 0) await new Promise<void>((resolve) => this.#idleListeners.push(resolve));
   }
 
-  #submit(notices: readonly Notice[]): Promise<void> {
+  /** @returns the files that need a check */
+  #submit(notices: readonly Notice[]): Promise<readonly FileOwner[]> {
     if (this.#noticeCount + notices.length > noticesMax) return Promise.reject(overloaded());
     const jobs = notices.map((notice): Job => {
       const ownerKey = ownerKeyBytes(notice.owner);
@@ -198,7 +214,7 @@ export class ChunkKeeper {
       else this.#fileQueue.enter(job.mapKey, () => ready.push(job) > 0);
     }
     if (ready.length > 0) runs.push(this.#run(ready));
-    return (runs.length === 1 && runs[0]) || Promise.all(runs).then(noop);
+    return Promise.all(runs).then(() => jobs.filter(({ needsCheck }) => needsCheck).map(({ owner }) => owner));
   }
 
   #runLater(job: Job): Promise<void> {
@@ -235,7 +251,17 @@ export class ChunkKeeper {
     const { ownerKey, referencedChunks } = job;
     let change = firstChange;
     const knownVersion = this.#knownVersion(change, job);
-    if (knownVersion === "unknown" || (!job.adds && !isNews(knownVersion, version))) return;
+    if (knownVersion === "unknown") return;
+    const leases = leasesEndedBy(change, job);
+    const isStale = !isNews(knownVersion, version);
+    // Notices that add often overtake each other. That matters only if the newer one has named all chunks.
+    if (isStale && (!job.adds || this.#lastReferenced.get(job.mapKey)))
+      job.needsCheck = leases.some(({ end }) => referencedChunks.spansOf(end.upload).length > 0);
+    if (isStale && !job.adds) {
+      if (job.needsCheck) this.#lastReferenced.delete(job.mapKey);
+      for (const lease of leases) change = yield* this.#endLease(change, job, lease);
+      return;
+    }
     if (job.adds) this.#lastReferenced.delete(job.mapKey);
     let hasOrNeedsChunks = false;
     let rows = 0;
@@ -254,11 +280,36 @@ export class ChunkKeeper {
     }
     // Write no row for a file that has no chunks here and needs none.
     if (!hasOrNeedsChunks && !knownVersion && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
-    if (!isNews(knownVersion, version)) return;
     // Skip the write if the version is already known, as it usually is in the periodic checks.
-    if (!knownVersion || isZeroBallot(knownVersion) || !sameBallot(knownVersion, version))
+    if (!isStale && (!knownVersion || isZeroBallot(knownVersion) || !sameBallot(knownVersion, version)))
       change.setOwner(ownerKey, version);
+    for (const lease of leases) change = yield* this.#endLease(change, job, lease);
     if (!job.adds) yield* this.#retireOthers(change, job);
+  }
+
+  /** Retires the chunks of an upload that the notice does not name. @returns the change to go on with */
+  *#endLease(firstChange: IndexChange, job: Job, { end, uploadKey, isInDoubt }: EndingLease): Steps<IndexChange> {
+    const { index, quarantine, clock } = this.#options;
+    const hasTakenEffect = end.kind === "closed" || job.referencedChunks.spansOf(end.upload).length > 0;
+    let change = firstChange;
+    // An aborted upload stays leased, so that it may be sent again under the same id.
+    if (hasTakenEffect) change.updateUpload(uploadKey, () => keptStanding);
+    for (let range: KeyRange | undefined = prefixRange(uploadKey); range;) {
+      if (!hasTakenEffect && !hasEnded(change.upload(uploadKey), end)) break;
+      const nowMs = Math.floor(clock.wallMs());
+      const page = change.rows(index.tables.chunks, range, stepRows);
+      for (const { key, value } of page) {
+        const row = openChunkRow(key, value);
+        if (job.referencedChunks.has(end.upload, key.readUInt32BE(uploadKey.length))) change.updateDigests(key);
+        else if (!row) change.dropDamaged(key);
+        else if (row.retiredAtMs > 0) continue;
+        else if (isInDoubt) quarantine.take(change, key, row, nowMs);
+        else change.retire(key, row, nowMs);
+      }
+      range = rangeAfter(range, page, stepRows);
+      if (range) change = yield;
+    }
+    return change;
   }
 
   /** The newest version known here; undefined if none, "unknown" if the owner row is damaged or lost. */
@@ -354,11 +405,12 @@ export class ChunkKeeper {
   /** @param scan.uploadsWithChunks collects the uploads that have an unreferenced chunk here */
   #retire(
     change: IndexChange,
-    { owner, ownerKey, referencedChunks, afterIdentityRound, quarantines }: Job,
+    { owner, ownerKey, version, referencedChunks, afterIdentityRound, quarantines }: Job,
     { page, uploadsWithChunks }: { readonly page: readonly RowEntry[]; readonly uploadsWithChunks: Set<string> },
   ): void {
     const nowMs = Math.floor(this.#options.clock.wallMs());
-    const expiryMs = expiryTimeMs(this.#options.clock);
+    // All leases end with their bucket.
+    const expiryMs = version ? expiryTimeMs(this.#options.clock) : Infinity;
     const uploadEnd = ownerKey.length + uploadIdBytes;
     for (const { key, value } of page) {
       const chunk = { owner, upload: key.subarray(ownerKey.length, uploadEnd), index: key.readUInt32BE(uploadEnd) };
@@ -373,6 +425,19 @@ export class ChunkKeeper {
       else change.retire(key, row, nowMs);
     }
   }
+}
+
+/**
+ * Leaves out uploads that are kept already. Callers choose their request ids, so a later put can have the id of an
+ * upload that an older version still needs.
+ */
+function leasesEndedBy(change: IndexChange, { ownerKey, ended, quarantines }: Job): readonly EndingLease[] {
+  return ended.flatMap((end) => {
+    const uploadKey = Buffer.concat([ownerKey, end.upload]);
+    const upload = change.upload(uploadKey);
+    const isInDoubt = quarantines && end.kind === "closed" && !isAbortable(upload);
+    return hasEnded(upload, end) ? [{ end, uploadKey, isInDoubt }] : [];
+  });
 }
 
 function overloaded(): QuorumError {

@@ -16,7 +16,7 @@ const receiptBytes = 32;
 /** More than a chunk has holders. */
 const receiptsMax = 64;
 
-/** How long the holder and the users of a receipt remember it. An abort that comes later frees nothing. */
+/** How long the holder and the users of a receipt remember it. An abort that comes later is deferred. */
 export const receiptMemoryMs = 60_000;
 
 export interface ReceiptName {

@@ -1,10 +1,10 @@
 /** Lists and aborts the uploads that no known version references (PROTOCOL.md, "Aborting an upload"). */
 import { Buffer } from "node:buffer";
-import { type Clock, type ContentFiles, isAbortable } from "@quorumfs/core";
+import { type Clock, type ContentFiles, isAbortable, isAborted, noop, type Random } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
 import { type FileOwner, ownerKeyBytes, uploadKeyBytes, uploadKeyOf } from "../chunk-key.js";
 import type { ChunkReader } from "../chunk-reader.js";
-import { openLeaseRow } from "../chunk-rows.js";
+import { abortIdBytes, openLeaseRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 import type { ReceiptIssuer } from "./receipt-issuer.js";
 import { keyAfter, pageOf, prefixRange } from "../row-range.js";
@@ -22,6 +22,7 @@ export interface UnfinishedUploadsOptions {
   readonly reader: ChunkReader;
   readonly leaseMs: number;
   readonly clock: Clock;
+  readonly random: Random;
 }
 
 export interface UploadPage {
@@ -38,11 +39,13 @@ export interface UploadPage {
 
 export interface AbortResult {
   readonly freedBytes: number;
-  /** Bytes that remain until a version references them or their lease ends. */
+  /** Bytes that remain until it is certain that no vote needs them. */
   readonly keptBytes: number;
 }
 
 export class UnfinishedUploads {
+  /** Called when an abort has had to leave chunks. */
+  onAbortDeferred: () => void = noop;
   readonly #options: UnfinishedUploadsOptions;
 
   constructor(options: UnfinishedUploadsOptions) {
@@ -91,8 +94,10 @@ export class UnfinishedUploads {
     uploadKey: Buffer,
   ): { readonly places: readonly string[]; readonly bytes: number } | undefined {
     const { index, receipts, clock } = this.#options;
-    if (!isAbortable(change.upload(uploadKey))) return undefined;
-    if (receipts.isOpen(uploadKey.toString("latin1"))) return undefined;
+    if (!isAbortable(change.upload(uploadKey)) || receipts.isOpen(uploadKey.toString("latin1"))) {
+      this.#defer(change, uploadKey);
+      return undefined;
+    }
     const rows = change.rows(index.tables.chunks, prefixRange(uploadKey), chunksPerCommit);
     if (rows.length === 0) return undefined;
     const nowMs = Math.floor(clock.wallMs());
@@ -105,5 +110,14 @@ export class UnfinishedUploads {
       if (place !== undefined) places.push(place);
     }
     return { places, bytes };
+  }
+
+  /** Leaves the abort to `ended-uploads.ts`. */
+  #defer(change: IndexChange, uploadKey: Buffer): void {
+    const upload = change.upload(uploadKey);
+    if (upload?.kind !== "leased" || isAborted(upload)) return;
+    const abortId = Buffer.from(this.#options.random.bytes(abortIdBytes)).readUIntLE(0, abortIdBytes);
+    change.updateUpload(uploadKey, () => ({ kind: "leased", untilMs: upload.untilMs, abortId }));
+    change.effects.push(this.onAbortDeferred);
   }
 }

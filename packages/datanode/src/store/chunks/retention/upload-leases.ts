@@ -7,7 +7,7 @@
  * no commit. In all other cases, renewing, protecting and answering are one change of the index.
  */
 import type { Buffer } from "node:buffer";
-import { type ChunkRange, type Clock, isAbortable, isRevivable, reliedOn, renewed } from "@quorumfs/core";
+import { type ChunkRange, type Clock, isAbortable, isAborted, isRevivable, reliedOn, renewed } from "@quorumfs/core";
 import type { StoredShard } from "@quorumfs/proto";
 import { type ChunkContent, wholeContentOf } from "../chunk.js";
 import type { ChunkDamage } from "../chunk-damage.js";
@@ -73,7 +73,9 @@ export class UploadLeases {
    * Records that another DataNode relies on the local copies of this upload, so that an abort no longer deletes them.
    */
   protect(change: IndexChange, uploadKey: Buffer): void {
-    change.updateUpload(uploadKey, (upload) => (upload && isAbortable(upload) ? reliedOn(upload) : undefined));
+    change.updateUpload(uploadKey, (upload) =>
+      upload && (isAbortable(upload) || isAborted(upload)) ? reliedOn(upload) : undefined,
+    );
   }
 
   /** See `ChunkStore.stat`. */
@@ -143,6 +145,7 @@ export class UploadLeases {
       const lease = openLeaseRow(uploadKey, bytes);
       if (options.renew && this.#isRenewalDue(lease?.untilMs ?? 0)) return undefined;
       if (options.reliedOn && lease?.abortable) return undefined;
+      if (lease?.abortId !== undefined) return undefined;
     }
     const results: StatResults = [];
     for (const key of keys) {
@@ -164,7 +167,7 @@ export class UploadLeases {
       const retiredKeys = keys.filter((key) => isRetired(change.chunk(key)));
       if (retiredKeys.length > 0) this.#options.onUse(uploadKey);
       const isRenewalDue = upload?.kind === "leased" && this.#isRenewalDue(upload.untilMs);
-      if (isRenewalDue || retiredKeys.length > 0) this.renew(change, uploadKey, retiredKeys);
+      if (isRenewalDue || isAborted(upload) || retiredKeys.length > 0) this.renew(change, uploadKey, retiredKeys);
     }
     if (options.reliedOn) this.protect(change, uploadKey);
     // A download may still read the retired chunks of a version. Those that no version ever referenced count as gone.

@@ -229,16 +229,14 @@ describe("KEEP", () => {
     expect(turns).toBeGreaterThan(10);
   });
 
-  test("release frees the referenced chunks, but keeps uploads in progress until their lease expires", async () => {
+  test("release frees the referenced chunks, and those of uploads in progress", async () => {
     const leaseMs = 60_000;
     const node = await start({ leaseMs });
     await putAll(node, 1, 2);
     await node.store.keep(owner, version(7), [range(1, 0, 2)]);
     await putAll(node, 2, 1);
     await node.store.release(owner);
-    expect(node.store.usage()).toMatchObject({ reclaimableBytes: 200, uploadingBytes: 100 });
-    await node.clock.advance(leaseMs);
-    await node.store.release(owner);
+    expect(node.store.usage()).toMatchObject({ reclaimableBytes: 300, uploadingBytes: 0 });
     await node.clock.advance(retireAfterMs + 2000);
     expect(node.store.usage()).toEqual(nothing);
     expect(node.disk.table("chunk-owners").rows).toEqual([]);

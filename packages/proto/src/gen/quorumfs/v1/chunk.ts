@@ -270,7 +270,14 @@ export interface KeepChunksRequest {
     | boolean
     | undefined;
   /** The sender cannot tell which chunks may go, so a node that has any of the file reads it itself. */
-  check?: boolean | undefined;
+  check?:
+    | boolean
+    | undefined;
+  /**
+   * The ids of uploads, one after the other, whose mutation has taken effect by this version. No version needs those of
+   * their chunks that `ranges` lacks.
+   */
+  closed?: Uint8Array | undefined;
 }
 
 export interface KeepChunksResponse {
@@ -365,8 +372,18 @@ export interface AbortUploadRequest {
 
 export interface AbortUploadResponse {
   freedBytes: number;
-  /** Bytes that are kept until a version references them or their lease expires. */
+  /** Bytes that are kept until it is certain that no vote needs them. */
   keptBytes: number;
+}
+
+export interface ListRunningPutsRequest {
+}
+
+export interface ListRunningPutsResponse {
+  /** 16 bytes each. */
+  uploads: Uint8Array[];
+  /** The revision of the Cluster that the node follows. */
+  revision: number;
 }
 
 function createBaseAnnounceReadsRequest(): AnnounceReadsRequest {
@@ -2374,7 +2391,7 @@ export const FoundPiece: MessageFns<FoundPiece> = {
 };
 
 function createBaseKeepChunksRequest(): KeepChunksRequest {
-  return { owner: undefined, version: undefined, ranges: [], adds: undefined, check: undefined };
+  return { owner: undefined, version: undefined, ranges: [], adds: undefined, check: undefined, closed: undefined };
 }
 
 export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
@@ -2393,6 +2410,9 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
     }
     if (message.check !== undefined) {
       writer.uint32(40).bool(message.check);
+    }
+    if (message.closed !== undefined) {
+      writer.uint32(50).bytes(message.closed);
     }
     return writer;
   },
@@ -2450,6 +2470,14 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
             message.check = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.closed = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2476,6 +2504,7 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
     message.ranges = object.ranges?.map((e) => ChunkRange.fromPartial(e)) || [];
     message.adds = object.adds ?? undefined;
     message.check = object.check ?? undefined;
+    message.closed = object.closed ?? undefined;
     return message;
   },
 };
@@ -3514,6 +3543,116 @@ export const AbortUploadResponse: MessageFns<AbortUploadResponse> = {
   },
 };
 
+function createBaseListRunningPutsRequest(): ListRunningPutsRequest {
+  return {};
+}
+
+export const ListRunningPutsRequest: MessageFns<ListRunningPutsRequest> = {
+  encode(_: ListRunningPutsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRunningPutsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRunningPutsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListRunningPutsRequest>, I>>(base?: I): ListRunningPutsRequest {
+    return ListRunningPutsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListRunningPutsRequest>, I>>(_: I): ListRunningPutsRequest {
+    const message = createBaseListRunningPutsRequest();
+    return message;
+  },
+};
+
+function createBaseListRunningPutsResponse(): ListRunningPutsResponse {
+  return { uploads: [], revision: 0 };
+}
+
+export const ListRunningPutsResponse: MessageFns<ListRunningPutsResponse> = {
+  encode(message: ListRunningPutsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.uploads) {
+      writer.uint32(10).bytes(v!);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).uint64(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRunningPutsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRunningPutsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.uploads.push(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListRunningPutsResponse>, I>>(base?: I): ListRunningPutsResponse {
+    return ListRunningPutsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListRunningPutsResponse>, I>>(object: I): ListRunningPutsResponse {
+    const message = createBaseListRunningPutsResponse();
+    message.uploads = object.uploads?.map((e) => e) || [];
+    message.revision = object.revision ?? 0;
+    return message;
+  },
+};
+
 /**
  * The content of large files, in chunks, on the DataNodes that hold each chunk's partition. A chunk is written once and
  * never changed.
@@ -3619,8 +3758,8 @@ export const ChunkServiceService = {
     responseDeserialize: (value: Buffer): ListUploadsResponse => ListUploadsResponse.decode(value),
   },
   /**
-   * Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with
-   * other calls.
+   * Deletes the chunks of an upload at once, or, if a vote may rely on them, retires them when none can. Safe at any
+   * time, and in any order with other calls.
    */
   abortUpload: {
     path: "/quorumfs.v1.ChunkService/AbortUpload" as const,
@@ -3644,6 +3783,21 @@ export const ChunkServiceService = {
     responseSerialize: (value: AnnounceReadsResponse): Buffer =>
       asBuffer(AnnounceReadsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AnnounceReadsResponse => AnnounceReadsResponse.decode(value),
+  },
+  /**
+   * Lists the uploads whose puts this node is coordinating. From then on, it accepts none of the receipts that the
+   * caller has issued so far. For DataNodes only.
+   */
+  listRunningPuts: {
+    path: "/quorumfs.v1.ChunkService/ListRunningPuts" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListRunningPutsRequest): Buffer =>
+      asBuffer(ListRunningPutsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRunningPutsRequest => ListRunningPutsRequest.decode(value),
+    responseSerialize: (value: ListRunningPutsResponse): Buffer =>
+      asBuffer(ListRunningPutsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListRunningPutsResponse => ListRunningPutsResponse.decode(value),
   },
 } as const;
 
@@ -3680,8 +3834,8 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
   /** Lists uploads that have chunks on this node and that no known version references. */
   listUploads: handleUnaryCall<ListUploadsRequest, ListUploadsResponse>;
   /**
-   * Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with
-   * other calls.
+   * Deletes the chunks of an upload at once, or, if a vote may rely on them, retires them when none can. Safe at any
+   * time, and in any order with other calls.
    */
   abortUpload: handleUnaryCall<AbortUploadRequest, AbortUploadResponse>;
   /**
@@ -3689,6 +3843,11 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
    * which their retired chunks stay.
    */
   announceReads: handleUnaryCall<AnnounceReadsRequest, AnnounceReadsResponse>;
+  /**
+   * Lists the uploads whose puts this node is coordinating. From then on, it accepts none of the receipts that the
+   * caller has issued so far. For DataNodes only.
+   */
+  listRunningPuts: handleUnaryCall<ListRunningPutsRequest, ListRunningPutsResponse>;
 }
 
 export interface ChunkServiceClient extends Client {
@@ -3809,8 +3968,8 @@ export interface ChunkServiceClient extends Client {
     callback: (error: ServiceError | null, response: ListUploadsResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with
-   * other calls.
+   * Deletes the chunks of an upload at once, or, if a vote may rely on them, retires them when none can. Safe at any
+   * time, and in any order with other calls.
    */
   abortUpload(
     request: AbortUploadRequest,
@@ -3845,6 +4004,25 @@ export interface ChunkServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AnnounceReadsResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Lists the uploads whose puts this node is coordinating. From then on, it accepts none of the receipts that the
+   * caller has issued so far. For DataNodes only.
+   */
+  listRunningPuts(
+    request: ListRunningPutsRequest,
+    callback: (error: ServiceError | null, response: ListRunningPutsResponse) => void,
+  ): ClientUnaryCall;
+  listRunningPuts(
+    request: ListRunningPutsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListRunningPutsResponse) => void,
+  ): ClientUnaryCall;
+  listRunningPuts(
+    request: ListRunningPutsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListRunningPutsResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -263,7 +263,14 @@ export interface PutRequest {
    * The content is the ciphertext that the attribute `s3:envelope` belongs to. Unless this is set, that attribute is
    * refused as INVALID_ARGUMENT.
    */
-  ciphertext?: boolean | undefined;
+  ciphertext?:
+    | boolean
+    | undefined;
+  /**
+   * The upload with this request's id may have chunks that the put does not name, such as parts that were left out.
+   * They are freed if the put takes effect.
+   */
+  hasUnusedChunks?: boolean | undefined;
 }
 
 export interface PutRequest_AttributesEntry {
@@ -1995,6 +2002,7 @@ function createBasePutRequest(): PutRequest {
     receipts: undefined,
     keepModifiedAt: undefined,
     ciphertext: undefined,
+    hasUnusedChunks: undefined,
   };
 }
 
@@ -2035,6 +2043,9 @@ export const PutRequest: MessageFns<PutRequest> = {
     }
     if (message.ciphertext !== undefined) {
       writer.uint32(88).bool(message.ciphertext);
+    }
+    if (message.hasUnusedChunks !== undefined) {
+      writer.uint32(96).bool(message.hasUnusedChunks);
     }
     return writer;
   },
@@ -2151,6 +2162,14 @@ export const PutRequest: MessageFns<PutRequest> = {
             message.ciphertext = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.hasUnusedChunks = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2192,6 +2211,7 @@ export const PutRequest: MessageFns<PutRequest> = {
     message.receipts = object.receipts ?? undefined;
     message.keepModifiedAt = object.keepModifiedAt ?? undefined;
     message.ciphertext = object.ciphertext ?? undefined;
+    message.hasUnusedChunks = object.hasUnusedChunks ?? undefined;
     return message;
   },
 };

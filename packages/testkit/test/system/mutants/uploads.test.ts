@@ -1,0 +1,86 @@
+/** Mutation tests for PROTOCOL.md, "When an upload ends": removing any one rule must fail a story. */
+import { expect, test } from "@jest/globals";
+import { mutantLoader } from "../../patched-sources.js";
+
+const retention = "core/src/content/retention.ts";
+const keeper = "datanode/src/store/chunks/retention/chunk-keeper.ts";
+const notices = "datanode/src/content/files/keep-notices.ts";
+const changes = "datanode/src/serve/files/file-changes.ts";
+const ended = "datanode/src/maintain/gc/ended-uploads.ts";
+
+type Mutant = [rule: string, story: string, file: string, find: string, replace: string];
+
+const leaking: readonly Mutant[] = [
+  [
+    "merged notices keep the closed uploads",
+    "quick overwrites",
+    notices,
+    "closed.push(...notice.closed)",
+    "closed.splice(0, 1, ...notice.closed)",
+  ],
+  [
+    "a node sends its notices before it stops",
+    "a node that stops",
+    "datanode/src/datanode.ts",
+    "content.notices.drain()",
+    "content.notices.close()",
+  ],
+  ["an overtaken notice asks for a check", "has overtaken", keeper, "({ needsCheck }) => needsCheck", "() => false"],
+  ["holders look for marks", "arrives after", ended, "await this.#searchMarks(signal);", ""],
+  ["a completion tells all nodes", "leaves out", changes, " && !hasUnusedChunks", ""],
+  ["a small completion closes its upload", "small completion", changes, " || hasUnusedChunks === true", ""],
+  ["an abort is carried out later", "the only copy", ended, "aborts.wakeWithin(gatherMs)", "undefined"],
+  ["an abort needs no quarantine", "nothing aside", keeper, 'quarantines && end.kind === "closed"', "quarantines"],
+  ["leases end with their bucket", "deleted bucket", keeper, "clock) : Infinity", "clock) : 0"],
+];
+
+const losing: readonly Mutant[] = [
+  [
+    "a notice names only chunks of the chosen value",
+    "second completion",
+    changes,
+    "= isOwnValue(request, result)",
+    "= true",
+  ],
+  ["only a lease can be closed", "reuses the id", retention, 'upload?.kind === "leased" && (end.kind', "(end.kind"],
+  ["only its mark closes an upload", "refused completion", ended, "mark && !isRefusal(mark)", "true"],
+  ["an abort spares running puts", "put that is running", ended, "!running.has(uploadName(upload))", "true"],
+  ["every node must answer", "cut off", ended, '"rejected") return undefined;', '"rejected") continue;'],
+  ["the question voids receipts", "are void", "datanode/src/serve/serve.ts", "receipts.voidKeys(holder);", ""],
+  [
+    "an identity round follows",
+    "fences off",
+    "datanode/src/content/files/owner-walks.ts",
+    "await neededChunks.settle({ ...file, orTombstone: true }, signal)",
+    "await neededChunks.read(file, signal)",
+  ],
+  [
+    "counting cancels an abort",
+    "after the question",
+    "datanode/src/store/chunks/retention/upload-leases.ts",
+    "if (lease?.abortId !== undefined) return undefined;",
+    "",
+  ],
+  ["each abort has its id", "second abort", retention, "upload.abortId === end.abortId", "isAborted(upload)"],
+  ["the views must be as new", "older view", ended, "answer.value.revision < revision", "false"],
+  [
+    "only members count chunks",
+    "would not ask",
+    "datanode/src/serve/chunks/chunk-routes.ts",
+    "forVote && isFromNode(call)",
+    "false",
+  ],
+];
+
+const casesOf = (mutants: readonly Mutant[], failure: RegExp) =>
+  mutants.map(([rule, story, file, find, replace]) => ({ rule, story, failure, patches: [{ file, find, replace }] }));
+const cases = [...casesOf(leaking, /space has not come back/), ...casesOf(losing, /needed chunks were retired/)];
+const load = mutantLoader(
+  "testkit/test/system/uploads/stories.ts",
+  cases.map(({ patches }) => patches),
+);
+
+test.each(cases)("a story about uploads fails without this rule: $rule", async ({ story, patches, failure }) => {
+  const { stories } = await load(patches);
+  await expect(stories[Object.keys(stories).find((name) => name.includes(story))]()).rejects.toThrow(failure);
+});

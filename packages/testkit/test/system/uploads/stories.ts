@@ -1,0 +1,249 @@
+/** Hand-written ends of uploads (PROTOCOL.md, "When an upload ends"). */
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { silentLog } from "@quorumfs/core";
+import { fixture } from "@quorumfs/test-support/datanode-fixtures";
+import { EndedUploads, Jobs } from "@quorumfs/test-support/datanode-internals";
+import { failing, withKeys } from "../receipts/stories.js";
+import { Uploader } from "../receipts/uploader.js";
+import { all, large, play } from "../recovery/disaster.js";
+import { idOf, rowsIn, sendParts, untilCopies } from "./bed.js";
+
+const noReceipts = new Uint8Array(0);
+const retired = "needed chunks were retired";
+const uploadId = idOf(1);
+
+function withBox({ nodes = 3, retireAfterMs = 600_000, ...settings }, story): Promise<void> {
+  const dataNode = { scrubPeriodMs: 0, retireAfterMs };
+  return play({ nodes, replicas: Math.min(nodes, 3), dataNode }, async (disaster) => {
+    const { id } = await disaster.fs.buckets.create("box", settings);
+    await disaster.world.sleep(1000);
+    await story(disaster, disaster.fs, id);
+  });
+}
+
+async function abortAfterRefusal(disaster, fs): Promise<void> {
+  await fs.put("box/a", "there already");
+  const parts = await sendParts(fs, "box/a", uploadId, [large("one")]);
+  await assert.rejects(fs.uploads.complete("box/a", { uploadId, parts, ifAbsent: true }), {
+    code: "precondition_failed",
+  });
+  await fs.uploads.abort("box/a", { uploadId });
+  await untilCopies(disaster, 0);
+}
+
+/** One holder with an aborted chunk that a coordinator has counted. `answer` stands for all coordinators. */
+async function staysDespiteAbort(answer): Promise<void> {
+  const { TestStore, bytesOf, keyOf, owner } = fixture;
+  const node = await TestStore.open();
+  const { store: chunks, clock } = node;
+  const abort = () => chunks.abortUpload(owner, fixture.uploadId(1));
+  const count = () => chunks.stat(owner, [fixture.range(1, 0, 1)], { renew: true, forVote: true });
+  await node.put(keyOf(1, 0), bytesOf(1, 100));
+  await abort();
+  const jobs = new Jobs({ clock, log: silentLog });
+  const version = { counter: 1, node: 1, incarnation: 1 };
+  let questions = 0;
+  new EndedUploads({
+    chunks,
+    jobs,
+    isLocal: () => false,
+    store: { view: { revision: 2, nodes: new Map([[2, { state: "up" }]]) } },
+    pieces: { listRunningPuts: () => ((questions += 1), answer({ abort, count })) },
+    ownerWalks: { settle: (file, _signal, ended) => chunks.keep(file, version, [], { ended }) },
+  }).schedule();
+  jobs.start();
+  await clock.advance(100);
+  const isHere = chunks.has(keyOf(1, 0));
+  await Promise.all([jobs.close(), chunks.close()]);
+  assert.equal(questions, 1);
+  assert(isHere, retired);
+}
+
+export const stories = {
+  "quick overwrites and deletes leave only the last version": () =>
+    withBox({}, async (disaster, fs) => {
+      for (let count = 0; count < 12; count += 1) {
+        await fs.put("box/a", large(`${count}`));
+        await fs.put(`box/${count}`, large("short-lived"));
+        await fs.delete(`box/${count}`);
+      }
+      await untilCopies(disaster, 3);
+    }),
+
+  "a node that stops sends its last notices": () =>
+    withBox({ nodes: 1 }, async (disaster, fs) => {
+      for (let count = 0; count < 16; count += 1) await fs.put("box/a", large(`${count}`));
+      await disaster.node(1).stop();
+      await untilCopies(disaster, 1);
+    }),
+
+  "a notice that another coordinator's has overtaken still ends its upload": () =>
+    withBox({}, async (disaster, _fs, bucket) => {
+      const user = await Uploader.connect(disaster.cluster);
+      const first = user.newChunk(bucket);
+      const second = { ...user.newChunk(bucket), owner: first.owner };
+      await Promise.all([user.write(first), user.write(second)]);
+      disaster.cluster.network.links.delay(disaster.node(1).machine, disaster.node(3).machine, 300);
+      assert.equal(await user.put(1, first, noReceipts), "done");
+      assert.equal(await user.put(2, second, noReceipts), "done");
+      await untilCopies(disaster, 3);
+    }),
+
+  "a chunk that arrives after its file's deletion goes too": () =>
+    withBox({}, async (disaster, fs, bucket) => {
+      const user = await Uploader.connect(disaster.cluster);
+      const chunk = user.newChunk(bucket);
+      disaster.node(3).volume.refusesFiles = true;
+      assert.equal(await user.put(1, chunk, await user.write(chunk, [1, 2])), "done");
+      await fs.delete(`box/${chunk.owner.path}`);
+      await untilCopies(disaster, 0);
+      disaster.node(3).volume.refusesFiles = false;
+      await user.write(chunk, [3]);
+      await untilCopies(disaster, 0, 35_000);
+    }),
+
+  "the parts that a completion leaves out go from all nodes, in a versioned bucket too": () =>
+    withBox({ nodes: 5, versioning: "enabled" }, async (disaster, fs) => {
+      const parts = await sendParts(fs, "box/a", uploadId, ["1", "2", "3", "4", "5"].map(large));
+      await fs.uploads.complete("box/a", { uploadId, parts: parts.slice(0, 1) });
+      await untilCopies(disaster, 3);
+      assert.equal(await disaster.read("box/a"), large("1").toString());
+    }),
+
+  "a small completion frees its parts, and can be repeated without them": () =>
+    withBox({ retireAfterMs: 1000 }, async (disaster, fs) => {
+      const parts = await sendParts(fs, "box/a", uploadId, [Buffer.from("small")]);
+      const { file } = await fs.uploads.complete("box/a", { uploadId, parts });
+      await untilCopies(disaster, 0);
+      await disaster.world.sleep(3000);
+      assert.equal(rowsIn(disaster, "chunks"), 0);
+      assert.deepEqual((await fs.uploads.complete("box/a", { uploadId, parts })).file, file);
+    }),
+
+  "a second completion with fewer parts takes none from the first": () =>
+    withBox({}, async (disaster, fs) => {
+      const parts = await sendParts(fs, "box/a", uploadId, [large("1"), large("2")]);
+      await fs.uploads.complete("box/a", { uploadId, parts });
+      await fs.uploads.complete("box/a", { uploadId, parts: parts.slice(0, 1) });
+      await untilCopies(disaster, 6);
+    }),
+
+  "a put that reuses the id of an older version takes none of its chunks": () =>
+    withBox({ versioning: "enabled" }, async (disaster, fs) => {
+      await fs.put("box/a", large("old"), { requestId: uploadId, mayHaveRun: false });
+      for (let count = 0; count < 9; count += 1) await fs.put("box/a", "pushes the mark out of the ring");
+      const parts = await sendParts(fs, "box/a", uploadId, [large("new")]);
+      await fs.uploads.complete("box/a", { uploadId, parts });
+      assert.equal((await all(fs.versions("box"))).length, 11);
+      await untilCopies(disaster, 6);
+    }),
+
+  "a refused completion keeps its parts": () =>
+    withBox({}, async (disaster, fs) => {
+      await fs.put("box/a", "there already");
+      const parts = await sendParts(fs, "box/a", uploadId, [large("one")]);
+      await assert.rejects(fs.uploads.complete("box/a", { uploadId, parts, ifAbsent: true }));
+      await disaster.world.sleep(35_000);
+      await untilCopies(disaster, 3);
+      await fs.uploads.complete("box/a", { uploadId, parts });
+      assert.equal(await disaster.read("box/a"), large("one").toString());
+    }),
+
+  "an abort after a refusal frees the only copy": () => withBox({ nodes: 1 }, abortAfterRefusal),
+
+  "an abort after a refusal sets nothing aside in a versioned bucket": () =>
+    withBox({ versioning: "enabled" }, abortAfterRefusal),
+
+  "a refused put is freed, and may be sent again under its id": () =>
+    withBox({}, async (disaster, fs) => {
+      await fs.put("box/a", "there already");
+      const options = { requestId: uploadId, mayHaveRun: false, ifAbsent: true };
+      await assert.rejects(fs.put("box/a", large("one"), options), { code: "precondition_failed" });
+      await untilCopies(disaster, 0);
+      await fs.delete("box/a");
+      await fs.put("box/a", large("one"), options);
+      await untilCopies(disaster, 3);
+    }),
+
+  "an abort waits for a put that is running": () =>
+    withBox({ writeQuorum: 3 }, async (disaster, _fs, bucket) => {
+      const user = await Uploader.connect(disaster.cluster);
+      const chunk = user.newChunk(bucket);
+      await user.write(chunk);
+      const heal = disaster.separate(disaster.node(1), disaster.node(3));
+      const put = user.put(1, chunk, noReceipts);
+      await disaster.world.sleep(50);
+      await user.abort(chunk, [2]);
+      await disaster.world.sleep(800);
+      assert.equal(rowsIn(disaster, "chunk-retired"), 0, retired);
+      heal();
+      assert.equal(await put, "done");
+      await untilCopies(disaster, 3);
+    }),
+
+  "an abort waits for a coordinator that is cut off, and outlasts a restart": () =>
+    withKeys(async ({ disaster, user, sleep, reliedOn }) => {
+      const chunk = await reliedOn();
+      const heal = disaster.separate(disaster.node(1), disaster.node(2));
+      await user.abort(chunk, [2]);
+      await sleep(15_000);
+      assert.equal(rowsIn(disaster, "chunk-retired"), 0, retired);
+      await disaster.kill(2);
+      heal();
+      await disaster.restart(2);
+      await sleep(15_000);
+      assert.equal(rowsIn(disaster, "chunk-retired"), 1);
+    }),
+
+  "the receipts of an aborted upload are void": () =>
+    withKeys(async ({ user, newChunk, sleep, asks }) => {
+      const chunk = newChunk();
+      const receipts = await user.write(chunk);
+      await user.put(2, chunk, noReceipts, failing);
+      await user.abort(chunk);
+      await sleep(1000);
+      assert(await asks(chunk, receipts), retired);
+    }),
+
+  "an abort fences off the votes that are under way": () =>
+    withKeys(async ({ disaster, user, sleep, reliedOn }) => {
+      const chunk = await reliedOn();
+      await user.abort(chunk);
+      await sleep(2000);
+      assert.equal(rowsIn(disaster, "chunk-retired"), 3);
+      const { version } = await disaster.fs.explain(`box/${chunk.owner.path}`);
+      assert(version?.deleted, `${retired}, with no tombstone to outvote an old proposal`);
+    }),
+
+  "a put that begins after the question cancels the abort": () =>
+    staysDespiteAbort(({ count }) => count().then(() => ({ uploads: [], revision: 2 }))),
+
+  "a second abort needs a question of its own": () =>
+    staysDespiteAbort(({ count, abort }) =>
+      count()
+        .then(abort)
+        .then(() => ({ uploads: [], revision: 2 })),
+    ),
+
+  "the answer of a coordinator with an older view does not count": () =>
+    staysDespiteAbort(async () => ({ uploads: [], revision: 1 })),
+
+  "a holder lets no coordinator count its chunks that it would not ask": () =>
+    withBox({}, async (disaster, fs, bucket) => {
+      const user = await Uploader.connect(disaster.cluster);
+      const chunk = user.newChunk(bucket);
+      await user.write(chunk);
+      const { clusterId } = await fs.status();
+      await user.countAs({ clusterId, node: 2 }, chunk);
+      await assert.rejects(user.countAs({ clusterId, node: 4 }, chunk), { code: "permission_denied" }, retired);
+    }),
+
+  "a deleted bucket frees the parts of its open uploads": () =>
+    withBox({}, async (disaster, fs) => {
+      await fs.buckets.create("other");
+      for (const name of ["box/a", "box/b", "other/a"]) await sendParts(fs, name, uploadId, [large("part")]);
+      await fs.buckets.delete("box");
+      await untilCopies(disaster, 3);
+    }),
+};
