@@ -34,6 +34,9 @@ function manifestOf(folder) {
 /** Options shared by both module formats. Node.js 20 supports all the syntax that we use except `using`. */
 const common = { platform: "node", target: "node20", write: false, logLevel: "warning", sourcemap: true };
 
+// The time and memory that esbuild needs grow with the square of its entry points.
+const sourcesPerBuild = 64;
+
 // The URL of this file's ES module twin. Paths to binaries, workers and the console's page are relative to it.
 const importMetaUrl = `const importMetaUrl = require("node:url").pathToFileURL(__filename).href.replace(/(.*)\\/cjs\\//, "$1/");`;
 
@@ -108,14 +111,12 @@ export function neededBy(first, packages) {
  * @returns all output files
  */
 async function compile({ packages, sources, home, options }) {
-  const { outputFiles } = await build({
-    ...common,
-    ...options,
-    absWorkingDir: root,
-    entryPoints: sources,
-    outbase: ".",
-    outdir: join(root, home),
-  });
+  const outputFiles = [];
+  for (let at = 0; at < sources.length; at += sourcesPerBuild) {
+    const entryPoints = sources.slice(at, at + sourcesPerBuild);
+    const where = { absWorkingDir: root, outbase: ".", outdir: join(root, home) };
+    outputFiles.push(...(await build({ ...common, ...options, ...where, entryPoints })).outputFiles);
+  }
   const made = new Set();
   return outputFiles.map(({ path, text }) => {
     const target = path.replace(`${sep}src${sep}`, `${sep}dist${sep}`);
