@@ -136,6 +136,9 @@ importers:
       '@quorumfs/core':
         specifier: workspace:*
         version: link:../packages/core
+      '@quorumfs/local-cluster':
+        specifier: workspace:*
+        version: link:../packages/local-cluster
       '@quorumfs/platform':
         specifier: workspace:*
         version: link:../packages/platform
@@ -145,6 +148,9 @@ importers:
       '@quorumfs/rpc':
         specifier: workspace:*
         version: link:../packages/rpc
+      '@quorumfs/s3-gateway':
+        specifier: workspace:*
+        version: link:../packages/s3-gateway
       '@quorumfs/security':
         specifier: workspace:*
         version: link:../packages/security

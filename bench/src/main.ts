@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import`:
+ * `npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|promises|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import`:
  * measures the performance and resource use of a cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
@@ -16,6 +16,7 @@ import { benchConsistency } from "./s3/consistency.js";
 import { benchLadder } from "./s3/ladder.js";
 import { benchS3 } from "./s3/s3.js";
 import { benchPolicies } from "./s3/policies.js";
+import { benchPromises } from "./s3/promises.js";
 import { benchSlow } from "./s3/slow.js";
 import { benchScale } from "./scale/scale.js";
 import { benchSmall } from "./small.js";
@@ -71,6 +72,9 @@ switch (what) {
   case "policies":
     await benchPolicies(args);
     break;
+  case "promises":
+    await benchPromises(args);
+    break;
   case "versions":
     await benchVersions(args);
     break;
@@ -92,7 +96,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|promises|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }
