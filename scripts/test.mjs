@@ -3,13 +3,14 @@
 //
 // Tests of whole clusters wait most of the time. Steps that only compute therefore run beside them, in the background and at the
 // lowest priority: they use the idle processors, and take none from a test that has deadlines.
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, constants, setPriority, tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { parseArgs, stripVTControlCharacters } from "node:util";
 import { installTestPrograms } from "./test-programs.mjs";
 import { root, setUp } from "./setup.mjs";
+import { filesOfParts, soakFiles, soakParts } from "./soak-parts.mjs";
 
 // Enough for what was expected and what was received. With many failures, only the first ones get them.
 const failureLinesMax = 8;
@@ -30,7 +31,7 @@ const computing = {
 
 /**
  * A step runs a script of package.json, or the project of jest.config.ts that has its name. A step that `joins` another shares
- * its run, so that its workers go on with the other's files. A `varied` step runs only the files that do more in the soak suite.
+ * its run, so that its workers go on with the other's files. The soak suite runs only the files of soak-parts.mjs.
  */
 const suites = {
   short: {
@@ -52,21 +53,20 @@ const suites = {
     processes: { title: "tests of processes and other programs", workers: 2 },
   },
   soak: {
-    simulation: { title: "all other histories", varied: true, workers: allCores, background: true },
-    mutants: { title: "all other seeds of whole clusters", varied: true, workers: allCores, background: true },
-    virtual: {
-      title: "unit tests that only compute, with all seeds",
-      varied: true,
-      workers: 1,
-      flags: ["--passWithNoTests"],
-    },
-    unit: { title: "other unit tests with all seeds", varied: true, workers: 1 },
-    integration: { title: "all variants of integration tests", varied: true, workers: 1 },
+    simulation: { title: "all other histories", workers: allCores, background: true },
+    mutants: { title: "all other seeds of whole clusters", workers: allCores, background: true },
+    virtual: { title: "unit tests that only compute, with all seeds", workers: 1 },
+    unit: { title: "other unit tests with all seeds", workers: 1 },
+    integration: { title: "all variants of integration tests", workers: 1 },
     soak: { title: "minutes of load and of faults", workers: 1 },
-    alone: { title: "all variants of tests that need the machine for themselves", varied: true, workers: 1 },
-    faults: { title: "all variants of faults and of the browser", varied: true, workers: 1 },
-    install: { title: "upgrades, and the package on other versions of Node.js", workers: 1, joins: "processes" },
-    processes: { title: "all variants of tests of processes and other programs", varied: true, workers: 2 },
+    alone: { title: "all variants of tests that need the machine for themselves", workers: 1 },
+    faults: { title: "all variants of faults and of the browser", workers: 1 },
+    install: {
+      title: "separate services, and the package on other versions of Node.js",
+      workers: 1,
+      joins: "processes",
+    },
+    processes: { title: "all variants of tests of processes and other programs", workers: 2 },
   },
 };
 // In one run, the background steps of both suites can use all the time that their other steps spend waiting.
@@ -83,6 +83,7 @@ const chosen =
   values.only?.split(",") ?? Object.keys(steps).filter((name) => paths.length === 0 || !steps[name].script);
 for (const name of chosen) if (!Object.hasOwn(steps, name)) usage(`there is no step "${name}"`);
 if (values.help) usage();
+const patterns = chosenPatterns();
 
 await setUp();
 // Some tests run in several suites, with other seeds or sizes.
@@ -103,8 +104,8 @@ try {
 } finally {
   rmSync(temporary, { recursive: true, force: true });
 }
-if (paths.length > 0 && total.passed + total.failures.length === 0)
-  usage(`no test of these steps matches ${paths.join(" or ")}`);
+if (patterns.length > 0 && total.passed + total.failures.length === 0)
+  usage(`no test of these steps matches ${values.part ?? paths.join(" or ")}`);
 for (const [index, { name, message }] of total.failures.entries()) {
   console.log(`\nFAILED ${name}`);
   const lines = stripVTControlCharacters(index < detailedFailuresMax ? message : "").split("\n");
@@ -116,7 +117,12 @@ console.log(`\n${total.passed} passed, ${total.failures.length} failed`);
 process.exitCode = total.failures.length === 0 ? 0 : 1;
 
 function parseArguments() {
-  const options = { suite: { type: "string", default: "short" }, only: { type: "string" }, help: { type: "boolean" } };
+  const options = {
+    suite: { type: "string", default: "short" },
+    only: { type: "string" },
+    part: { type: "string" },
+    help: { type: "boolean" },
+  };
   try {
     return parseArgs({ options, allowPositionals: true });
   } catch (error) {
@@ -124,10 +130,21 @@ function parseArguments() {
   }
 }
 
+/** Patterns for the test files to run; none means all. */
+function chosenPatterns() {
+  if (values.part === undefined) return values.suite === "soak" && paths.length === 0 ? soakFiles() : paths;
+  if (values.suite !== "soak") usage("only the soak suite has parts; use: npm run test:soak -- --part PART");
+  if (paths.length > 0) usage("give either parts or paths");
+  const parts = values.part.split(",");
+  for (const name of parts) if (!Object.hasOwn(soakParts, name)) usage(`there is no part "${name}"`);
+  return filesOfParts(parts);
+}
+
 function usage(mistake) {
   if (mistake) console.error(mistake);
-  console.log("npm test -- [--suite SUITE] [--only STEP,STEP...] [PATH...]");
+  console.log("npm test -- [--suite SUITE] [--only STEP,STEP...] [--part PART,PART... | PATH...]");
   for (const [name, suite] of Object.entries(suites)) console.log(`steps of ${name}: ${Object.keys(suite).join(", ")}`);
+  console.log(`parts of soak: ${Object.keys(soakParts).join(", ")}`);
   process.exit(mistake ? 2 : 0);
 }
 
@@ -159,9 +176,8 @@ async function runScript(name, step) {
 
 async function runJest(project, step) {
   const report = join(temporary, `${project}.json`);
-  const patterns = paths.length > 0 ? paths : step.varied ? [variedFiles().join("|")] : [];
   const tests = ["--selectProjects", ...step.projects, ...patterns.map((pattern) => `--testPathPatterns=${pattern}`)];
-  if (paths.length > 0) tests.push("--passWithNoTests");
+  if (patterns.length > 0) tests.push("--passWithNoTests");
   if (step.projects.length > 1) tests.push("--testSequencer=./scripts/test-sequencer.cjs");
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
@@ -183,19 +199,6 @@ function failuresOfFile({ name, status, message, assertionResults }) {
     .filter((test) => test.status === "failed")
     .map(({ fullName, failureMessages }) => ({ name: `${file}: ${fullName}`, message: failureMessages.join("\n") }));
   return status === "failed" && failures.length === 0 ? [{ name: file, message }] : failures;
-}
-
-function variedFiles() {
-  const search = [
-    "grep",
-    "--untracked",
-    "--files-with-matches",
-    "-E",
-    "isSoak|playSeeds|test-support/fuzz",
-    "--",
-    "*.test.ts",
-  ];
-  return execFileSync("git", search, { cwd: root, encoding: "utf8" }).trim().split("\n");
 }
 
 /** Resolves to the output that was held back, and to a `failure` unless the command ended with code 0 and in time. */

@@ -21,20 +21,26 @@ import { timeoutMs } from "./shell.js";
 import { describeSystems } from "./systems.js";
 import { describeUpgrade } from "./upgrade.js";
 
+const outsideSoak = isSoak ? describe.skip : describe;
+
 describe("installed", () => {
   const installation = new Installation();
   beforeAll(() => installation.make(), timeoutMs);
   afterAll(() => installation.remove(), timeoutMs);
 
-  describeOneMachine(installation);
-  describeSuperNodes(installation);
-  describeSecurity(installation);
-  describeServers(installation);
-  describeServerFlags(installation);
+  // The soak suite has no further variants of these.
+  outsideSoak("manual", () => {
+    describeOneMachine(installation);
+    describeSuperNodes(installation);
+    describeSecurity(installation);
+    describeServers(installation);
+    describeServerFlags(installation);
+  });
   (isSoak ? describe : describe.skip)("separate", () => describeServices(installation));
   describePackage(installation);
   describeSystems(installation);
-  describeUpgrade(installation);
+  // The soak suite has these in `upgrade.soak.test.ts`.
+  outsideSoak("earlier release", () => describeUpgrade(installation));
   describeTracing(installation);
 });
 

@@ -1,30 +1,15 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { beforeAll, expect, test } from "@jest/globals";
-import { allOptions, build, faultsIn, reportIn, run, seed } from "./program.js";
+import { testEveryFault } from "./every-fault.js";
+import { build, faultsIn, reportIn, run, seed } from "./program.js";
 
 beforeAll(build, 180_000);
 
 /** Lists the temporary directories of runs. Concurrent runs may have their own. */
 const workspaces = () => readdirSync(tmpdir()).filter((name) => name.startsWith("quorumfs-nemesis-"));
 
-test.each([
-  ["a plain cluster", ["--ops-rate", "40"]],
-  // With this many processes, the same rate overloads two cores.
-  ["TLS, encryption, three SuperNodes and S3", [...allOptions, "--ops-rate", "20"]],
-])(
-  `with %s, no kind of fault breaks a guarantee or leaves a chunk behind (seed ${seed})`,
-  async (_, options) => {
-    const size = ["--minutes", "1", "--timeout-minutes", "29"];
-    const result = await run([...options, ...size, "--seed", seed, "--json"]);
-    const report = reportIn(result);
-    expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
-    expect(result.code).toBe(0);
-    expect(report.verification.operations).toBeGreaterThan(100);
-    expect(faultsIn(report)).toEqual(expect.arrayContaining([...report.config.faults, "lose-disk", "join", "drain"]));
-  },
-  1_800_000,
-);
+testEveryFault("a plain cluster", ["--ops-rate", "40"]);
 
 test(`restored snapshots, missing directories and wrong clocks break no guarantee (seed ${seed})`, async () => {
   const size = ["--minutes", "2", "--ops-rate", "20", "--timeout-minutes", "14"];
@@ -33,21 +18,6 @@ test(`restored snapshots, missing directories and wrong clocks break no guarante
   expect(report).toMatchObject({ violations: [], complete: true });
   expect(faultsIn(report)).toEqual(expect.arrayContaining(report.config.faults));
 }, 900_000);
-
-test.each([
-  ["a single machine", ["--servers", "1"]],
-  ["three machines", ["--servers", "3"]],
-  ["separate processes", ["--tls", "--gateways", "1", "--faults", "power-loss,freeze,no-volume,clone,kill"]],
-])(
-  `on %s, power loss, frozen disks, missing volumes and clones break no guarantee (seed ${seed})`,
-  async (_, options) => {
-    const size = ["--minutes", "3", "--ops-rate", "30", "--timeout-minutes", "14"];
-    const report = reportIn(await run([...options, ...size, "--seed", seed, "--json"]));
-    expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
-    expect(faultsIn(report)).toEqual(expect.arrayContaining([...report.config.faults, "power-loss", "clone"]));
-  },
-  900_000,
-);
 
 test("a run that is killed while a disk is frozen leaves no volume and no file behind", async () => {
   const args = ["--servers", "1", "--faults", "freeze", "--minutes", "0.05", "--clients", "1", "--ops-rate", "10"];
