@@ -88,8 +88,9 @@ const patterns = {
 };
 
 const config: Config = {
-  // For all projects: Jest reads it only here. Whole clusters start, and wait until a dead node is noticed.
-  testTimeout: 60_000,
+  // For all projects: Jest reads it only here. It only ends a test that hangs, so it leaves room for a busy machine,
+  // and for `waitUntil` to say first what it has waited for.
+  testTimeout: 300_000,
   coverageProvider: "v8",
   projects: Object.entries(patterns).map(([name, own], index, all) => ({
     ...(stockFlag ? stock : fast),

@@ -182,7 +182,7 @@ async function storeLarge(endpoint: string): Promise<void> {
 async function readByS3(endpoint: string, url: string): Promise<void> {
   await using client = await connect({ endpoints: [endpoint] });
   await client.keys.create("anonymous", { allow: ["read:files"] });
-  await waitUntil("the gateway knows the key", async () => (await fetch(url, { method: "HEAD" })).ok, 10_000);
+  await waitUntil("the gateway knows the key", async () => (await fetch(url, { method: "HEAD" })).ok);
   for (let count = 0; count < 100; count += 1) await (await fetch(url)).arrayBuffer();
 }
 

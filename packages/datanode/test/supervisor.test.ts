@@ -1,5 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
 import { QuorumError, silentLog, type StoreFault } from "@quorumfs/core";
+import { turnUntil } from "@quorumfs/test-support/fakes";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "../src/supervisor.js";
 
 const faulty = (storeFault: StoreFault): QuorumError =>
@@ -26,10 +27,6 @@ function runs(...script: readonly ("runs" | QuorumError)[]) {
   };
   const end = (ending: RunEnd): void => ends.at(-1)?.(ending);
   return { steps, end, start: () => superviseNode({ begin, setAside, log: silentLog }) };
-}
-
-async function settled(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise<void>((resolve) => void setImmediate(resolve));
 }
 
 describe("a supervised DataNode", () => {
@@ -62,7 +59,7 @@ describe("a supervised DataNode", () => {
     const { steps, start, end } = runs("runs", faulty("rolled_back"), "runs");
     const node = await start();
     end({ kind: "failed", error: faulty("rolled_back") });
-    await settled(() => steps.length === 5);
+    await turnUntil(() => steps.length === 5);
     expect(steps).toEqual(["begin", "close", "begin at here:1", "set aside", "begin at here:1"]);
     await node.close();
   });
@@ -93,7 +90,7 @@ describe("a supervised DataNode", () => {
     const { steps, start, end } = runs("runs");
     const node = await start();
     end({ kind: "failed", error: faulty("in_use") });
-    await settled(() => steps.includes("begin at here:1"));
+    await turnUntil(() => steps.includes("begin at here:1"));
     await node.close();
     await node.ended;
   });

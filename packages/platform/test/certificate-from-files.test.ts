@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type OwnCertificate, silentLog } from "@quorumfs/core";
-import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { turnUntil, VirtualClock } from "@quorumfs/test-support/fakes";
 import { createAuthority } from "@quorumfs/test-support/supernode-internals";
 import { certificateFromFiles } from "../src/adapters/certificate-from-files.js";
 
@@ -28,7 +28,7 @@ async function write({ chain, privateKey }: OwnCertificate): Promise<void> {
 
 async function pollOnce(clock: VirtualClock): Promise<void> {
   clock.advanceSync(10_000);
-  while (clock.timers === 0) await clock.quiet();
+  await turnUntil(() => clock.timers > 0);
 }
 
 describe("certificate from files", () => {

@@ -15,6 +15,7 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { turnUntil } from "@quorumfs/test-support/fakes";
 import { lockDirectory } from "../src/adapters/directory-lock.js";
 import { tryFlockCommand, tryRecordLock } from "../src/adapters/kernel-lock.js";
 
@@ -143,7 +144,7 @@ testOnLinux("a lock file of 0.3.0 is taken over from a zombie", async () => {
   // The shell execs a program that never reaps the child it started.
   const parent = spawn("sh", ["-c", "sleep 0.1 & echo $!; exec sleep 60"], { stdio: ["ignore", "pipe", "inherit"] });
   const zombie = Number(String(await once(parent.stdout, "data")));
-  while (statOf(zombie)[0] !== "Z") await new Promise((resolve) => setImmediate(resolve));
+  await turnUntil(() => statOf(zombie)[0] === "Z");
   writeFileSync(path, `${zombie} ${statOf(zombie)[19]}\n`);
   expect(() => lockDirectory(directory)()).not.toThrow();
   parent.kill();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
-import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { turnUntil, VirtualClock } from "@quorumfs/test-support/fakes";
 import {
   CertificateKeeper,
   checkJoinToken,
@@ -130,11 +130,8 @@ describe("a certificate", () => {
     expect(asked).toBeGreaterThan(1);
     expect(keeper.id).toBe("n1");
     isAway = false;
-    while (changes === 0) {
-      await clock.advance(3_600_000);
-      // Signing takes real time.
-      await new Promise((resolve) => setImmediate(resolve));
-    }
+    // Signing takes real time.
+    await turnUntil(() => clock.advance(3_600_000).then(() => changes > 0));
     expect(keeper).toMatchObject({ id: "n2", authority: "newer" });
     expect(stored).toHaveLength(1);
     await keeper.close();

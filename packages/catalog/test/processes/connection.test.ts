@@ -40,7 +40,7 @@ function untilListed(path: string, server = postgres): Promise<void> {
     await sleep(200);
     return (await server.rows(`SELECT 1 FROM file WHERE path = '${path}'`)).length === 1;
   };
-  return cluster.waitUntil(`${path} is in the table`, isListed, 60_000);
+  return cluster.waitUntil(`${path} is in the table`, isListed);
 }
 
 async function expectFollowed(path: string): Promise<void> {
@@ -119,7 +119,7 @@ async function startLink(serverPort: number) {
     await expectFollowed("writable");
     // The catalog's transactions can deadlock with this one.
     const drop = () => postgres.execute("DROP SCHEMA public CASCADE").then(() => true);
-    await cluster.waitUntil("the tables are dropped", drop, 60_000);
+    await cluster.waitUntil("the tables are dropped", drop);
     await untilListed("writable");
   });
 

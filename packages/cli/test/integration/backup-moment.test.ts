@@ -74,7 +74,7 @@ test("a pointer that is written after its target, and moved before that is delet
       let newest;
       await backup("create table", () => {
         newest = count + 1;
-        return cluster.waitUntil("the writer has moved on", () => count > newest, 60_000);
+        return cluster.waitUntil("the writer has moved on", () => count > newest);
       });
       await backup(`restore table --to ${copy}`);
       const target = await textOf(`${copy}/pointer`);

@@ -37,4 +37,4 @@ test("a rate reaches a node that was down, whose catch-up shows its backlog and 
   } finally {
     bench.close();
   }
-}, 180_000);
+});

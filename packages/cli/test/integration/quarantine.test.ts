@@ -54,4 +54,4 @@ test("the operator sees what a restored node has set aside, and deletes only wha
   expect(existsSync(join(dataDir, "set-aside-1"))).toBe(false);
   expect(chunkFiles()).toHaveLength(1);
   expect(filesBefore).toContain(chunkFiles()[0]);
-}, 180_000);
+});

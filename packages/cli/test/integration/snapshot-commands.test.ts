@@ -98,7 +98,7 @@ test("a schedule is set, changed field by field and removed, and apply and a bac
   await fs.buckets.create("timed");
   const scheduleAfter = async (flags = "") => (await json(`snapshot schedule timed${flags}`)).schedule;
   expect(await scheduleAfter(" --every 1h --keep 3 --lock 2h")).toEqual({ every: "1h", keep: 3, lock: "2h" });
-  await cluster.waitUntil("the first is taken", async () => (await fs.snapshots.list("timed")).length > 0, 60_000);
+  await cluster.waitUntil("the first is taken", async () => (await fs.snapshots.list("timed")).length > 0);
   expect(await fs.snapshots.list("timed")).toMatchObject([{ scheduled: true, lockedUntil: expect.anything() }]);
   expect(await scheduleAfter(" --lock none")).toEqual({ every: "1h", keep: 3 });
   expect(await run("bucket settings timed")).toContain("every 1h, keeping 3");

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { TestTerminal } from "@quorumfs/test-support/cli";
+import { turnUntil } from "@quorumfs/test-support/fakes";
 import { Printer } from "../../src/output/printer.js";
 
 describe("printer", () => {
@@ -49,9 +50,7 @@ describe("printer", () => {
     };
     const sink = new Printer(terminal, format).rows<{ name: string }>({ line: ({ name }) => `- ${name}` });
     await sink.add({ name: "slow" });
-    while (!terminal.out.includes("slow\n") && !terminal.out.includes('slow"}\n')) {
-      await new Promise((resolve) => setImmediate(resolve));
-    }
+    await turnUntil(() => terminal.out.includes("slow\n") || terminal.out.includes('slow"}\n'));
     for (let index = 0; index < 1000; index += 1) await sink.add({ name: `${index}` });
     await sink.end();
     expect(writes).toEqual([1, 1, 999]);

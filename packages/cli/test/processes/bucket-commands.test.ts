@@ -44,7 +44,7 @@ async function untilAnonymous(expected) {
   const statusOf = async (path) => [path, (await fetch(`${endpoint}/${Bucket}${path}`, { method: "HEAD" })).status];
   const statuses = async () => Object.fromEntries(await Promise.all(Object.keys(expected).map(statusOf)));
   const condition = async () => isDeepStrictEqual(await statuses(), expected);
-  await waitUntil(JSON.stringify(expected), condition, 30_000);
+  await waitUntil(JSON.stringify(expected), condition);
 }
 
 test("bucket set makes a prefix public, bucket settings shows it, and --public none reverts it", async () => {

@@ -118,19 +118,21 @@ describe("an upload in parts", () => {
     const dataNode = { uploadLeaseMs: 3_000, retireAfterMs: 0 };
     await using other = await startCluster({ nodes: 3, dataNode });
     client = await other.client();
-    const [one, two] = [await part(1), await part(2)];
-    await client.uploads.renew(name, { uploadId });
-    // Nothing slow may come before this, or the lease would expire too early.
-    await client.uploads.complete(name, { uploadId, parts: [two] });
+    const content = sample(200_000, 5);
+    // On a busy machine, the lease may end first. That only leaves more parts to delete.
+    await other.waitUntil("an upload is completed within its lease", async () => {
+      uploadId = randomBytes(16).toString("hex");
+      const [, second] = await Promise.all(
+        [1, 2].map((number) => client.uploads.part(name, { uploadId, number, content })),
+      );
+      return client.uploads.complete(name, { uploadId, parts: [second] });
+    });
     await client.uploads.part("files/abandoned", { uploadId: "0".repeat(32), number: 1, content: sample(mebibyte, 4) });
-    expect(one.size).toBe(5 * mebibyte);
-    await other.waitUntil(
-      "only the chunks of the file are left",
-      async () => (await client.nodes()).every(({ load }) => load?.chunks === 3 && load.reclaimableBytes === 0),
-      60_000,
+    await other.waitUntil("only the chunks of the file are left", async () =>
+      (await client.nodes()).every(({ load }) => load?.chunks === 1 && load.reclaimableBytes === 0),
     );
-    expect(same(await contentOf(name), contents[1] ?? whole)).toBe("same");
-  }, 90_000);
+    expect(same(await contentOf(name), content)).toBe("same");
+  });
 
   test("accepts tiny parts, and refuses a part that was not stored for this upload", async () => {
     const content = ["a", "", "bc"];

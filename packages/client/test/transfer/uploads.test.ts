@@ -115,7 +115,7 @@ describe("an upload in parts", () => {
     expect(manifest.extents.map(({ checksums }) => checksums.length)).toEqual([1, 67]);
     const end = await bench.settle(bench.fs.get(name, { offset: second.length + large.length - 100 }));
     expect(Buffer.compare(end.content, large.subarray(-100))).toBe(0);
-  }, 60_000);
+  });
 
   it("fails clearly and with no effect if a part is gone", async () => {
     const parts = [await store(1, first), await store(2, second)];

@@ -209,7 +209,7 @@ describe("in a versioned bucket, a lifecycle pass", () => {
         return found;
       };
       const isDone = () => fast.fs.lifecycle.run(bucket).then(async () => isDeepStrictEqual(await left(), counts));
-      await fast.cluster.waitUntil("the passes have removed what is due", isDone, 60_000);
+      await fast.cluster.waitUntil("the passes have removed what is due", isDone);
       return fast.fs.lifecycle.run(bucket);
     };
     const untouched = { "all/deleted": 2, "gone/live": 1, "young/deleted": 2 };
@@ -217,7 +217,7 @@ describe("in a versioned bucket, a lifecycle pass", () => {
     expect(pass).toMatchObject({ files: 0, versions: 0, markers: 0, locked: 5, failed: 0 });
     for (const lifted of holds) await fast.fs.lock(...lifted);
     expect(await leaves(untouched)).toMatchObject({ files: 0, versions: 0, markers: 0, locked: 0 });
-  }, 120_000);
+  });
 
   test("keeps the history of a file that is deleted anew, or gets a hold, during the pass", async () => {
     const bucket = await versioned("z", { objectLock: {} });
@@ -312,7 +312,6 @@ test("the cluster applies lifecycle rules by itself, also after a restart of the
   await fast.cluster.waitUntil(
     "the file, its delete marker and the upload are gone",
     async () => (await left()).length === 2,
-    60_000,
   );
   expect(await left()).toEqual(["upload", "kept"]);
   await closers.pop()();
@@ -432,7 +431,7 @@ describe("notifications", () => {
       const stop = new AbortController();
       const flags = `--webhook http://127.0.0.1:${server.address().port} --cursor-file ${bench.path("hook")}`;
       const serving = cli(`notify serve hook ${flags}`, { stopping: stop.signal });
-      await cluster.waitUntil(what, condition, 60_000).finally(() => stop.abort());
+      await cluster.waitUntil(what, condition).finally(() => stop.abort());
       await serving;
     };
     const Bucket = await newBucket(["before.jpg", "tagged.jpg"]);

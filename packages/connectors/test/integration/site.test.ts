@@ -48,21 +48,18 @@ beforeAll(async () => {
   [a, b] = [await start(1), await start(3)];
   await Promise.all([a.fs.sites.add(b.site), b.fs.sites.add(a.site)]);
   await a.fs.buckets.create(Bucket, { versioning: "enabled" });
-}, 60_000);
+});
 
 afterAll(() => Promise.all([a.close(), b.close()]));
 
 const put = (changed = {}) =>
   a.s3("PutBucketReplication", { ReplicationConfiguration: { Role: "", Rules: [{ ...rule, ...changed }] } });
 const arrival = (path, bucket = Bucket) =>
-  b.cluster.waitUntil(
-    `${path} has arrived`,
-    () =>
-      b.fs.stat(`${bucket}/${path}`).then(
-        () => true,
-        () => false,
-      ),
-    60_000,
+  b.cluster.waitUntil(`${path} has arrived`, () =>
+    b.fs.stat(`${bucket}/${path}`).then(
+      () => true,
+      () => false,
+    ),
   );
 
 test.each([
@@ -88,16 +85,12 @@ test("a rule brings a multipart object and its snapshot over as S3 has shown the
   await arrival(Key);
   const { $metadata: _, ...head } = await a.s3("HeadObject", { Key, PartNumber: 1 });
   expect(await b.s3("HeadObject", { Key, PartNumber: 1, VersionId: head.VersionId })).toMatchObject(head);
-  await b.cluster.waitUntil(
-    "the snapshot is whole",
-    async () => (await b.fs.snapshots.list(Bucket)).length > 0,
-    60_000,
-  );
+  await b.cluster.waitUntil("the snapshot is whole", async () => (await b.fs.snapshots.list(Bucket)).length > 0);
   expect(await b.s3("GetObjectTagging", untagged)).toMatchObject({ TagSet: [] });
   const { ETag, LastModified, Body } = await b.s3("GetObject", untagged);
   expect([ETag, LastModified, await Body.transformToString()]).toEqual([head.ETag, head.LastModified, "p".repeat(2e5)]);
   await expect(b.s3("DeleteObject", { Key })).rejects.toMatchObject({ name: "AccessDenied" });
-}, 120_000);
+});
 
 test("an encrypted object arrives, also in a snapshot that alone still has it", async () => {
   const [attributes, content] = [
@@ -117,7 +110,7 @@ test("an encrypted object arrives, also in a snapshot that alone still has it", 
   await a.fs.sites.stop("secret");
   await b.fs.sites.promote("secret", { force: true });
   await b.fs.sites.stop("secret");
-}, 120_000);
+});
 
 test("the next leader goes on copying", async () => {
   await b.cluster.kill(await b.cluster.leader());
@@ -125,14 +118,14 @@ test("the next leader goes on copying", async () => {
   await arrival("later");
   expect(await b.cli("status")).toContain("bucket photos is a read-only copy from site other");
   expect(await b.cli("site follow photos --site other --yes")).toContain("read-only copy");
-}, 120_000);
+});
 
 test("at the copy, a snapshot schedule rests and a backup reads live", async () => {
   await b.cli("snapshot schedule photos --every 1d --keep 1");
   expect(await b.cli(`backup create ${b.cluster.dataDir}/backup photos -o json`)).toContain("read-only copy");
   expect(await b.fs.status()).not.toHaveProperty("failingSchedules");
   expect(await b.fs.snapshots.list(Bucket)).toEqual(await a.fs.snapshots.list(Bucket));
-}, 60_000);
+});
 
 test("the copy reports that its rule is gone, and can go its own way", async () => {
   await a.s3("DeleteBucketReplication");
@@ -145,4 +138,4 @@ test("the copy reports that its rule is gone, and can go its own way", async () 
   await b.cluster.waitUntil("its schedule runs", async () => (await b.fs.snapshots.list(Bucket)).length > 0, 25_000);
   expect(await b.cli("site stop photos")).toContain("is not replicated");
   expect(await b.cli("site remove other")).toContain("no other site");
-}, 120_000);
+});

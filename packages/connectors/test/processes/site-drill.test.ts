@@ -2,11 +2,12 @@
 import { execFile } from "node:child_process";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { expect, test } from "@jest/globals";
 import { formatLogin } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
-import { binary, buildOnce, startCluster, waitUntil } from "@quorumfs/test-support";
+import { binary, buildOnce, patienceMs, startCluster, waitUntil } from "@quorumfs/test-support";
 
 test("a site is destroyed under load, the other takes over, and hands back to the rebuilt one", async () => {
   const manual = await readFile(new URL("../../../../docs/SITES.md", import.meta.url), "utf8");
@@ -22,7 +23,7 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     for (const line of block.split("\n")) {
       const words = [binary("client"), ...line.split(" ").slice(1)];
       const { stdout, stderr } = await promisify(execFile)(process.execPath, words, {
-        env: { HOME: backup.directory },
+        env: { HOME: backup.directory, QUORUMFS_TIMEOUT: `${patienceMs}ms` },
       });
       output += stdout + stderr;
     }
@@ -32,12 +33,20 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     const [file, login] = [join(cluster.directory, "login.json"), await cluster.login()];
     await writeFile(file, formatLogin(login), { mode: 0o600 });
     await type(`quorumfs context add ${name} --login ${file}`);
-    return cluster.client(login);
+    return cluster.client(login, { timeoutMs: patienceMs });
   };
   const [a, b] = [await operate("main", main), await operate("backup", backup)];
   await a.buckets.create("photos", { versioning: "enabled" });
   const { accessKey, secretKey } = await a.keys.create("app", { allow: ["all:photos"] });
-  const appAt = async (cluster) => cluster.client({ ...(await cluster.login()), key: { accessKey, secretKey } });
+  const appAt = async (cluster) => {
+    const login = { ...(await cluster.login()), key: { accessKey, secretKey } };
+    let app;
+    await waitUntil("the site accepts the key", async () => {
+      app ??= await cluster.client(login, { timeoutMs: patienceMs });
+      return app.list("photos")[Symbol.asyncIterator]().next();
+    });
+    return app;
+  };
   expect(await type(setUp)).toContain("bucket photos is replicated to site backup");
 
   const written = [];
@@ -54,12 +63,10 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     }
   };
   const writer = await appAt(main);
-  const load = waitUntil("the site is gone", () =>
-    write(writer).then(
-      () => false,
-      () => true,
-    ),
-  ).catch(noop);
+  // Ends when the writer is closed.
+  const load = (async () => {
+    for (;;) await write(writer).then(() => sleep(100));
+  })().catch(noop);
   await waitUntil("some writes have arrived", async () => {
     const [askedMs, [copy]] = [Date.now(), (await b.sites.status()).buckets];
     return copy?.isComplete && askedMs - copy.lagMs > written[40]?.atMs;
@@ -73,11 +80,11 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     );
   const nightly = await contentsOf(writer, "photos--nightly");
   await waitUntil("the snapshot has arrived", async () => (await b.snapshots.list("photos")).length > 0);
+  const survivor = await appAt(backup);
   main.server.signal("SIGKILL");
   await writer.close();
   await load;
 
-  const survivor = await appAt(backup);
   const siteTurn = (await b.buckets.info("photos")).site.turn;
   await expect(write(survivor)).rejects.toThrow("read-only at this site");
   await expect(survivor.put("photos/0", "", { siteTurn })).rejects.toThrow("only an operator");
@@ -106,4 +113,4 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     "the copy follows again",
     async () => (await survivor.stat(file.name)).file.versionId === file.versionId,
   );
-}, 300_000);
+}, 900_000);

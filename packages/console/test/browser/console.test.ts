@@ -389,7 +389,7 @@ describe("console: when things break", () => {
     // A hidden tab polls every ten seconds.
     const isInTitle = async () =>
       (await page.title()).startsWith("▲") && (await page.getByRole("banner").innerText()).includes("cheap-reads");
-    await cluster.waitUntil("the title reports the node", isInTitle, 20_000);
+    await cluster.waitUntil("the title reports the node", isInTitle);
     expect(opened).toBe(0);
     expect(await rows.count()).toBe(3);
     await cluster.restart(3);

@@ -87,7 +87,7 @@ test("a person logs in, uploads to their folder, is in the audit log, and is log
       if (entry.operation === "put") return true;
     return false;
   };
-  await waitUntil("the log has the upload", condition, 40_000);
+  await waitUntil("the log has the upload", condition);
   await open("audit/home");
   const revoke = operator
     .locator("tr", { hasText: "u1/notes.txt" })

@@ -12,7 +12,7 @@ import {
   localPorts,
   Program,
   startCluster,
-  waitUpTo,
+  waitUntil,
 } from "@quorumfs/test-support";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
 import { ask, askJson } from "@quorumfs/test-support/console-requests";
@@ -137,8 +137,6 @@ describe("quorumfs-local", () => {
   });
 });
 
-const until = waitUpTo(40_000);
-
 describe("a cluster with TLS", () => {
   let cluster: Cluster<"secure">;
   let url: string;
@@ -189,8 +187,8 @@ describe("a cluster with TLS", () => {
     expect([await statusOf("/api/events", limited), await statusOf("/api/events", all)]).toEqual([403, 200]);
     await using own = await EventStream.open(url, limited);
     await using others = await EventStream.open(url, all);
-    await until("the smaller key was told what is hidden", () => own.last("hidden")?.length === 3);
-    await until("the other one was told everything", () => (others.last("layout")?.number ?? 0) > 0);
+    await waitUntil("the smaller key was told what is hidden", () => own.last("hidden")?.length === 3);
+    await waitUntil("the other one was told everything", () => (others.last("layout")?.number ?? 0) > 0);
     expect([own.all("layout"), own.all("events"), others.last("hidden")]).toEqual([[], [], []]);
     expect(own.last("nodes")).toMatchObject({ connected: true });
   });
@@ -214,11 +212,11 @@ describe("a cluster with TLS", () => {
     await using leaving = await EventStream.open(url, first);
     await using staying = await EventStream.open(url, second);
     expect((await ask(url, "/api/logout", { method: "POST", headers: first })).status).toBe(204);
-    await until("the stream of the browser that logged out ended", () => leaving.ended);
+    await waitUntil("the stream of the browser that logged out ended", () => leaving.ended);
     expect((await ask(url, "/api/cluster", { headers: first })).status).toBe(401);
     expect([staying.ended, (await ask(url, "/api/cluster", { headers: second })).status]).toEqual([false, 200]);
     await cluster.admin.keys.revoke("leaver");
-    await until("the stream of the revoked key ended", () => staying.ended);
+    await waitUntil("the stream of the revoked key ended", () => staying.ended);
     expect((await ask(url, "/api/cluster", { headers: second })).status).toBe(401);
   });
 
@@ -235,7 +233,7 @@ describe("a cluster with TLS", () => {
     });
     expect(started.status).toBe(202);
     const view = async () => (await ask(url, "/api/workload", { headers })).json as WorkloadView;
-    await until("it has ended", async () => (await view()).current === null);
+    await waitUntil("it has ended", async () => (await view()).current === null);
     expect((await view()).finished[0]?.result?.complete).toBe(true);
     expect(await logins()).toEqual(before);
   });

@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs, waitUpTo } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, waitUntil } from "@quorumfs/test-support";
 import { ask, askRaw } from "@quorumfs/test-support/console-requests";
 import { EventStream } from "../support/event-stream.js";
 import { startSignOnCluster } from "../support/sign-on-cluster.js";
@@ -13,7 +13,6 @@ let home: TemporaryDirectory;
 let operator: ReturnType<typeof browser>;
 
 const elsewhere = "127.0.0.2";
-const until = waitUpTo(40_000);
 const policyOf = (...Statement: object[]) => JSON.stringify({ Statement });
 
 /** Sends requests, and keeps the cookies of their answers. */
@@ -72,7 +71,7 @@ test("a condition on the address must hold for the browser, for its cookie elsew
   await cluster.admin.access.setPolicy("office-only", policy);
   const send = await withKey(await cluster.admin.keys.create("clerk", { policies: ["office-only"] }));
   const upload = async (from?: string) => (await send("PUT /api/files/content?bucket=office&path=a", "x", from)).status;
-  await until("the DataNode knows the key", async () => (await upload()) === 200);
+  await waitUntil("the DataNode knows the key", async () => (await upload()) === 200);
   expect(await upload(elsewhere)).toBe(403);
   expect(await upload()).toBe(200);
   const uploadFor = async (client: string) => {
@@ -86,7 +85,7 @@ test("a condition on the address must hold for the browser, for its cookie elsew
   const workload = async (from?: string) => {
     await send("POST /api/workload", { mode: "balanced", operations: 20, files: 2, bucket: "office" }, from);
     const view = async () => (await send("GET /api/workload", undefined, from)).json;
-    await until("it has ended", async () => (await view()).current === null);
+    await waitUntil("it has ended", async () => (await view()).current === null);
     return (await view()).finished[0].state;
   };
   expect([await workload(), await workload(elsewhere)]).toEqual(["done", "failed"]);
@@ -123,7 +122,7 @@ test("a refused folder shows what may be listed in it, although the key may writ
   await cluster.admin.access.setPolicy("desk", policy);
   const send = await withKey(await cluster.admin.keys.create("typist", { policies: ["desk"] }));
   const list = (prefix: string) => send(`GET /api/files?bucket=desk&prefix=${prefix}`);
-  await until("the DataNode knows the key", async () => (await list("home/")).status === 200);
+  await waitUntil("the DataNode knows the key", async () => (await list("home/")).status === 200);
   expect((await list("")).json.entries?.map(({ path }) => path)).toEqual(["home/", "in/", "note-1"]);
   expect([(await list("")).json.isPartial, (await list("home/")).json.isPartial]).toEqual([true, false]);
   expect((await list("&delimiter=")).json).toMatchObject({ isPartial: true });
@@ -157,13 +156,13 @@ test("a session that is revoked with its id from the audit log ends, and the per
   await using secondStream = await EventStream.open(cluster.consoleUrl, second.cookieHeader());
   expect((await first("PUT /api/files/content?bucket=home&path=u4/a", "x")).status).toBe(200);
   const entry = async () => (await operator("GET /api/audit?bucket=home&person=u4@example.com")).json.entries[0];
-  await until("the log has the upload", async () => (await entry()) !== undefined);
+  await waitUntil("the log has the upload", async () => (await entry()) !== undefined);
   const { key, person, session } = await entry();
   expect((await operator("POST /api/access/revoke", { session })).json).toEqual({ unreached: [] });
-  await until("the first stream has ended", () => firstStream.ended);
+  await waitUntil("the first stream has ended", () => firstStream.ended);
   expect([(await first("GET /api/cluster")).status, (await second("GET /api/cluster")).status]).toEqual([401, 200]);
   await operator("POST /api/access/revoke", { role: key, person });
-  await until("the second stream has ended", () => secondStream.ended);
+  await waitUntil("the second stream has ended", () => secondStream.ended);
 });
 
 test("addresses share a session's renewals, and a refused renewal ends the session", async () => {
@@ -281,7 +280,7 @@ test("a Deny on aws:SecureTransport goes by the browser's connection", async () 
       await ask(url, "/api/files/content?bucket=sealed&path=a", { ...options, method: "PUT", headers, body: "x" })
     ).status;
   };
-  await until(
+  await waitUntil(
     "an upload with TLS succeeds",
     async () => (await upload(cluster.consoleUrl.replace("http:", "https:"))) === 200,
   );
@@ -312,7 +311,7 @@ test("a user with a password and a ready-made policy looks after itself", async 
   const account = await withKey(secret);
   await cluster.admin.put("home/common", "x");
   const file = "/api/files/content?bucket=home&path=common";
-  await until("the DataNode knows the key", async () => (await account(`GET ${file}`)).status === 200);
+  await waitUntil("the DataNode knows the key", async () => (await account(`GET ${file}`)).status === 200);
   expect([(await account(`PUT ${file}`, "y")).status, (await anna(`PUT ${file}`, "y")).status]).toEqual([403, 200]);
 
   const change = (current: string) => anna("POST /api/account/password", { current, password: "a better one" });
@@ -372,12 +371,12 @@ test("nobody gains rights through service accounts or groups", async () => {
     (await Promise.all([bert, account].map((send) => send("PUT /api/files/content?bucket=home&path=crew", "x"))))
       .map(({ status }) => status)
       .join();
-  await until("both may upload", async () => (await uploads()) === "200,200");
+  await waitUntil("both may upload", async () => (await uploads()) === "200,200");
   await operator("POST /api/access/group/enabled", { name: "crew", enabled: false });
-  await until("both are refused", async () => (await uploads()) === "403,403");
+  await waitUntil("both are refused", async () => (await uploads()) === "403,403");
   expect((await bert("POST /api/account/keys", { label: "more" })).status).toBe(403);
   await operator("POST /api/access/group/enabled", { name: "crew", enabled: true });
-  await until("both may upload again", async () => (await uploads()) === "200,200");
+  await waitUntil("both may upload again", async () => (await uploads()) === "200,200");
 });
 
 test("a Deny on the browser's address also holds for what a user does for itself", async () => {
@@ -400,7 +399,7 @@ test("a version goes only with the right to purge, without a hold, and with bypa
   const officer = await withKey(await cluster.keyFor("officer", "all,bypass:vault"));
   const owner = await withKey(await cluster.keyFor("owner", "all:vault"));
   const query = "?bucket=vault&path=a";
-  await until(
+  await waitUntil(
     "the DataNode knows the keys",
     async () => (await owner(`PUT /api/files/content${query}`, "x")).status === 200,
   );
@@ -453,7 +452,7 @@ test("the console serves links of any lifetime, under its published port, and on
   const validMs = 400 * 86_400_000;
   const [brief, link] = [await linkOf({ validMs: 1000 }), await linkOf({ validMs })];
   expect(Buffer.from(link.slice(link.indexOf("=") + 1), "base64url").toString()).not.toContain(key.secretKey);
-  await until("the DataNode knows the key", async () => (await status(link)) === 200);
+  await waitUntil("the DataNode knows the key", async () => (await status(link)) === 200);
   expect(await askRaw(cluster.consoleUrl, `${link}&path=other`)).toMatchObject({
     text: "<p>shared",
     headers: {
@@ -473,7 +472,7 @@ test("the console serves links of any lifetime, under its published port, and on
     await status("/shared"),
     await status(link, { localAddress: elsewhere }),
   ]).toEqual([403, 403, 403]);
-  await until("the brief link has expired", async () =>
+  await waitUntil("the brief link has expired", async () =>
     (await askRaw(cluster.consoleUrl, brief)).text.includes("has expired"),
   );
 
@@ -488,7 +487,7 @@ test("the console serves links of any lifetime, under its published port, and on
     { StringLike: { "aws:Referer": "*.example/*" } },
     { StringEquals: { "aws:UserAgent": "crawler" } },
   );
-  await until("the link works again", async () => (await status(link)) === 200);
+  await waitUntil("the link works again", async () => (await status(link)) === 200);
   const visitors = [
     { "X-Forwarded-For": "127.0.0.3" },
     { "X-Forwarded-For": "203.0.113.7" },
@@ -500,7 +499,7 @@ test("the console serves links of any lifetime, under its published port, and on
   await cluster.admin.keys.disable("librarian");
   expect([await status(link), await status(upload, put)]).toEqual([403, 403]);
   await cluster.admin.keys.enable("librarian");
-  await until("the key works again", async () => (await status(link)) === 200);
+  await waitUntil("the key works again", async () => (await status(link)) === 200);
   await cluster.admin.keys.rotate("librarian", { graceMs: 0 });
   expect(await status(link)).toBe(403);
   await cluster.admin.keys.delete("librarian");

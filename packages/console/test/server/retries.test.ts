@@ -12,11 +12,11 @@ test("retries that the SDK makes by itself stay out of the error chart", async (
   await stranger.put("files/other", "x");
   await using tab = await EventStream.open(cluster.consoleUrl ?? "");
   const isHeard = () => tab.all("sample").filter(({ nodes }) => nodes[0]?.traffic).length >= 2;
-  await cluster.waitUntil("the node reports its activity", isHeard, 30_000);
+  await cluster.waitUntil("the node reports its activity", isHeard);
 
   await stranger.delete("files/busy");
 
   const deletes = () => tab.all("sample").flatMap(({ kinds }) => kinds.delete ?? []);
-  await cluster.waitUntil("it is counted", () => deletes().some((second) => second.answeredPerSecond > 0), 30_000);
+  await cluster.waitUntil("it is counted", () => deletes().some((second) => second.answeredPerSecond > 0));
   expect(deletes().filter(({ errorsPerSecond }) => errorsPerSecond > 0)).toEqual([]);
 });

@@ -9,7 +9,7 @@ let url: string;
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 3, zones: ["a", "b", "c"], console: {}, timeoutMs: 120_000 });
   url = cluster.consoleUrl ?? "";
-}, 180_000);
+});
 
 afterAll(() => cluster?.close());
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type Channel, type Network, silentLog } from "@quorumfs/core";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { type Cluster, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { ask } from "@quorumfs/test-support/console-requests";
 import { tabsMax } from "../../src/live/hub.js";
 import { EventStream } from "../support/event-stream.js";
@@ -17,12 +17,10 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close());
 
-const until = waitUpTo(30_000);
-
 describe("stream", () => {
   test("sends a new tab the full state, then a sample every second", async () => {
     await using tab = await EventStream.open(url);
-    await until("all kinds were told", () =>
+    await waitUntil("all kinds were told", () =>
       (["history", "sample", "events", "nodes", "layout", "workload"] as const).every((event) => tab.last(event)),
     );
     const client = await cluster.client();
@@ -30,7 +28,7 @@ describe("stream", () => {
     for (let index = 0; index < 20; index += 1) await client.get(`files/${index}`);
     const sum = (kind: "get" | "put") =>
       tab.all("sample").reduce((total, { kinds }) => total + (kinds[kind]?.answeredPerSecond ?? 0), 0);
-    await until("they were counted", () => sum("put") > 15 && sum("get") > 15);
+    await waitUntil("they were counted", () => sum("put") > 15 && sum("get") > 15);
     const busy = tab.all("sample").find(({ kinds }) => kinds.put);
     expect(busy?.kinds.put?.p50Ms).toBeGreaterThan(0);
     expect(busy?.nodes.map(({ node }) => node)).toEqual([1, 2, 3]);
@@ -41,9 +39,9 @@ describe("stream", () => {
 
   test("sends a later tab the whole history, in order", async () => {
     await using first = await EventStream.open(url);
-    await until("some seconds are over", () => first.all("sample").length >= 2);
+    await waitUntil("some seconds are over", () => first.all("sample").length >= 2);
     await using second = await EventStream.open(url);
-    await until("it is told", () => second.all("history").some(({ more }) => !more));
+    await waitUntil("it is told", () => second.all("history").some(({ more }) => !more));
     const samples = second.all("history").flatMap((piece) => piece.samples);
     expect(samples.length).toBeGreaterThanOrEqual(2);
     expect(second.all("history")[0]?.from).toBe(0);
@@ -55,25 +53,25 @@ describe("stream", () => {
 
   test("reports a killed node in the nodes, conditions and events, and then its recovery", async () => {
     await using tab = await EventStream.open(url);
-    await until("it is told of the nodes", () => tab.last("nodes") !== undefined);
+    await waitUntil("it is told of the nodes", () => tab.last("nodes") !== undefined);
     await cluster.kill(3);
-    await until("it is down", () => tab.last("nodes")?.nodes.find(({ id }) => id === 3)?.state === "down");
+    await waitUntil("it is down", () => tab.last("nodes")?.nodes.find(({ id }) => id === 3)?.state === "down");
     expect(tab.last("nodes")?.conditions).toContainEqual(
       expect.objectContaining({ level: "error", node: 3, text: expect.stringContaining("is down") }),
     );
     expect(tab.last("nodes")?.ready).toBe(true);
-    await until("it is an event", () =>
+    await waitUntil("it is an event", () =>
       tab.all("events").some(({ events }) => events.some(({ kind }) => kind === "node.down")),
     );
     await cluster.restart(3);
-    await until("it is up", () => tab.last("nodes")?.nodes.find(({ id }) => id === 3)?.state === "up");
+    await waitUntil("it is up", () => tab.last("nodes")?.nodes.find(({ id }) => id === 3)?.state === "up");
   });
 
   test("reports a SuperNode outage, keeps serving files, and resumes afterwards", async () => {
     await using tab = await EventStream.open(url);
-    await until("it is told of the nodes", () => tab.last("nodes")?.connected === true);
+    await waitUntil("it is told of the nodes", () => tab.last("nodes")?.connected === true);
     await cluster.kill("supernode");
-    await until("it is told", () => tab.last("nodes")?.connected === false);
+    await waitUntil("it is told", () => tab.last("nodes")?.connected === false);
     expect(tab.last("nodes")?.nodes).toHaveLength(3);
     expect(tab.last("nodes")?.conditions[0]).toMatchObject({ level: "error" });
     const stored = await ask(url, "/api/files/content?bucket=files&path=meanwhile", { method: "PUT", body: "x" });
@@ -81,8 +79,8 @@ describe("stream", () => {
     expect((await ask(url, "/api/cluster")).status).toBe(503);
     const samples = tab.all("sample").length;
     await cluster.restart("supernode");
-    await until("it is there again", () => tab.last("nodes")?.connected === true);
-    await until("seconds are told again", () => tab.all("sample").length > samples + 1);
+    await waitUntil("it is there again", () => tab.last("nodes")?.connected === true);
+    await waitUntil("seconds are told again", () => tab.all("sample").length > samples + 1);
   });
 
   test("feeds 100 tabs from one SuperNode watch, and rejects tabs over the limit", async () => {
@@ -95,14 +93,14 @@ describe("stream", () => {
     };
     await using page = await consoleFor(cluster, { network });
     const tabs = await Promise.all(Array.from({ length: 100 }, () => EventStream.open(page.url)));
-    await until("all are told", () => tabs.every((tab) => tab.all("sample").length >= 2 && tab.last("layout")));
+    await waitUntil("all are told", () => tabs.every((tab) => tab.all("sample").length >= 2 && tab.last("layout")));
     const seconds = tabs.map((tab) => tab.all("sample")[1]?.atMs);
     expect(Math.max(...seconds.map(Number)) - Math.min(...seconds.map(Number))).toBeLessThan(10_000);
     expect(watches).toBe(1);
     const more = await Promise.all(Array.from({ length: tabsMax - 100 }, () => EventStream.open(page.url)));
     await expect(EventStream.open(page.url)).rejects.toThrow("429");
     for (const tab of [...tabs, ...more]) await tab[Symbol.asyncDispose]();
-    await until("their places are free", () => tabs.every(({ ended }) => ended));
+    await waitUntil("their places are free", () => tabs.every(({ ended }) => ended));
     await cluster.waitUntil("another one is taken", async () => {
       await using tab = await EventStream.open(page.url);
       return !tab.ended;
@@ -113,7 +111,7 @@ describe("stream", () => {
     const page = await consoleFor(noCluster);
     await using tab = await EventStream.open(page.url);
     await page.close();
-    await until("it has ended", () => tab.ended);
+    await waitUntil("it has ended", () => tab.ended);
   });
 });
 

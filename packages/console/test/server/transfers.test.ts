@@ -3,7 +3,7 @@ import { type ClientRequest, get, type IncomingMessage, request } from "node:htt
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { type Cluster, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { ask, openSocket } from "@quorumfs/test-support/console-requests";
 import type { StoredFile } from "../../src/api/index.js";
 import { downloadsMax, readRange, uploadsMax } from "../../src/routes/content.js";
@@ -45,8 +45,6 @@ function open(name: string): Promise<IncomingMessage> {
     get(`${url}${pathOf(name)}`, { agent: false }, resolve).on("error", reject);
   });
 }
-
-const until = waitUpTo(30_000);
 
 const exists = async (name: string) => (await ask(url, `/api/files/stat?bucket=files&path=${name}`)).status === 200;
 
@@ -101,7 +99,7 @@ describe("transfers", () => {
       await new Promise<void>((resolve) => asked.write(randomBytes(MiB / 4), () => resolve()));
       asked.destroy();
     }
-    await until(
+    await waitUntil(
       "an upload is taken again",
       async () => (await ask(url, pathOf("next"), { method: "PUT", body: "x" })).status === 200,
     );
@@ -112,7 +110,7 @@ describe("transfers", () => {
     const held = Array.from({ length: uploadsMax }, (_, index) => beginUpload(`held-${index}`, MiB / 2));
     for (const { asked } of held)
       await new Promise<void>((resolve) => asked.write(randomBytes(MiB / 4), () => resolve()));
-    await until("it is refused", async () => {
+    await waitUntil("it is refused", async () => {
       const { status, json, headers } = await ask(url, pathOf("more"), { method: "PUT", body: "x" });
       if (status === 200) return false;
       expect(status).toBe(429);
@@ -132,7 +130,7 @@ describe("transfers", () => {
       expect(response.statusCode).toBe(200);
       response.destroy();
     }
-    await until("one is served again", async () => (await ask(url, pathOf("next"))).status === 200);
+    await waitUntil("one is served again", async () => (await ask(url, pathOf("next"))).status === 200);
   });
 
   test("a paused download blocks nothing else, and then completes", async () => {

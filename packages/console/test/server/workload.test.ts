@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { buildOnce, buildTimeoutMs, type Cluster, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { ask, askJson } from "@quorumfs/test-support/console-requests";
 import type { ApiError, WorkloadRun, WorkloadView } from "../../src/api/index.js";
 import { EventStream } from "../support/event-stream.js";
@@ -18,7 +18,6 @@ afterAll(() => cluster.close());
 
 const start = (body: unknown) => askJson(url, "/api/workload", "POST", body);
 const view = async () => (await ask(url, "/api/workload")).json as WorkloadView;
-const until = waitUpTo(40_000);
 
 describe("workload", () => {
   test("streams a run's progress, keeps its results, and rejects a second run meanwhile", async () => {
@@ -31,7 +30,7 @@ describe("workload", () => {
       status: 409,
       code: "precondition_failed",
     });
-    await until("it is done", async () => (await view()).current === null);
+    await waitUntil("it is done", async () => (await view()).current === null);
     const run = (await view()).finished[0];
     expect(run).toMatchObject({ id: 1, state: "done", error: null, progress: { done: 300, total: 300, fraction: 1 } });
     expect(run?.result).toMatchObject({ complete: true, linearizable: true });
@@ -39,27 +38,27 @@ describe("workload", () => {
     const all = run?.result?.groups.at(-1);
     expect(all?.count).toBe(300);
     expect(all?.p99Ms).toBeGreaterThan(0);
-    await until("the tab is told", () => tab.last("workload")?.finished.length === 1);
+    await waitUntil("the tab is told", () => tab.last("workload")?.finished.length === 1);
     const states = new Set(tab.all("workload").map(({ current }) => current?.state));
     expect([...states]).toEqual(expect.arrayContaining(["starting"]));
   });
 
   test("stops a run on request", async () => {
     await start({ mode: "read-heavy", durationSeconds: 600, files: 10 });
-    await until("it runs", async () => (await view()).current?.state === "running");
+    await waitUntil("it runs", async () => (await view()).current?.state === "running");
     const stopping = await ask(url, "/api/workload", { method: "DELETE" });
     expect({ status: stopping.status, state: (stopping.json as WorkloadRun).state }).toEqual({
       status: 202,
       state: "stopping",
     });
-    await until("it has stopped", async () => (await view()).current === null);
+    await waitUntil("it has stopped", async () => (await view()).current === null);
     expect((await view()).finished[0]).toMatchObject({ state: "stopped", error: null, result: { complete: false } });
     expect((await ask(url, "/api/workload", { method: "DELETE" })).status).toBe(404);
   });
 
   test("reports why a run failed", async () => {
     await start({ mode: "balanced", operations: 10, bucket: "nowhere" });
-    await until("it has ended", async () => (await view()).current === null);
+    await waitUntil("it has ended", async () => (await view()).current === null);
     const [run] = (await view()).finished;
     expect(run).toMatchObject({ state: "failed", result: null });
     expect(run?.error).toContain("nowhere");
@@ -68,7 +67,7 @@ describe("workload", () => {
   test("another console shows the results after a restart of the SuperNode", async () => {
     const { finished } = await view();
     const { workloadReports } = await cluster.client();
-    await until("all are stored", async () => (await workloadReports.list()).length === finished.length);
+    await waitUntil("all are stored", async () => (await workloadReports.list()).length === finished.length);
     await cluster.restart("supernode");
     await cluster.ready();
     await using page = await consoleFor(cluster);

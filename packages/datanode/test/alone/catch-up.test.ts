@@ -70,5 +70,5 @@ describe("a DataNode that was down", () => {
     expect(await read(name(0))).toBe("second 0");
     expect(await read(name(3 * quarter))).toBe(`new ${3 * quarter}`);
     await expect(read(name(2 * quarter))).rejects.toMatchObject({ code: "not_found" });
-  }, 180_000);
+  });
 });

@@ -32,7 +32,7 @@ describe("partition", () => {
     cluster.partition([lonely], [...others, "supernode"]);
     const before = workers.operations;
     await cluster.waitUntil("the isolated node is reported down", async () => (await stateOf(lonely)) === "down");
-    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 300, 30_000);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 300);
     cluster.heal();
     await cluster.waitUntil("the node acknowledges a write", async () =>
       (await client.put("files/healed", "x")).acknowledged.includes(lonely),
@@ -64,7 +64,6 @@ describe("partition", () => {
     await cluster.waitUntil(
       "all three nodes have the file",
       async () => (await cluster.replicaCount("files/both-sides")) === 3,
-      30_000,
     );
     // The client still reaches every node, so it may ask the one with stale data.
     cluster.partition([1], [2, 3]);
@@ -108,7 +107,7 @@ describe("partition", () => {
   test("no operation fails while the SuperNode is isolated", async () => {
     cluster.partition(["supernode"], [1, 2, 3, "client"]);
     const workers = new Workers({ client, count: 8 });
-    await cluster.waitUntil("the workload has made progress", () => workers.operations > 2_000, 30_000);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > 2_000);
     await workers.stop();
     expect(workers.failures).toEqual([]);
   });
@@ -118,7 +117,7 @@ describe("lost and delayed messages", () => {
   test("no operation fails when 2 % of all messages are lost", async () => {
     const fault = cluster.dropMessages({ fraction: 0.02 });
     const workers = new Workers({ client, count: 16 });
-    await cluster.waitUntil("messages have been lost", () => fault.hits > 50 && workers.operations > 300, 30_000);
+    await cluster.waitUntil("messages have been lost", () => fault.hits > 50 && workers.operations > 300);
     fault.end();
     await workers.stop();
     expect(workers.failures).toEqual([]);
@@ -136,7 +135,7 @@ describe("lost and delayed messages", () => {
   test("operations succeed with a delay of 30 ms in each direction", async () => {
     cluster.delayMessages({ delayMs: 30, jitterMs: 10 });
     const workers = new Workers({ client, count: 32 });
-    await cluster.waitUntil("the workload has made progress", () => workers.operations > 300, 30_000);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > 300);
     cluster.heal();
     await workers.stop();
     expect(workers.failures).toEqual([]);

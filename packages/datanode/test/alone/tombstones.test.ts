@@ -56,4 +56,4 @@ test("tombstones are collected only when all nodes are up; deletes persist and n
   await expect(client.get(name(0))).rejects.toMatchObject({ code: "not_found" });
   const again = await all(async (index) => (await client.put(name(index), "again")).file.version);
   for (const [index, version] of again.entries()) expect(version).toBeGreaterThan(versions[index] ?? 0);
-}, 120_000);
+});

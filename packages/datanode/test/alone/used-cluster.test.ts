@@ -22,7 +22,7 @@ beforeAll(async () => {
       await client.put(`files/${generation}-${index}`, "x");
       await client.delete(`files/${generation}-${index}`);
     });
-    await cluster.waitUntil("the deleted files are collected", () => isCollected(client, generation), 60_000);
+    await cluster.waitUntil("the deleted files are collected", () => isCollected(client, generation));
   }
 }, 240_000);
 
@@ -83,5 +83,5 @@ describe("a cluster with a history of deletes", () => {
     isOver = true;
     await Promise.all(workers);
     expect([...codes.keys()]).toEqual(["ok"]);
-  }, 120_000);
+  });
 });

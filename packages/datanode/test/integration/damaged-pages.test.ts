@@ -34,10 +34,9 @@ test("a node whose large store lost keys to a flipped bit does not report those 
   await cluster.waitUntil(
     "node 2 has found the damage",
     async () => answers.push(await read()) > 0 && existsSync(`${path}.damaged`),
-    60_000,
   );
   expect(answers).not.toContain("not_found");
 
   await cluster.restart(2);
-  await cluster.waitUntil("the file can be read again", async () => (await read()) === "files/8", 60_000);
+  await cluster.waitUntil("the file can be read again", async () => (await read()) === "files/8");
 });

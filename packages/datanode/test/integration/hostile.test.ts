@@ -20,6 +20,7 @@ import {
 } from "@quorumfs/proto";
 import { errorFromDetail, grpcNetwork } from "@quorumfs/rpc";
 import { type Cluster, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { turnUntil } from "@quorumfs/test-support/fakes";
 
 // No test here is about speed, so the limits are only against hanging.
 const timeoutMs = 60_000;
@@ -534,8 +535,10 @@ describe("a flipped bit", () => {
     await cluster.ready(timeoutMs);
     // Every read must fail. Until the nodes have reconnected, the error gives that as the reason.
     let error: QuorumError;
-    do error = await errorOf(client.get("files/damaged-twice", { timeoutMs: 1_000 }));
-    while (!error.details.nodes?.every(({ reason }) => reason.includes("damaged")));
+    await turnUntil(async () => {
+      error = await errorOf(client.get("files/damaged-twice", { timeoutMs: 1_000 }));
+      return error.details.nodes?.every(({ reason }) => reason.includes("damaged"));
+    });
     expect(["quorum_unavailable", "corrupt"]).toContain(error.code);
     expect(error.details.nodes?.map(({ node }) => node).sort()).toEqual([1, 2]);
   });

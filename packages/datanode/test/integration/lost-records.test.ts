@@ -32,7 +32,7 @@ beforeAll(async () => {
     versionIds.push((await client.put("docs/plan", text.padEnd(1200))).file.versionId ?? "");
   await client.put("docs/zebra", "z".repeat(1200));
   for (const name of ["files", "docs"] as const) ids[name] = bucketId((await client.buckets.info(name)).id);
-}, 120_000);
+});
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
@@ -89,7 +89,7 @@ test("a lost file is not taken for one that never existed, until it is written o
   expect(await codeOf(client.stat(`${first}.new`))).toBe("ok");
   expect(await codeOf(client.stat(second))).toBe("not_found");
   expect(await codeOf(client.stat(`${first}.never`))).toBe("corrupt");
-}, 120_000);
+});
 
 test("the chunks of a lost file and the damaged store stay until the loss is accepted", async () => {
   await using damaged = await startDamaged(loseFile("a/130"));
@@ -110,7 +110,7 @@ test("the chunks of a lost file and the damaged store stay until the loss is acc
   // The lost file had version 1, which a client may still name in a condition.
   expect((await client.put("files/a/130", "x", { ifAbsent: true })).file.version).toBeGreaterThan(1);
   await cluster.waitUntil("the status shows no loss", async () => !(await client.nodes())[0]?.load?.damage.lost);
-}, 120_000);
+});
 
 test("a file whose content is destroyed is reported before anyone reads it, and can be replaced", async () => {
   await using damaged = await startDamaged((directory) => {
@@ -122,7 +122,7 @@ test("a file whose content is destroyed is reported before anyone reads it, and 
   expect(await codeOf(client.get("files/a/105"))).toBe("corrupt");
   await client.put("files/a/105", "x");
   expect(await all(client.recovery.report())).toEqual([]);
-}, 120_000);
+});
 
 test("an older version comes back only when the loss of the current one is accepted", async () => {
   await using damaged = await startDamaged((at) => destroyRow(at, "records", recordKey(ids.docs, "plan").bytes));
@@ -132,7 +132,7 @@ test("an older version comes back only when the loss of the current one is accep
   await cluster.waitUntil("the status shows the loss", async () => !!(await client.nodes())[0]?.load?.damage.lost);
   await client.recovery.finish();
   expect(Buffer.from((await client.get("docs/plan")).content).toString()).toMatch(/^second/);
-}, 120_000);
+});
 
 test("a new version replaces a lost one, and the older ones stay", async () => {
   await using damaged = await startDamaged((at) => destroyRow(at, "records", recordKey(ids.docs, "plan").bytes));
@@ -141,7 +141,7 @@ test("a new version replaces a lost one, and the older ones stay", async () => {
   await client.put("docs/plan", "fifth");
   const { content } = await client.get("docs/plan", { versionId: versionIds[1] ?? "" });
   expect(Buffer.from(content).toString()).toMatch(/^second/);
-}, 120_000);
+});
 
 test("a lost older version is not taken for one that never existed", async () => {
   const versionId = versionIds[0] ?? "";
@@ -151,7 +151,7 @@ test("a lost older version is not taken for one that never existed", async () =>
   expect(await codeOf(client.get("docs/plan", { versionId }))).toBe("corrupt");
   expect(await codeOf(all(client.versions("docs")))).toBe("corrupt");
   expect(isReported("docs/plan", await all(client.recovery.report()))).toBe(true);
-}, 120_000);
+});
 
 test.each([
   ["its identity", "node", Buffer.from("member")],
@@ -178,7 +178,7 @@ test("a store needs neither its journal nor its lock file after a clean stop", a
     for (const name of ["journal-0", "journal-1", "lock.mdb"]) rmSync(join(directory, "records", name));
   });
   expect(await lostFiles(damaged.client, files)).toEqual([]);
-}, 120_000);
+});
 
 test("a replica that has lost records never votes again, and its node starts anew", async () => {
   await using cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
@@ -192,4 +192,4 @@ test("a replica that has lost records never votes again, and its node starts ane
   await cluster.restart(2);
   expect(cluster.nodes[1]?.nodeId).toBe(4);
   for (const [name, content] of small) expect(content.equals((await client.get(name)).content)).toBe(true);
-}, 120_000);
+});

@@ -21,7 +21,7 @@ test("a cluster goes from one copy to three, five and three again, while clients
     const workers = new Workers({ client, count: 2 });
     await client.layout.apply([], { replicas });
     await client.put(`files/large-${replicas}`, large);
-    await cluster.waitUntil("the layout change has finished", async () => !(await client.layout.show()).change, 60_000);
+    await cluster.waitUntil("the layout change has finished", async () => !(await client.layout.show()).change);
     await workers.stop();
     expect(workers.failures).toEqual([]);
     expect(new Set((await client.layout.partitions()).map(({ nodes }) => nodes.length))).toEqual(new Set([replicas]));

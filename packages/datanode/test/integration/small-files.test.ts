@@ -44,4 +44,4 @@ test("a disk that small files have filled takes small ones after some deletes, a
   await cluster.restart(1);
   expect(same((await client.get("files/large")).content, large)).toBe("same");
   expect(same((await client.get("files/small")).content, small)).toBe("same");
-}, 180_000);
+});

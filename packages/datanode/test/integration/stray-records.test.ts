@@ -110,4 +110,4 @@ test("the file of a stray record can be read by its name until the loss is accep
   for (const name of "abcdefgh") await client.put(`files/${name}`, "x");
   await cluster.waitUntil("the next checkpoint has begun", hasRowsOnDisk);
   expect(await codeOf(client.get("files/plan-of-the-year"))).toBe("not_found");
-}, 120_000);
+});

@@ -84,7 +84,7 @@ test("a change to an older version is refused if its attributes are too large as
   await put("vault/escaped", "two");
 
   const refusal = { code: "invalid_argument", message: expect.stringContaining("too large") };
-  const options = { versionId, timeoutMs: 2000 };
+  const options = { versionId };
   await expect(client.setAttributes("vault/escaped", attributes, options)).rejects.toMatchObject(refusal);
   await expect(client.lock("vault/escaped", { ...options, legalHold: true })).rejects.toMatchObject(refusal);
   expect((await client.setAttributes("vault/escaped", {}, options)).file.attributes).toEqual({});

@@ -40,7 +40,7 @@ beforeAll(async () => {
       return (await cluster.replicaCount(name)) === 3;
     });
   }
-  await cluster.waitUntil("every copy is in place and there are no extra copies", isComplete, 60_000);
+  await cluster.waitUntil("every copy is in place and there are no extra copies", isComplete);
 });
 
 afterAll(() => cluster.close());
@@ -73,24 +73,20 @@ async function damageOf(): Promise<DamageInfo> {
 async function scrub(): Promise<void> {
   const before = (await client.scrub.status({ nodes: [victim] }))[0]?.scrub?.passEndedAt;
   await client.scrub.start({ nodes: [victim], bytesPerSecond: 2 ** 30, restart: true });
-  await cluster.waitUntil(
-    "the scrub has finished and repaired everything",
-    async () => {
-      const [answer] = await client.scrub.status({ nodes: [victim] });
-      if (!answer?.scrub) return false;
-      const { state, passEndedAt, damage } = answer.scrub;
-      const isNew = passEndedAt !== undefined && passEndedAt.getTime() !== before?.getTime();
-      const isRepaired =
-        damage.chunksDamaged === damage.chunksRepaired && damage.recordsDamaged === damage.recordsRepaired;
-      return state === "idle" && isNew && isRepaired;
-    },
-    60_000,
-  );
+  await cluster.waitUntil("the scrub has finished and repaired everything", async () => {
+    const [answer] = await client.scrub.status({ nodes: [victim] });
+    if (!answer?.scrub) return false;
+    const { state, passEndedAt, damage } = answer.scrub;
+    const isNew = passEndedAt !== undefined && passEndedAt.getTime() !== before?.getTime();
+    const isRepaired =
+      damage.chunksDamaged === damage.chunksRepaired && damage.recordsDamaged === damage.recordsRepaired;
+    return state === "idle" && isNew && isRepaired;
+  });
 }
 
 /** Checks that the node holds every chunk intact and finds no more damage. */
 async function expectIntact(): Promise<void> {
-  await cluster.waitUntil("the node has all its chunks", isComplete, 30_000);
+  await cluster.waitUntil("the node has all its chunks", isComplete);
   const { address } = cluster.nodes.find(({ id }) => id === victim) ?? { address: "" };
   const network = grpcNetwork({ log: silentLog });
   const channel = network.connect({ address, purpose: "bulk", identity: new Map() });
@@ -191,7 +187,7 @@ describe("rows that are damaged while the node is running", () => {
     const content = sample(20_000, 5);
     files.set("files/flipped", content);
     await client.put("files/flipped", content);
-    await cluster.waitUntil("the file is on all three nodes", isComplete, 60_000);
+    await cluster.waitUntil("the file is on all three nodes", isComplete);
     // A clean stop moves it from the journal to the tables.
     await cluster.stop(victim);
     await cluster.restart(victim);

@@ -36,7 +36,7 @@ beforeAll(async () => {
 afterEach(async () => {
   for (const channel of channels.splice(0)) channel.close();
   // After every test, no draft may remain and other clients must still be served.
-  await cluster.waitUntil("no draft is left", async () => (await drafts()).length === 0, 60_000);
+  await cluster.waitUntil("no draft is left", async () => (await drafts()).length === 0);
   const content = sample(300_000, 1);
   await client.put("files/unharmed", content, { timeoutMs: 60_000 });
   expect(same((await client.get("files/unharmed", { timeoutMs: 60_000 })).content, content)).toBe("same");

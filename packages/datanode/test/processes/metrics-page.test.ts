@@ -6,7 +6,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/
 import { connect } from "@quorumfs/client";
 import { binaryScript, freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, Program, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;
@@ -31,8 +31,6 @@ async function page(port: number, path: "/metrics" | "/healthz") {
   }
 }
 
-const until = waitUpTo(30_000);
-
 describe("a DataNode's metrics page", () => {
   test("is served for the whole life of the process, even if a scraper never reads", async () => {
     const random = systemRandom();
@@ -46,19 +44,19 @@ describe("a DataNode's metrics page", () => {
     await using dataNode = new Program(binary("datanode"), node);
 
     // There is no SuperNode yet, so the node cannot join.
-    await until("the page is served", async () => (await page(metricsPort, "/healthz")) !== undefined);
+    await waitUntil("the page is served", async () => (await page(metricsPort, "/healthz")) !== undefined);
     expect(await page(metricsPort, "/healthz")).toEqual({ status: 503, text: '{"status":"starting"}' });
     expect((await page(metricsPort, "/metrics"))?.text).toContain('quorumfs_build_info{process="quorumfs-datanode"');
 
     const superNode = ["--port", String(superNodePort), "--replicas", "1", "--console-port", "off"];
     await using _superNode = new Program(binary("supernode"), [...superNode, ...ownDirectories("supernode")]);
     await dataNode.said("ready ");
-    await until(
+    await waitUntil(
       "the node reports that it is healthy",
       async () => (await page(metricsPort, "/healthz"))?.status === 200,
     );
     await using client = await connect({ endpoints: [`${host}:${superNodePort}`] });
-    await until("the cluster serves files", async () => (await client.status()).ready);
+    await waitUntil("the cluster serves files", async () => (await client.status()).ready);
     expect((await client.status()).nodes.map(({ metricsAddress }) => metricsAddress)).toEqual([
       `${host}:${metricsPort}`,
     ]);
@@ -90,7 +88,7 @@ describe("a DataNode's metrics page", () => {
     const port = await freePorts({ host, count: 1, random });
     const node = ["--supernode", `${host}:1`, ...ownDirectories("datanode")];
     await using holder = new Program(binary("datanode"), [...node, "--port", "0", "--metrics-port", String(port)]);
-    await until("the port is taken", async () => (await page(port, "/healthz")) !== undefined);
+    await waitUntil("the port is taken", async () => (await page(port, "/healthz")) !== undefined);
     const other = ["--supernode", `${host}:1`, ...ownDirectories("other")];
     await using refused = new Program(binary("datanode"), [...other, "--port", "0", "--metrics-port", String(port)]);
     expect(await refused.ended).toEqual({ code: 5, signal: null });
@@ -143,7 +141,10 @@ describe("an S3 gateway's metrics page", () => {
     };
     const requests = (operation: string, status: string): string =>
       `quorumfs_s3_requests_total{operation="${operation}",status="${status}"`;
-    await until("the aborted download is counted", async () => (await valueOf(requests("GetObject", "gone"))) === 1);
+    await waitUntil(
+      "the aborted download is counted",
+      async () => (await valueOf(requests("GetObject", "gone"))) === 1,
+    );
     expect(await valueOf(requests("GetObject", "2xx"))).toBe(11);
     expect(await valueOf(requests("GetObject", "4xx"))).toBe(1);
     expect(await valueOf(requests("PutObject", "4xx"))).toBe(1);
@@ -171,8 +172,8 @@ describe("an S3 gateway's metrics page", () => {
     const pids = [...gateway.stderr.matchAll(/s3-0-(\d+) +s3\.started/g)].map(([, pid]) => Number(pid));
     expect(pids).toHaveLength(2);
     for (const pid of pids) process.kill(pid, "SIGKILL");
-    await until("no worker is serving", async () => (await page(metricsPort, "/healthz"))?.status === 503);
-    await until("both workers are serving again", async () => (await workers()).length === 2);
+    await waitUntil("no worker is serving", async () => (await page(metricsPort, "/healthz"))?.status === 503);
+    await waitUntil("both workers are serving again", async () => (await workers()).length === 2);
     expect(await workers()).toEqual(["1", "2"]);
     expect(await page(metricsPort, "/healthz")).toEqual({ status: 200, text: '{"status":"serving"}' });
   }, 120_000);

@@ -21,7 +21,7 @@ import {
   SyncServiceService,
 } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { waitUpTo } from "@quorumfs/test-support";
+import { waitUntil } from "@quorumfs/test-support";
 import { seededRandom } from "../../src/cluster/seeded-random.js";
 import { FaultTable } from "../../src/faults/fault-table.js";
 import { FaultyNetwork } from "../../src/faults/faulty-network.js";
@@ -35,8 +35,6 @@ let powers: { 1: Power; 2: Power };
 let served: number;
 let listener: Listener;
 let channel: Channel;
-
-const until = waitUpTo(30_000);
 
 /** DataNode 1 serves, DataNode 2 calls it. */
 beforeEach(async () => {
@@ -115,9 +113,9 @@ describe("without faults", () => {
     const conversation = new Conversation();
     conversation.say(1);
     conversation.say(2);
-    await until("both messages are answered", () => conversation.answers.length === 2);
+    await waitUntil("both messages are answered", () => conversation.answers.length === 2);
     conversation.stream.cancel();
-    await until("the stream has ended", () => conversation.ended);
+    await waitUntil("the stream has ended", () => conversation.ended);
   });
 
   test("a server stream ends when its reader leaves", async () => {
@@ -150,11 +148,11 @@ describe("lost messages", () => {
   test("a stream continues after a lost frame", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first message is answered", () => conversation.answers.length === 1);
+    await waitUntil("the first message is answered", () => conversation.answers.length === 1);
     faults.drop({ from: 2, count: 1 });
     conversation.say(2);
     conversation.say(3);
-    await until("the third message is answered", () => conversation.answers.includes(3));
+    await waitUntil("the third message is answered", () => conversation.answers.includes(3));
     expect(conversation.answers).toEqual([1, 3]);
     expect(conversation.ended).toBe(false);
   });
@@ -163,7 +161,7 @@ describe("lost messages", () => {
     const fault = faults.drop({ to: 1, fraction: 0.5 });
     const conversation = new Conversation();
     for (let id = 1; id <= 400; id += 1) conversation.say(id);
-    await until("every message is either lost or answered", () => {
+    await waitUntil("every message is either lost or answered", () => {
       return served + fault.hits === 400 && conversation.answers.length === served;
     });
     expect(Math.abs(fault.hits - 200)).toBeLessThan(80);
@@ -174,7 +172,7 @@ describe("lost messages", () => {
     const fault = faults.drop({ from: 1, fraction: 0.5 });
     const conversation = new Conversation();
     for (let id = 1; id <= 400; id += 1) conversation.say(id);
-    await until("every answer is either lost or received", () => conversation.answers.length + fault.hits === 400);
+    await waitUntil("every answer is either lost or received", () => conversation.answers.length + fault.hits === 400);
     expect(served).toBe(400);
     expect(Math.abs(fault.hits - 200)).toBeLessThan(80);
     expect(conversation.answers).toEqual([...conversation.answers].sort((a, b) => a - b));
@@ -187,7 +185,7 @@ describe("delayed messages", () => {
     const startedMs = clock.nowMs();
     const conversation = new Conversation();
     for (let id = 1; id <= 50; id += 1) conversation.say(id);
-    await until("all messages are answered", () => conversation.answers.length === 50);
+    await waitUntil("all messages are answered", () => conversation.answers.length === 50);
     expect(clock.nowMs() - startedMs).toBeGreaterThanOrEqual(39);
     expect(conversation.answers).toEqual(Array.from({ length: 50 }, (_, index) => index + 1));
   });
@@ -195,10 +193,10 @@ describe("delayed messages", () => {
   test("are held while their stream is paused", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first message is answered", () => conversation.answers.length === 1);
+    await waitUntil("the first message is answered", () => conversation.answers.length === 1);
     const fault = faults.delay({ delayMs: 30 });
     conversation.say(2);
-    await until("the answer is in flight", () => fault.hits === 2);
+    await waitUntil("the answer is in flight", () => fault.hits === 2);
     conversation.stream.pause();
     await new Promise<void>((resolve) => clock.after(60, resolve));
     expect(conversation.answers).toEqual([1]);
@@ -225,11 +223,11 @@ describe("a network cut", () => {
   test("silences a stream, then breaks it", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first message is answered", () => conversation.answers.length === 1);
+    await waitUntil("the first message is answered", () => conversation.answers.length === 1);
     faults.cut({ from: 1, to: 2 });
     conversation.say(2);
     expect(conversation.ended).toBe(false);
-    await until("the stream has ended", () => conversation.ended);
+    await waitUntil("the stream has ended", () => conversation.ended);
     expect(conversation.error).toMatchObject({ code: "unavailable" });
     expect(conversation.answers).toEqual([1]);
   });
@@ -237,7 +235,7 @@ describe("a network cut", () => {
   test("breaks a stream that has lost data as soon as the cut is healed", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first message is answered", () => conversation.answers.length === 1);
+    await waitUntil("the first message is answered", () => conversation.answers.length === 1);
     faults.cut({ from: 2, to: 1 });
     conversation.say(2);
     faults.heal();
@@ -247,11 +245,11 @@ describe("a network cut", () => {
   test("does not break a stream if it is brief and no data was lost", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first message is answered", () => conversation.answers.length === 1);
+    await waitUntil("the first message is answered", () => conversation.answers.length === 1);
     faults.cut({ from: 2, to: 1 });
     faults.heal();
     conversation.say(2);
-    await until("the second message is answered", () => conversation.answers.length === 2);
+    await waitUntil("the second message is answered", () => conversation.answers.length === 2);
   });
 
   test("breaks a server stream", async () => {
@@ -259,7 +257,7 @@ describe("a network cut", () => {
     const reading = (async () => {
       for await (const _page of channel.serverStream(SyncServiceService.pullRecords, pull, {})) read += 1;
     })();
-    await until("pages arrive", () => read > 2);
+    await waitUntil("pages arrive", () => read > 2);
     faults.cut({ from: 1, to: 2 });
     await expect(reading).rejects.toMatchObject({ code: "unavailable" });
   });
@@ -275,10 +273,10 @@ describe("power", () => {
   test("a power cut at the server breaks streams, refuses calls and frees the port", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first message is answered", () => conversation.answers.length === 1);
+    await waitUntil("the first message is answered", () => conversation.answers.length === 1);
     powers[1].cut();
     conversation.say(2);
-    await until("the stream has broken", () => conversation.ended);
+    await waitUntil("the stream has broken", () => conversation.ended);
     expect(conversation.answers).toEqual([1]);
     expect(await ask()).toMatchObject({ code: "unavailable" });
   });
@@ -287,7 +285,7 @@ describe("power", () => {
     let heard = false;
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first message is answered", () => conversation.answers.length === 1);
+    await waitUntil("the first message is answered", () => conversation.answers.length === 1);
     void ask().then(() => {
       heard = true;
     });

@@ -12,7 +12,7 @@ import {
   localPorts,
   Program,
   VerifiedWorkload,
-  waitUpTo,
+  waitUntil,
 } from "@quorumfs/test-support";
 import { prepareDataDirectory } from "../../src/adapters/data-directory.js";
 import { isPortFree } from "../../src/adapters/free-ports.js";
@@ -45,12 +45,10 @@ function pidsOf(program: Program): number[] {
   return [...rows].map(([, pid]) => Number(pid));
 }
 
-const until = waitUpTo(15_000);
-
-const allGone = (pids: readonly number[]) => until("all processes are gone", () => !pids.some(isAlive));
+const allGone = (pids: readonly number[]) => waitUntil("all processes are gone", () => !pids.some(isAlive));
 
 const portsAreFree = () =>
-  until("all ports are free", async () => {
+  waitUntil("all ports are free", async () => {
     const free = await Promise.all([0, 1, 2, 3].map((index) => isPortFree(host, port + index)));
     return free.every(Boolean);
   });
@@ -150,14 +148,14 @@ describe("quorumfs-local", () => {
     await program.said(/DataNode 2 is back/);
     await withClient(async (client) => {
       let file = 0;
-      await until("the restarted DataNode votes", async () =>
+      await waitUntil("the restarted DataNode votes", async () =>
         (await client.put(`files/a-${file++}`, "x")).acknowledged.includes(2),
       );
     });
     process.kill(pids[0] ?? 0, "SIGKILL");
     await program.said(/the SuperNode exited \(SIGKILL\); restarting it/);
     await program.said(/the SuperNode is back/);
-    await until("the SuperNode sees all nodes as up", () =>
+    await waitUntil("the SuperNode sees all nodes as up", () =>
       withClient(async (client) => (await client.nodes()).every(({ state }) => state === "up")),
     );
   });

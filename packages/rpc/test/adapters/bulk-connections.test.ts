@@ -15,6 +15,7 @@ import {
 import { isAligned } from "@quorumfs/platform";
 import { BulkCall, ChunkServiceService, type WriteChunkRequest, type WriteChunkResponse } from "@quorumfs/proto";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
+import { turnUntil } from "@quorumfs/test-support/fakes";
 import { readInto } from "../../src/adapters/bulk/read-into.js";
 import { bulkConnectionsMax } from "../../src/adapters/limits.js";
 import { grpcNetwork } from "../../src/index.js";
@@ -202,7 +203,7 @@ test("the server sees how much of a message has arrived, and treats a half-close
   const socket = connectTcp({ port, host: "127.0.0.1", allowHalfOpen: true }).on("error", noop).resume();
   closers.push(() => socket.destroy());
   socket.write(Buffer.concat([call, frame(0x52, content.subarray(0, 70_000), content.length)]));
-  while (served?.partialBytes !== 70_000) await new Promise((resolve) => setImmediate(resolve));
+  await turnUntil(() => served?.partialBytes === 70_000);
   socket.end();
   await Promise.all([aborted.promise, once(socket, "end")]);
 });

@@ -11,6 +11,7 @@ import { Duplex } from "node:stream";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { duplexRoute, type Listener, unaryRoute } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
+import { turnUntil } from "@quorumfs/test-support/fakes";
 import { grpcNetwork, serveLane } from "../../src/index.js";
 import {
   concurrentStreamsMax,
@@ -239,7 +240,7 @@ describe("resources", () => {
       return stream;
     });
     // Calls on other connections still succeed. They also give the server time to read everything on this connection.
-    while (waiting < concurrentStreamsMax) await expectAlive();
+    await turnUntil(() => expectAlive().then(() => waiting >= concurrentStreamsMax));
     await expectAlive();
     expect(waiting).toBe(concurrentStreamsMax);
     for (const stream of streams) stream.close(constants.NGHTTP2_CANCEL);
@@ -265,7 +266,7 @@ describe("resources", () => {
     const session = connectHttp2("http://localhost", { createConnection: () => recorder });
     closers.push(() => session.destroy());
     post(session, exchange.path).write(frame(Buffer.from('{"text":"last"}')));
-    while (!Buffer.concat(sent).includes("last")) await new Promise(setImmediate);
+    await turnUntil(() => Buffer.concat(sent).includes("last"));
     const goAwayWithInternalError = Buffer.from("000008" + "07" + "00" + "00000000" + "00000000" + "00000002", "hex");
     const socket = tcp().end(Buffer.concat([...sent, goAwayWithInternalError]));
     await new Promise((resolve) => socket.resume().once("close", resolve));

@@ -14,6 +14,7 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { clusterId, TestAuthority } from "@quorumfs/test-support/certificates";
+import { turnUntil } from "@quorumfs/test-support/fakes";
 import { grpcNetwork } from "../../src/index.js";
 import { count, echo, exchange, type Text } from "../support/echo.js";
 
@@ -209,12 +210,12 @@ test("certificate renewals under load do not fail calls or cut streams", async (
     source.renew(await authority.issue({ role: "datanode", id: "n1" }));
     clientSource.renew(certificate);
     const before = calls;
-    while (calls < before + 8) await new Promise((resolve) => setImmediate(resolve));
+    await turnUntil(() => calls >= before + 8);
   }
   isOver = true;
   await Promise.all(workers);
   expect(seen.size).toBeGreaterThan(renewals / 2);
-}, 30_000);
+});
 
 test("credentials are recreated for each call", async () => {
   let calls = 0;

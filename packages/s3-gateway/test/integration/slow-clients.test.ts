@@ -61,7 +61,7 @@ test("paused uploads with more than fits into memory let another one pass, and t
   for (const [index, bytes] of bodies.entries()) {
     expect(bytes.equals((await fs.get(`files/${index}`)).content)).toBe(true);
   }
-}, 120_000);
+});
 
 test("transfers beyond the limit get SlowDown at once, until one has ended", async () => {
   const url = await startGateway({ transfersMax: 1 });
@@ -75,4 +75,4 @@ test("transfers beyond the limit get SlowDown at once, until one has ended", asy
   }
   expect([await finishUpload(), content.equals(await buffer(download))]).toEqual([200, true]);
   for (const init of requests) expect((await fetch(`${url}/small`, init)).status).toBe(200);
-}, 120_000);
+});

@@ -475,13 +475,9 @@ describeProgram("mc")("mc", () => {
     watch.stdout.on("data", (text) => (said += text));
     try {
       // Nothing shows when it has begun to listen.
-      await waitUntil(
-        "the write is seen",
-        async () => (await put("watched/a b", "abc"), said.includes("Created")),
-        60_000,
-      );
+      await waitUntil("the write is seen", async () => (await put("watched/a b", "abc"), said.includes("Created")));
       await s3("DeleteObject", { Key: "watched/a b" });
-      await waitUntil("the delete is seen", async () => said.includes("s3:ObjectRemoved:Delete"), 60_000);
+      await waitUntil("the delete is seen", async () => said.includes("s3:ObjectRemoved:Delete"));
     } finally {
       watch.kill();
       await ended;
@@ -616,7 +612,6 @@ describe("health", () => {
     await waitUntil(
       "the cluster is healthy with two of three DataNodes",
       async () => (await status("cluster")) === 200,
-      60_000,
     );
   });
 });

@@ -170,7 +170,7 @@ describeProgram("vault")("Vault", () => {
     const env = { PATH: process.env["PATH"], HOME: cluster.directory, VAULT_DEV_ROOT_TOKEN_ID: rootToken };
     vault = spawn("vault", args, { env, stdio: ["ignore", "pipe", "ignore"] });
     vault.stdout.on("data", (piece) => (output += piece));
-    await waitUntil("Vault has started", () => output.includes("Root Token"), 60_000);
+    await waitUntil("Vault has started", () => output.includes("Root Token"));
     await post("sys/mounts/transit", { type: "transit" });
     await post("transit/keys/main");
     const manual = readFileSync(`${clone}docs/ENCRYPTION.md`, "utf8");

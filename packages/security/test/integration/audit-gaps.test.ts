@@ -14,9 +14,9 @@ test("a lost node's audit log is reported as missing until an operator accepts t
     );
   const lose = async (node: number) => {
     const isDown = async () => (await client.status()).nodes.some(({ id, state }) => id === node && state === "down");
-    await cluster.waitUntil(`node ${node} is down`, isDown, 60_000);
+    await cluster.waitUntil(`node ${node} is down`, isDown);
     await client.layout.apply([{ node, role: "lost" }]);
-    await cluster.waitUntil(`node ${node} has left`, async () => !(await findings()).includes("no answer"), 60_000);
+    await cluster.waitUntil(`node ${node} has left`, async () => !(await findings()).includes("no answer"));
   };
   // A node that is killed this early has usually not reported on its log. A node that stops gracefully reports where
   // its log ends.
@@ -39,4 +39,4 @@ test("a lost node's audit log is reported as missing until an operator accepts t
     { node: 5, accepted: [{ reason: "stolen" }] },
   ]);
   expect((await client.events({ kinds: ["audit.gap-accepted"] })).events).toHaveLength(2);
-}, 180_000);
+});

@@ -88,7 +88,7 @@ test("the event for each change names the key that made it", async () => {
       .filter(({ message, fields }) => fields["by"] === "access key ada" && message.includes("by access key ada"))
       .map(({ kind }) => kind);
   const condition = async () => (await kinds()).includes("scrub.started");
-  await waitUntil("the last event is stored", condition, 30_000);
+  await waitUntil("the last event is stored", condition);
   expect(new Set(await kinds())).toEqual(
     new Set([
       ...["created", "disabled", "enabled", "rotated", "certified", "revoked", "deleted", "exported"].map(

@@ -129,7 +129,7 @@ test("a gateway that cannot get a new certificate reports it, keeps serving the 
   expect(gateway.stderr).toContain("tls.certificate-outdated");
   cluster.refused.clear();
   const condition = async () => (await certificateAt(address)).checkHost("later.example") !== undefined;
-  await waitUntil("the certificate has the new name", condition, 50_000);
+  await waitUntil("the certificate has the new name", condition);
 }, 90_000);
 
 test("a SuperNode's certificate names its --advertise and --tls-name", async () => {

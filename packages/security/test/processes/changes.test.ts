@@ -119,12 +119,15 @@ describe("a revoked key", () => {
     expect(await admin.keys.revoke("leaked")).toEqual({ unreached: [0, 3] });
     await cluster.startNode(3);
     await cluster.program(3).said("access.revoked");
-    while ((await codeOf(thief.put("files/a", "again", { timeoutMs: 2_000 }))) === "done");
+    await waitUntil(
+      "the key no longer writes",
+      async () => (await codeOf(thief.put("files/a", "again", { timeoutMs: 2_000 }))) !== "done",
+    );
     expect(await codeOf(thief.get("files/a"))).toBe("permission_denied");
     // The SuperNode learns of the revocation when it returns, and stops distributing the key.
     await cluster.startSuperNode();
     const listed = async () => (await admin.keys.list()).find(({ name }) => name === "leaked")?.pairs.length;
-    while ((await listed()) !== 0) await new Promise((resolve) => setTimeout(resolve, 100));
+    await waitUntil("the key has no pair left", async () => (await listed()) === 0);
     const { accessKey, secretKey } = await admin.keys.rotate("leaked");
     const owner = await cluster.client(await logIn(cluster.endpoint, { accessKey, secretKey }));
     await owner.put("files/a", "mine again");
@@ -142,7 +145,7 @@ describe("a revoked key", () => {
     await keys.revoke("leaked");
     expect([...(await keys.revocations()).keys()]).toEqual(["leaked"]);
     await cluster.startSuperNode();
-    while ((await keys.list())[0]?.pairs.length !== 0) await new Promise((resolve) => setTimeout(resolve, 100));
+    await waitUntil("the key has no pair left", async () => (await keys.list())[0]?.pairs.length === 0);
   }, 120_000);
 });
 
@@ -222,7 +225,7 @@ describe("the certificate authority", () => {
     await cluster.ready();
     const after = await cluster.client(await cluster.login());
     // The administrator's key is new, so wait until the DataNode has fetched the keys, just after it has joined.
-    while ((await codeOf(after.stat("files/kept"))) === "permission_denied");
+    await waitUntil("the key is known", async () => (await codeOf(after.stat("files/kept"))) !== "permission_denied");
     expect((await after.get("files/kept")).content.length).toBe(8);
 
     await cluster.stop("supernode", "SIGKILL");

@@ -1,5 +1,4 @@
 import { randomBytes } from "node:crypto";
-import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { Login, QuorumFs } from "@quorumfs/client";
 import { type Channel, type ConnectOptions, type Method, QuorumError, silentLog } from "@quorumfs/core";
@@ -149,7 +148,7 @@ describe("every route of every service", () => {
   test("is covered by this test", async () => {
     const answers = await callAllRoutes(login);
     expect(answers.size).toBeGreaterThan(50);
-  }, 60_000);
+  });
 
   test("reveals nothing but the SuperNodes' addresses and the roles for logins to a caller without a key", async () => {
     const answers = await callAllRoutes({ ...login, key: undefined });
@@ -158,7 +157,7 @@ describe("every route of every service", () => {
       "supernode IdentityService/ListLoginRoles",
     ]);
     for (const route of publicRoutes) expect(answers.get(route)).toContain("permission_denied");
-  }, 60_000);
+  });
 
   test.each([
     [{ bucket: 1, path: "public/a" }, "to write"],
@@ -180,7 +179,7 @@ describe("every route of every service", () => {
       channel.close();
     }
     expect(admittedRoutes(new Map([...answers].filter(([, answer]) => answer !== "not offered")))).toEqual([]);
-  }, 60_000);
+  });
 
   test("lets a key for another prefix see the cluster, but no names outside that prefix", async () => {
     const answers = await callAllRoutes(reader);
@@ -198,7 +197,7 @@ describe("every route of every service", () => {
       "supernode SuperNodeService/ListSuperNodes",
     ]);
     for (const route of admittedRoutes(answers)) expect(answers.get(route)).not.toContain("secret");
-  }, 60_000);
+  });
 
   test.each([
     ["with no credentials", async () => ({ ...login, key: undefined })],
@@ -265,8 +264,7 @@ test.each(["key", "certificate"])("a revoked %s is refused on a bulk connection 
   const content = randomBytes(100);
   const header = () => caller.header(randomBytes(16), 0, content);
   try {
-    // The DataNode learns of the key a moment after its creation.
-    while ((await caller.write(header(), [content])) !== "stored") await setTimeout(20);
+    await waitUntil("the DataNode knows the key", async () => (await caller.write(header(), [content])) === "stored");
     const running = caller.begin(header());
     expect(await running.next()).toBe("proceed");
 
@@ -288,7 +286,7 @@ test("the status names a bucket that has lost its quorum only to callers that ma
   await admin.buckets.create("hidden", { readQuorum: 1, writeQuorum: 3 });
   const client = await cluster.client(reader);
   await cluster.stop(3);
-  while ((await admin.status()).ready) await setTimeout(100);
+  await waitUntil("the cluster is no longer ready", async () => !(await admin.status()).ready);
   expect((await admin.status()).condition).toContain("of bucket hidden have no quorum");
   expect((await client.status()).condition).toContain("of a bucket have no quorum");
 });
@@ -312,7 +310,7 @@ test("a key's open connections are closed when it expires, and it works again on
   await until("permission_denied");
   await admin.keys.set("brief", { expiresAt: "never" });
   await until("read");
-}, 60_000);
+});
 
 test("a link is signed with the caller's key, within its rights and its lifetime", async () => {
   const expiresAt = new Date(Math.ceil(Date.now() / 1000) * 1000 + 3_600_000);

@@ -5,12 +5,11 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, formatLogin, loginUpdateAt, RenewedLogin, signOn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
-import { startCluster, waitUpTo } from "@quorumfs/test-support";
+import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 
 let cluster, provider, sso;
 const denied = { code: "permission_denied" };
-const until = waitUpTo(30_000);
 const fails = (promise) =>
   promise.then(
     () => false,
@@ -56,7 +55,7 @@ test("a person gets the rights of the groups in the token, and the audit log nam
   await expect(fs.put("home/u2/a", "x")).rejects.toMatchObject(denied);
   await expect(fs.keys.list()).rejects.toMatchObject(denied);
   const entry = { key: "sso", person: "u1@example.com", session: login.key.accessKey };
-  await until("the log has the write and the refusal", async () => {
+  await waitUntil("the log has the write and the refusal", async () => {
     const entries = [];
     for await (const one of cluster.admin.audit.entries({ bucket: "home" }))
       if (one.operation === "put") entries.push(one);
@@ -156,7 +155,7 @@ test.each([
   await using fs = await open(login.current);
   await fs.put("home/u7/a", "x");
   await cluster.admin.access.revokeSessions(targetOf(first));
-  await until("the session is refused", () => fails(fs.get("home/u7/a")));
+  await waitUntil("the session is refused", () => fails(fs.get("home/u7/a")));
   await expect(login.ensureFresh()).rejects.toThrow("was logged out by an operator");
   await using again = await open(await logIn("u7"));
   await again.get("home/u7/a");

@@ -4,14 +4,23 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  type Cluster,
+  Program,
+  startCluster,
+  waitUpTo,
+} from "@quorumfs/test-support";
 
 jest.setTimeout(600_000);
+// Some of these waits include a whole layout change.
+const waitUntil = waitUpTo(500_000);
 
 const files = Array.from({ length: 20 }, (_, index) => ({
   name: `files/${index}`,
@@ -81,7 +90,7 @@ test("a cluster forms although one disk is missing, and the nodes show their dis
   service = launch("--join", cluster.joinToken, "--capacity", "2GiB", ...disks("a", "b", "missing"));
   await service.said(/^ready /m);
   await service.said(/machine\.process-exited .*cannot use \S+missing/);
-  while (!(await client.status()).ready) await setTimeout(100);
+  await waitUntil("the cluster is ready", async () => (await client.status()).ready);
   client = await cluster.client(await cluster.login());
   for (const { name, content } of files) await client.put(name, content);
 
@@ -104,7 +113,7 @@ test("the data of a wiped disk is rebuilt on the other disk, which keeps its por
   mkdirSync(pathOf("a"));
   service = launch(...disks("b", "a"));
   await service.said("a had a store and has none now");
-  while ((await sharesOn("b"))?.[0] !== 1024) await setTimeout(200);
+  await waitUntil("the other disk has all partitions", async () => (await sharesOn("b"))?.[0] === 1024);
 
   expect(readdirSync(pathOf("a"))).not.toContain("records");
   expect(await nodesOn("a")).toMatchObject([{ state: "down" }]);
@@ -114,7 +123,10 @@ test("the data of a wiped disk is rebuilt on the other disk, which keeps its por
 test("one command swaps the disk: the new node gets a share, and the old one leaves", async () => {
   const [old] = await nodesOn("a");
   writeFileSync(pathOf("a", "join"), await quorumfs("token"));
-  while ((await client.nodes()).some(({ id }) => id === old.id) || !(await sharesOn("a"))?.[0]) await setTimeout(200);
+  await waitUntil(
+    "a new node has replaced the old one",
+    async () => (await client.nodes()).every(({ id }) => id !== old.id) && (await sharesOn("a"))?.[0],
+  );
 
   expect(await nodesOn("a")).toMatchObject([{ address: `127.0.0.1:${basePort}` }]);
   expect((await sharesOn("a"))?.[0]).toBeGreaterThan(0);
@@ -129,7 +141,9 @@ test("the records of both disks move to a metadata directory, and the service th
   await service[Symbol.asyncDispose]();
   mkdirSync(pathOf("ssd"));
   service = launch(...disks("a", "b"), "--metadata-dir", pathOf("ssd"));
-  while (!(await nodes()).every(({ state, load }) => state === "up" && load?.metadata)) await setTimeout(200);
+  await waitUntil("all nodes report their metadata volume", async () =>
+    (await nodes()).every(({ state, load }) => state === "up" && load?.metadata),
+  );
 
   expect((await nodes()).map(({ id }) => id)).toEqual(ids);
   expect(readdirSync(pathOf("ssd"))).toHaveLength(2);

@@ -5,7 +5,6 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
@@ -18,6 +17,7 @@ import {
   isAlive,
   Program,
   startCluster,
+  waitUntil,
 } from "@quorumfs/test-support";
 
 jest.setTimeout(180_000);
@@ -130,7 +130,10 @@ test("killing the main process ends its children; a restart runs them all even w
   expect(fewer.stderr).toContain("holds the stores of 2 processes");
 
   b = await start("b");
-  while ((await client.nodes()).find(({ id }) => id === 4)?.incarnation !== 2) await setTimeout(100);
+  await waitUntil(
+    "DataNode 4 has restarted",
+    async () => (await client.nodes()).find(({ id }) => id === 4)?.incarnation === 2,
+  );
   expect((await client.nodes()).filter((node) => node.machine === machine).map(({ id }) => id)).toEqual([3, 4]);
 });
 
@@ -157,6 +160,6 @@ test("one of a machine's processes can be removed", async () => {
   expect(await b.ended).toMatchObject({ code: 0 });
   rmSync(join(cluster.directory, "b/process-2"), { recursive: true });
   await start("b", "--processes", "1");
-  while (!(await client.status()).ready) await setTimeout(100);
+  await waitUntil("the cluster is ready", async () => (await client.status()).ready);
   await expectFilesOn("c", generatedName());
 });

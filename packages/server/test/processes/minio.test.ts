@@ -253,7 +253,7 @@ describeProgram("mc")("the real mc", () => {
     await mc("event", "add", "q/closed", "arn:minio:sqs::PRIMARY:webhook", "--event", "put");
     await mc("cp", `${directory}/password`, "q/closed/b");
     const condition = async () => events.length > 0;
-    await waitUntil("the event arrives", condition, 60_000);
+    await waitUntil("the event arrives", condition);
     expect(events[0]?.request.headers.authorization).toBe("Bearer token");
     expect(events[0]?.body).toMatchObject({ Key: "closed/b", Records: [{ s3: { object: { key: "b" } } }] });
   }, 120_000);

@@ -6,7 +6,7 @@ import {
   type Cluster,
   startCluster,
   VerifiedWorkload,
-  waitUpTo,
+  waitUntil,
 } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
@@ -21,8 +21,6 @@ beforeAll(async () => {
 });
 
 afterAll(() => cluster.close());
-
-const until = waitUpTo(15_000);
 
 const memberOf = (victim: number | "supernode") => {
   const member = cluster.members.find(({ party }) => party === victim);
@@ -42,11 +40,11 @@ const memberOf = (victim: number | "supernode") => {
       await member.kill();
       await cluster.start(member);
       if (typeof victim === "number") {
-        await until("the node votes again", async () =>
+        await waitUntil("the node votes again", async () =>
           (await client.put(`files/votes-again-${performance.now()}`, "x")).acknowledged.includes(victim),
         );
       }
-      await cluster.ready(30_000);
+      await cluster.ready();
       await workload.performed(500);
       await workload.expectNoFailure();
     },
@@ -71,11 +69,11 @@ describe("kill -9 of all four processes", () => {
         }
       }
     });
-    await until("writes are acknowledged", () => acknowledged.size >= 120, 30_000);
+    await waitUntil("writes are acknowledged", () => acknowledged.size >= 120);
     await Promise.all(cluster.members.map((member) => member.kill()));
     await Promise.all(writing);
     await Promise.all(cluster.members.map((member) => cluster.start(member)));
-    await cluster.ready(20_000);
+    await cluster.ready();
     expect(acknowledged.size).toBeGreaterThan(60);
     for (const [name, content] of acknowledged) {
       const got = await client.get(name);

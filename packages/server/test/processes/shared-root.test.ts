@@ -62,11 +62,13 @@ async function withS3<Result>(number: number, password: string, use: (s3: S3) =>
 async function refusalOf(number: number, password: string): Promise<string> {
   const root = { accessKey: "minioadmin", secretKey: new Secret(password), isEnabled: true, isDefault: false };
   const exchange = new SecretExchange(root, { config: undefined, directory: undefined, log: silentLog });
-  for (;;) {
-    const answer = await exchange.ask({ host: hostOf(number), port });
-    if (!("failure" in answer)) throw new Error("it was given the secret");
-    if (!/^(does not answer|cannot check)/.test(answer.failure)) return answer.failure;
-  }
+  let answer;
+  await waitUntil("the peer gives a verdict", async () => {
+    answer = await exchange.ask({ host: hostOf(number), port });
+    return !/^(does not answer|cannot check)/.test(answer.failure ?? "");
+  });
+  if (!("failure" in answer)) throw new Error("it was given the secret");
+  return answer.failure;
 }
 
 beforeAll(async () => {

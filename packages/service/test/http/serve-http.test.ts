@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { describe, expect, test } from "@jest/globals";
 import { type Log, QuorumError } from "@quorumfs/core";
+import { waitUntil } from "@quorumfs/test-support";
 import { type HttpServing, serveHttp, type ServeHttpOptions } from "../../src/http/adapters/serve-http.js";
 import { healthRoute, type HttpHandler, metricsRoute } from "../../src/http/routes.js";
 import { Metrics } from "../../src/metrics/metrics.js";
@@ -154,12 +155,7 @@ describe("serve http", () => {
       await gone;
       expect(socket.bytesRead).toBeLessThan(page.length);
       // On a busy machine, such a short timeout can also hit clients that do read, so retry.
-      while (
-        !(await fetch(`${url}/metrics`).then(
-          ({ ok }) => ok,
-          () => false,
-        ))
-      );
+      await waitUntil("the page is served again", async () => (await fetch(`${url}/metrics`)).ok);
     });
   });
 

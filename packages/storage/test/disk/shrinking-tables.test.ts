@@ -156,26 +156,22 @@ testOnVolume("a write succeeds although the copy has no room for it", async () =
   expect(contentOf(store)).toEqual(expected);
 });
 
-testOnVolume(
-  "an encrypted store shrinks by itself, and stays encrypted",
-  async () => {
-    const options = { directory, keys: testKeys(), settleMs: 10, log };
-    const disk = openLmdbDisk(options);
-    const commit = (writes: readonly LmdbWrite[]) =>
-      disk.commit(writes.map((row) => ({ ...row, table: disk.table(row.table) })));
-    await commit(indexes(1500).map((index) => write("b", index, "a secret")));
-    await waitUntil("the file has grown", () => fileBytes("encrypted") > 4 * mib);
-    await commit(indexes(1490).map((index) => write("b", index, undefined)));
-    await waitUntil("the file has shrunk", () => fileBytes("encrypted") < mib);
-    await commit([write("a", 1, "afterwards")]);
-    await disk.close();
-    expect(readFileSync(join(directory, "encrypted", "data.mdb")).includes("a secret")).toBe(false);
-    const reopened = openLmdbDisk(options);
-    expect(contentOf(reopened)).toEqual(expected);
-    await reopened.close();
-  },
-  60_000,
-);
+testOnVolume("an encrypted store shrinks by itself, and stays encrypted", async () => {
+  const options = { directory, keys: testKeys(), settleMs: 10, log };
+  const disk = openLmdbDisk(options);
+  const commit = (writes: readonly LmdbWrite[]) =>
+    disk.commit(writes.map((row) => ({ ...row, table: disk.table(row.table) })));
+  await commit(indexes(1500).map((index) => write("b", index, "a secret")));
+  await waitUntil("the file has grown", () => fileBytes("encrypted") > 4 * mib);
+  await commit(indexes(1490).map((index) => write("b", index, undefined)));
+  await waitUntil("the file has shrunk", () => fileBytes("encrypted") < mib);
+  await commit([write("a", 1, "afterwards")]);
+  await disk.close();
+  expect(readFileSync(join(directory, "encrypted", "data.mdb")).includes("a secret")).toBe(false);
+  const reopened = openLmdbDisk(options);
+  expect(contentOf(reopened)).toEqual(expected);
+  await reopened.close();
+});
 
 test("encrypting a store deletes the plaintext copy that a crash has left", async () => {
   await openLmdbDisk({ directory }).close();

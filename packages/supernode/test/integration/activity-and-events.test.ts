@@ -92,7 +92,7 @@ describe("events", () => {
       await cluster.waitUntil("node 2 is reported down", () => kinds().includes("node.down"));
       await Promise.all(Array.from({ length: 20 }, (_, index) => client.put(`files/meanwhile-${index}`, "y")));
       await cluster.restart(2);
-      await cluster.waitUntil("node 2 has been repaired", () => kinds().includes("repair.completed"), 30_000);
+      await cluster.waitUntil("node 2 has been repaired", () => kinds().includes("repair.completed"));
       // On a slow machine the node may be suspected and recover more than once.
       const down = kinds().indexOf("node.down");
       const after = kinds().slice(down + 1);

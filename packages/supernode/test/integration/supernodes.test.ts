@@ -53,7 +53,7 @@ test("the control state survives growing from one SuperNode to three, a dead lea
   const last = await again.client();
   expect(await stateOf(last)).toEqual(state);
   expect(await last.buckets.info("later")).toMatchObject({ name: "later" });
-}, 120_000);
+});
 
 // The fixture is the store of a second SuperNode, which became the only member when the other two were removed.
 test("a SuperNode opens the saved store of a group member with all its state", async () => {

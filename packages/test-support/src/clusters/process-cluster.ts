@@ -8,6 +8,7 @@ import {
   startProcessCluster,
 } from "../../../local-cluster/src/processes/process-cluster.js";
 import { Program } from "../processes/program.js";
+import { patienceMs, patientWaitsOf } from "../wait-until.js";
 
 const host = "127.0.0.1";
 
@@ -24,7 +25,7 @@ export async function startProcesses({ s3, ...options }: Partial<ProcessClusterO
   const aws = s3 ? await import("@aws-sdk/client-s3") : undefined;
   const scratch = await temporaryDirectory("quorumfs-test-");
   const port = options.port ?? (await localPorts(superNodes === 1 ? nodes + 2 : 60 + superNodes));
-  const defaults = { host, nodes, replicas: nodes, dataDir: join(scratch.path, "data"), timeoutMs: 60_000 };
+  const defaults = { host, nodes, replicas: nodes, dataDir: join(scratch.path, "data"), timeoutMs: patienceMs };
   const cluster = await startProcessCluster({ ...defaults, ...(s3 && { s3Port: port + nodes + 1 }), ...options, port });
   const closers: (() => unknown)[] = [() => scratch.remove(), cluster.close.bind(cluster)];
   const s3Url = `http://${cluster.gateway?.address}`;
@@ -52,6 +53,7 @@ export async function startProcesses({ s3, ...options }: Partial<ProcessClusterO
 
   const admin = await client();
   return Object.assign(cluster, {
+    ...patientWaitsOf(cluster),
     directory: scratch.path,
     admin,
     adminKey: cluster.s3Key ?? { accessKey: "", secretKey: "" },

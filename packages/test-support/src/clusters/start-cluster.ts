@@ -1,11 +1,17 @@
-import { startCluster as startInProcess, type StartClusterOptions } from "@quorumfs/local-cluster";
+import { startCluster as startLocal, type StartClusterOptions } from "@quorumfs/local-cluster";
 import { buildOnce } from "../processes/built.js";
+import { patienceMs, patientWaitsOf } from "../wait-until.js";
 import { startMachine } from "./machine.js";
 import { startManual, startSecure } from "./manual-cluster.js";
 import { startProcesses } from "./process-cluster.js";
 
+async function startInProcess(options: StartClusterOptions) {
+  const cluster = await startLocal({ timeoutMs: patienceMs, ...options });
+  return Object.assign(cluster, patientWaitsOf(cluster));
+}
+
 const kinds = {
-  "in-process": (options: StartClusterOptions) => startInProcess({ timeoutMs: 60_000, ...options }),
+  "in-process": startInProcess,
   processes: startProcesses,
   secure: startSecure,
   machine: startMachine,

@@ -145,7 +145,11 @@ export async function settle(activity: () => number = () => 0): Promise<void> {
   }
 }
 
-/** Turns the event loop until the condition holds, without a timer. Only the test's own time limit ends it. */
+/** Turns the event loop until the condition holds, without a timer. Fails after two real minutes. */
 export async function turnUntil(condition: () => unknown): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setImmediate(resolve));
+  const endMs = performance.now() + 120_000;
+  while (!(await condition())) {
+    if (performance.now() > endMs) throw new Error(`waited in vain for: ${String(condition)}`);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
 }

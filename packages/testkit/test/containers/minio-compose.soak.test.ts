@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, jest, test } from "@jest/globals";
-import { clone, pathOf } from "@quorumfs/test-support";
+import { clone, pathOf, waitUntil } from "@quorumfs/test-support";
 import { timeoutMs } from "../install/shell.js";
 import { describeWithEngine, type Engine } from "./engine.js";
 
@@ -76,7 +76,13 @@ function declare(engine: Engine): void {
           --memory 384m --memory-swap 384m quorumfs server 'http://small{1...3}/data'
       done`);
     for (const number of [1, 2, 3]) await engine.healthy(`small${number}`);
-    await client("quorumfs bucket create coded --store 2+1 --after 0s; quorumfs bucket create later");
+    // The first scheme is refused unless every SuperNode names its release within three seconds.
+    await waitUntil(
+      "the cluster takes a scheme",
+      () => client("quorumfs bucket create coded --store 2+1 --after 0s").then(() => true),
+      timeoutMs,
+    );
+    await client("quorumfs bucket create later");
     for (const bucket of ["coded", "later"]) await inParallel((name) => s3(key, `9001/${bucket}/${name}`, "-T large"));
     await client("quorumfs bucket set later --store 2+1 --after 0s --yes; quorumfs wait --in-sync");
     await engine.run("docker kill small3");

@@ -3,7 +3,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
-import { localPorts, waitUpTo } from "@quorumfs/test-support";
+import { localPorts, waitUntil } from "@quorumfs/test-support";
 import { ConnectingProcesses } from "../../src/nemesis/adapters/connecting-process.js";
 import { LinkProxy } from "../../src/nemesis/adapters/link-proxy.js";
 import { Links } from "../../src/nemesis/bed/links.js";
@@ -17,8 +17,6 @@ let serverSide: Socket;
 /** The data that each side has received. */
 let atServer: string;
 let atClient: string;
-
-const until = waitUpTo(10_000);
 
 /** Yields to the event loop twice, so that bytes already sent in the other direction have time to arrive. */
 const yieldTwice = () => new Promise<void>((resolve) => setImmediate(() => setImmediate(resolve)));
@@ -39,7 +37,7 @@ beforeEach(async () => {
   socket = connect({ host, port: port + 1 }).setEncoding("utf8");
   socket.on("error", () => undefined).on("data", (text: string) => (atClient += text));
   socket.write("a");
-  await until("the connection is established", () => atServer === "a");
+  await waitUntil("the connection is established", () => atServer === "a");
 });
 
 afterEach(async () => {
@@ -53,12 +51,12 @@ describe("LinkProxy", () => {
     const undo = links.apply({ from: ["client"], to: [2], passage: "held" });
     socket.write("b");
     serverSide.write("x");
-    await until("the client has received the answer", () => atClient === "x");
+    await waitUntil("the client has received the answer", () => atClient === "x");
     await yieldTwice();
     expect(atServer).toBe("a");
     undo();
     undo();
-    await until("the server has received the held data", () => atServer === "ab");
+    await waitUntil("the server has received the held data", () => atServer === "ab");
   });
 
   test("a broken link closes its connections", async () => {
@@ -71,7 +69,7 @@ describe("LinkProxy", () => {
     links.apply({ from: [1, "supernode"], to: [2], passage: "broken" }, { from: [2], to: [3], passage: "held" });
     socket.write("b");
     serverSide.write("x");
-    await until("data has arrived in both directions", () => atServer === "ab" && atClient === "x");
+    await waitUntil("data has arrived in both directions", () => atServer === "ab" && atClient === "x");
   });
 
   test("delays data without reordering it", async () => {
@@ -79,7 +77,7 @@ describe("LinkProxy", () => {
     const startedMs = performance.now();
     socket.write("b");
     socket.write("c");
-    await until("the server has received all the data", () => atServer === "abc");
+    await waitUntil("the server has received all the data", () => atServer === "abc");
     expect(performance.now() - startedMs).toBeGreaterThan(25);
   });
 

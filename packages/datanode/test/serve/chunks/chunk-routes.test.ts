@@ -567,7 +567,7 @@ describe("stalled callers", () => {
     for (const outcome of await Promise.all(writing)) expect(outcome).toEqual(["proceed", "stored"]);
     expect(most).toBeLessThanOrEqual(32 * 1024 * kib);
     expect(server.node.store.usage().chunks).toBe(1000);
-  }, 60_000);
+  });
 
   test("slow writers let a waiting one pass, and can still finish", async () => {
     const server = await serve();

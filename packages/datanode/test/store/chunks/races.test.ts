@@ -126,4 +126,4 @@ test("concurrent operations serve no wrong byte, report no false damage, and kee
     }),
     { numRuns: 25 },
   );
-}, 60_000);
+});

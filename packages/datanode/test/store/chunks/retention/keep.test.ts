@@ -460,5 +460,5 @@ describe("random sequences of operations", () => {
       }),
       { numRuns: 300 },
     );
-  }, 60_000);
+  });
 });
