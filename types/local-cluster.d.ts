@@ -556,6 +556,8 @@ declare class Throttle {
   #private;
   readonly isBusy: () => boolean;
   constructor({ clock, isBusy, fixedRate }: ThrottleOptions);
+  /** Whether the operator has set the limit. */
+  get isFixed(): boolean;
   /** The current limit for all jobs together; Infinity if there is none. */
   get bytesPerSecond(): number;
   /** Resolves when one item of this size may be handled, or when `signal` is aborted. */

@@ -1236,6 +1236,12 @@ interface DefaultRetention {
 interface ObjectLockSettings {
   readonly defaultRetention?: DefaultRetention;
 }
+interface KeyVersion {
+  /** The key's name. */
+  readonly key: string;
+  /** A fingerprint for a key from a file; like `v3` for one in Vault. */
+  readonly version: string;
+}
 /** SSE-S3, SSE-KMS with the gateways' default key, or SSE-KMS with the key of this name. */
 type BucketEncryption = "AES256" | "aws:kms" | `aws:kms:${string}`;
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
@@ -2535,6 +2541,27 @@ interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version" 
   readonly usedKeys: readonly string[];
   /** Removes the gateway from the list. */
   readonly stopping: boolean;
+  readonly heldKeys?: HeldKeys | undefined;
+}
+/** How a gateway's named keys compare with those that the cluster's objects need. */
+interface HeldKeys {
+  /** The SuperNode's round after which the gateway has looked. */
+  readonly round: number;
+  /** `file`, `vault` or `none`. */
+  readonly source: string;
+  /** Those that the cluster has recorded, and those in the gateway's file. */
+  readonly versions: readonly (KeyVersion & {
+    readonly isHeld: boolean;
+    readonly isNeeded: boolean;
+  })[];
+}
+interface GatewayKeys {
+  readonly address: string;
+  readonly isUp: boolean;
+  /** It may be running, but has not reported since the last `refresh`. */
+  readonly isAwaited: boolean;
+  /** From its last report to the present leader. Gateways of 0.4.0 report none. */
+  readonly keys?: HeldKeys | undefined;
 }
 /** A call of MinIO's admin API. What is absent stays as it is. */
 interface AdminRequest {
@@ -2578,8 +2605,23 @@ interface Gateways {
    * to fill. Gateways of earlier releases are not listed.
    */
   list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
-  /** Called by each gateway every 3 seconds. It is not retried. */
-  report(report: GatewayReport, options?: OperationOptions): Promise<void>;
+  /**
+   * The named keys of each gateway, sorted by address. Needs the right `observe`.
+   *
+   * @param options.refresh asks the gateways to look again, which they do within about 4 seconds
+   */
+  keys(
+    options?: OperationOptions & {
+      readonly refresh?: boolean;
+    },
+  ): Promise<readonly GatewayKeys[]>;
+  /** Called by each gateway every 3 seconds. It is not retried. @param options.onKeysRound see {@link HeldKeys.round} */
+  report(
+    report: GatewayReport,
+    options?: OperationOptions & {
+      readonly onKeysRound?: (round: number) => void;
+    },
+  ): Promise<void>;
   /**
    * For gateways: does a task with the rights of the caller, whose signature the gateway has checked. Resolves once
    * the gateways that are connected enforce it, or after waiting 10 seconds for one.
@@ -4981,11 +5023,13 @@ export {
   type FileRetention,
   type FileState,
   type GatewayInfo,
+  type GatewayKeys,
   type GatewayReport,
   type Gateways,
   type GetOptions,
   type GetResult,
   type GroupInfo,
+  type HeldKeys,
   type HotFile,
   type JobInfo,
   type JobReport,

@@ -211,6 +211,23 @@ tests:
       - eval_time: 20m
         alertname: QuorumFSSiteBehind
 
+  - name: a gateway without a needed key raises NamedKeyMissing
+    interval: 1m
+    input_series:
+      - series: quorumfs_supernode_gateways_lacking_keys{process="supernode"}
+        values: 1x5 0x5
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: QuorumFSNamedKeyMissing
+        exp_alerts:
+          - exp_labels: { severity: critical, process: supernode }
+            exp_annotations:
+              summary: A gateway lacks a named key
+              description: Objects need a key that a running gateway does not hold.
+              runbook_url: docs/ALERTS.md#quorumfsnamedkeymissing
+      - eval_time: 9m
+        alertname: QuorumFSNamedKeyMissing
+
   - name: a schedule that keeps failing raises SnapshotsFailing
     interval: 1m
     input_series:

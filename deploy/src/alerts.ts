@@ -120,6 +120,16 @@ export const alerts: readonly Alert[] = [
     todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`, which also lists files that a node still has to catch up with. Bring the node back. If only as many nodes are left as each file has replicas, none can take over: add one.",
   },
   {
+    name: "NamedKeyMissing",
+    severity: "critical",
+    expr: "quorumfs_supernode_gateways_lacking_keys > 0",
+    forAtLeast: "2m",
+    summary: "A gateway lacks a named key",
+    description: "Objects need a key that a running gateway does not hold.",
+    meaning: "It cannot read them, and may refuse encrypted writes.",
+    todo: "Run `quorumfs kms status`, and [put the key back](ENCRYPTION.md#a-wrong-or-lost-key).",
+  },
+  {
     name: "SiteBehind",
     severity: "warning",
     expr: "quorumfs_supernode_site_lag_seconds > 300 or quorumfs_supernode_site_buckets_failing > 0",

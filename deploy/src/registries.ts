@@ -4,6 +4,7 @@ import { gatewayMetrics } from "@quorumfs/s3-gateway";
 import {
   declareGroup,
   declareReadings,
+  declareGateways,
   declareSchedules,
   declareSites,
   superNodeInstruments,
@@ -30,6 +31,7 @@ function superNodeRegistry(): Registry {
   const metrics = new Metrics();
   superNodeInstruments(metrics);
   declareGroup(metrics, () => undefined);
+  declareGateways(metrics, { lackingKeys: 0 });
   declareSchedules(metrics, { failing: [] });
   declareSites(metrics, { status: [] });
   declareReadings(metrics, {

@@ -53,6 +53,7 @@ export const supernode: Dashboard = {
       panels: [
         gauge("Lag of the second site", "site_lag_seconds", "s", "longest"),
         gauge("Replicated buckets with a problem", "site_buckets_failing", "short", "buckets"),
+        gauge("Gateways that lack a named key", "gateways_lacking_keys", "short", "gateways"),
         gauge("Failing snapshot schedules", "snapshot_schedules_failing", "short", "buckets"),
         gauge("Partitions", "partitions", "short", "{{state}}"),
         {

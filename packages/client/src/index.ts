@@ -44,8 +44,10 @@ export type {
   AdminRequest,
   AdminResult,
   GatewayInfo,
+  GatewayKeys,
   GatewayReport,
   Gateways,
+  HeldKeys,
   ShareLink,
   ShareOptions,
 } from "./admin/gateways.js";

@@ -1,7 +1,9 @@
 /** Assembles a gateway from a cluster connection, the access keys and an HTTP server. */
+import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
 import { addressOf, type Clock, type Log, parseIpRange, type Random, type TlsSource } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
+import { AcceptedKeys, KeyRecord } from "@quorumfs/client/keys";
 import type { PrivateFile } from "@quorumfs/platform";
 import { openKeyService, RefusalAudit, TokenVerifier } from "@quorumfs/security";
 import { Metrics } from "@quorumfs/service/metrics";
@@ -12,6 +14,7 @@ import { refusalLogOf } from "./auth/refusal-log.js";
 import { BucketNames } from "./buckets/bucket-names.js";
 import { SettingsCache } from "./buckets/settings-cache.js";
 import type { S3GatewayConfig } from "./config.js";
+import { KeyWatch } from "./encryption/key-watch.js";
 import { Health } from "./health.js";
 import { openS3Server, type S3Server } from "./http/adapters/s3-server.js";
 import { gatewayMetrics, type GatewayReadings } from "./metrics.js";
@@ -61,7 +64,12 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const honorsAcls = config.publicAcls === "honor";
   const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
   const parts = { fs, buckets, settings, uploads, clock, random, log };
-  const kms = config.kms && withS3Errors(await openKeyService(config.kms, parts));
+  const closing = new AbortController();
+  setMaxListeners(0, closing.signal);
+  const record = new KeyRecord({ cluster: fs, clock, call: { signal: closing.signal } });
+  const service = config.kms && (await openKeyService(config.kms, parts));
+  const accepted = service && new AcceptedKeys(service, record);
+  const kms = accepted && withS3Errors(accepted);
   const context = { ...parts, kms, encryptsByDefault, region, anonymousRefusals: new FailureLog(parts) };
   // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
@@ -74,7 +82,8 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     log,
   });
   const health = new Health(parts);
-  const reports = new Reports({ ...parts, health, kms });
+  const keyWatch = new KeyWatch({ record, service, accepted, clock, log });
+  const reports = new Reports({ ...parts, health, kms: service, keyWatch });
   let page: Promise<MetricsPage> | undefined;
   const metricsPage = async (scope: MetricsScope): Promise<string> => {
     const sources = { fs, health, instruments, readings, clock, server: identity.address };
@@ -134,6 +143,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const address = addressOf(host, server.port);
   const listener = { port: server.port, hasTls: tls !== undefined, names: options.tlsNames ?? [] };
   const identity = gatewayIdentity(config, listener);
+  if (accepted) accepted.ownAddress = identity.address;
   await reports.start(identity);
   log.info("s3.started", { address });
   return {
@@ -141,6 +151,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     close: async () => {
       await Promise.all([server.close(), siteServer?.close()]);
       health.close();
+      closing.abort();
       kms?.close();
       await reports.close();
       await settings.close();

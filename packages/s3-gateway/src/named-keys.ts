@@ -1,4 +1,5 @@
 /** The key service as operations see it: its failures are S3 errors that keep their reasons. */
+import type { AcceptedKeys } from "@quorumfs/client/keys";
 import { type ErrorCode, type KeyService, QuorumError } from "@quorumfs/core";
 import { S3Error, type S3ErrorCode } from "./s3-error.js";
 
@@ -14,13 +15,16 @@ const s3CodeOf: Partial<Record<ErrorCode, S3ErrorCode>> = {
   resource_exhausted: "SlowDown",
 };
 
-export function withS3Errors(keys: KeyService): KeyService {
+export type GatewayKeyService = KeyService & Pick<AcceptedKeys, "renew" | "confirm">;
+
+export function withS3Errors(keys: AcceptedKeys): GatewayKeyService {
   return {
     defaultKeyName: keys.defaultKeyName,
     wrap: (dataKey, use) => keys.wrap(dataKey, use).catch(rethrow),
     unwrap: (wrapped, use) => keys.unwrap(wrapped, use).catch(rethrow),
     currentVersion: (keyName) => keys.currentVersion(keyName).catch(rethrow),
-    fault: () => keys.fault?.(),
+    renew: (envelope, dataKey) => keys.renew(envelope, dataKey).catch(rethrow),
+    confirm: (file, dataKey) => keys.confirm(file, dataKey).catch(rethrow),
     close: () => keys.close(),
   };
 }

@@ -1,9 +1,10 @@
 /** Periodically reports to the SuperNode that this gateway is running, its URL, its health, and the access keys used. */
 import { hostname } from "node:os";
-import type { GatewayReport, QuorumFs } from "@quorumfs/client";
+import type { GatewayReport, HeldKeys, QuorumFs } from "@quorumfs/client";
 import { addressOf, type Clock, type KeyService, type Log, pause, QuorumError, routineOf } from "@quorumfs/core";
 import { installedVersion } from "@quorumfs/platform";
 import type { S3GatewayConfig } from "./config.js";
+import type { KeyWatch } from "./encryption/key-watch.js";
 import type { Health } from "./health.js";
 
 const reportEveryMs = 3_000;
@@ -16,6 +17,7 @@ export interface ReportsOptions {
   readonly fs: Pick<QuorumFs, "gateways">;
   readonly health: Pick<Health, "check" | "last">;
   readonly kms?: Pick<KeyService, "fault"> | undefined;
+  readonly keyWatch: KeyWatch;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -24,6 +26,9 @@ export class Reports {
   readonly #options: ReportsOptions;
   readonly #closing = new AbortController();
   #usedKeys = new Set<string>();
+  #keysRound = 0;
+  #answeredRound = 0;
+  #heldKeys: HeldKeys | undefined;
   #running: Promise<void> | undefined;
 
   constructor(options: ReportsOptions) {
@@ -50,11 +55,21 @@ export class Reports {
     const { signal } = this.#closing;
     // Closing cuts the pause short, and one last report tells the SuperNode that this gateway is stopping.
     for (let stopping = false; !stopping;) {
+      // A command may be waiting for the answer to a new round.
+      if (this.#keysRound !== this.#answeredRound) {
+        await this.#lookAtKeys();
+        await this.#send(identity);
+      }
       await pause(routineOf(this.#options.clock), reportEveryMs, signal);
-      if (!signal.aborted) await this.#options.health.check({ isRoutine: true });
+      if (!signal.aborted) await Promise.all([this.#options.health.check({ isRoutine: true }), this.#lookAtKeys()]);
       stopping = signal.aborted;
       await this.#send(identity, stopping);
     }
+  }
+
+  async #lookAtKeys(): Promise<void> {
+    this.#answeredRound = this.#keysRound;
+    this.#heldKeys = await this.#options.keyWatch.look(this.#keysRound);
   }
 
   async #send(identity: Identity, stopping = false): Promise<void> {
@@ -65,7 +80,8 @@ export class Reports {
     const usedKeys = [...this.#usedKeys];
     this.#usedKeys = new Set();
     try {
-      await fs.gateways.report({ ...identity, usedKeys, stopping, fault, keyServiceFault }, { timeoutMs });
+      const report = { ...identity, usedKeys, stopping, fault, keyServiceFault, heldKeys: this.#heldKeys };
+      await fs.gateways.report(report, { timeoutMs, onKeysRound: (round) => (this.#keysRound = round) });
     } catch (thrown) {
       for (const name of usedKeys) this.#usedKeys.add(name);
       log.debug("s3.not-reported", { reason: QuorumError.from(thrown).message });

@@ -245,7 +245,9 @@ test.each([`KMS_SECRET_KEY=${namedKey}`, "KMS_SECRET_KEY_FILE=~/kms"])(
   "%s reaches the gateway, but not its command line or the printed settings",
   async (variable) => {
     const config = await configOf("server ~/data", `${variable} KMS_AUTO_ENCRYPTION=on`);
-    expect(roleEnvironment("s3", config)).toEqual({ QUORUMFS_KMS_SECRET_KEY: namedKey });
+    const isFile = variable.includes("_FILE");
+    expect(roleEnvironment("s3", config)).toEqual(isFile ? {} : { QUORUMFS_KMS_SECRET_KEY: namedKey });
+    expect(config.passedOn.s3.some((flag) => flag.startsWith("--kms-secret-key-file="))).toBe(isFile);
     expect(roleEnvironment("datanode", config)).toEqual({});
     expect(config.passedOn.s3).toContain("--kms-auto-encryption=true");
     expect(JSON.stringify(config)).not.toContain(namedKey);

@@ -1,3 +1,10 @@
 export { type SuperNodeConfig, superNodeConfig } from "./config.js";
-export { declareGroup, declareReadings, declareSchedules, declareSites, superNodeInstruments } from "./metrics.js";
+export {
+  declareGateways,
+  declareGroup,
+  declareReadings,
+  declareSchedules,
+  declareSites,
+  superNodeInstruments,
+} from "./metrics.js";
 export { startSuperNode, type SuperNode, type SuperNodeOptions } from "./supernode.js";

@@ -72,7 +72,13 @@ import { silencesFor } from "./membership/copies.js";
 import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
 import type { ReportedClock } from "./membership/reported-clock.js";
-import { declareReadings, declareSchedules, type SuperNodeInstruments, declareSites } from "./metrics.js";
+import {
+  declareGateways,
+  declareReadings,
+  declareSchedules,
+  type SuperNodeInstruments,
+  declareSites,
+} from "./metrics.js";
 import { Reseeder } from "./reseed/reseeder.js";
 import { SnapshotScheduler } from "./snapshots/scheduler.js";
 import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
@@ -252,6 +258,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     clock,
     log,
   });
+  declareGateways(gauges, gatewayList);
   // What is needed to refuse a new feature until every process of the cluster runs a release that supports it.
   const upgradeGate = { state, roster, gateways, network, hasTls };
   const onEnvelopes = envelopeGate({ ...upgradeGate, changes, clock, log });

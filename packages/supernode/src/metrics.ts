@@ -155,6 +155,14 @@ export function declareSites(metrics: Gauges, sites: { readonly status: readonly
   });
 }
 
+export function declareGateways(metrics: Gauges, gateways: { readonly lackingKeys: number }): void {
+  metrics.gauge({
+    name: "quorumfs_supernode_gateways_lacking_keys",
+    help: "Running gateways that lack a named key which objects need.",
+    read: () => gateways.lackingKeys,
+  });
+}
+
 export function declareSchedules(metrics: Gauges, scheduler: { readonly failing: readonly unknown[] }): void {
   metrics.gauge({
     name: "quorumfs_supernode_snapshot_schedules_failing",

@@ -1,10 +1,60 @@
+import type { KeyRecord } from "@quorumfs/client/keys";
 import type { KeyVersionUse } from "@quorumfs/connectors";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, keyVersionText, QuorumError } from "@quorumfs/core";
+import { systemRandom } from "@quorumfs/platform";
 import { kmsFlags } from "@quorumfs/service/flags";
 import { command, group } from "../command.js";
-import { operationOptions } from "../context.js";
+import { confirm } from "../confirm.js";
+import { type Context, operationOptions } from "../context.js";
 import { tableText } from "../output/table.js";
 import { printable } from "../output/wording.js";
+
+const status = command({
+  names: ["status"],
+  operands: "",
+  shape: "",
+  describe: "Show the versions of named keys, what needs them, and which gateways hold them",
+  details: "It lists all objects, with older versions, open uploads and snapshots. Keep what is current or needed.",
+  options: {},
+  examples: [["$0 kms status", "Before you remove a key"]],
+  async run(_arguments, context) {
+    const { printer } = context;
+    const { keyStatus } = await import("@quorumfs/connectors");
+    const record = await openRecord(context);
+    let listed = 0;
+    const endProgress = printer.progress(() => `${listed} listed`);
+    const { keys, unknown } = await keyStatus(record, () => (listed += 1)).finally(endProgress);
+    const rows = keys.map(({ key, version, state, neededBy, inSnapshots, heldBy, lackedBy }) => [
+      ...[key, version, state].map((text) => printable(text)),
+      neededBy,
+      inSnapshots,
+      ...[heldBy, lackedBy].map((addresses) => addresses.join(", ") || "-"),
+    ]);
+    const titles = ["KEY", "VERSION", "STATE", "NEEDED BY", "IN SNAPSHOTS", "HELD BY", "MISSING AT"];
+    const lines = [
+      keys.length > 0 ? tableText(titles, rows) : "no object needs a named key",
+      ...unknown.map((address) => `the gateway at ${address} is down, or does not report its keys`),
+    ];
+    await printer.one({ keys, unknownGateways: unknown }, lines.join("\n"));
+  },
+});
+
+const forget = command({
+  names: ["forget"],
+  operands: "<key> <lost>",
+  shape: "KEY VERSION",
+  describe: "Declare a version of a named key lost, so that another can take its place",
+  details: "Its objects stay, and can be read again if it turns up.",
+  options: { yes: { type: "boolean", default: false, describe: "Do not ask for confirmation" } },
+  examples: [["$0 kms forget main 3f9a1c0b77de", "With the version that doctor names"]],
+  async run({ operands: [key = "", version = ""], values }, context) {
+    const { forgetKey } = await import("@quorumfs/connectors");
+    const [record, name] = [await openRecord(context), keyVersionText({ key, version })];
+    if (!values.yes) await confirm(context, `Give up the objects that need ${name}?`, { effect: "gives up objects" });
+    await forgetKey(record, { key, version });
+    await context.printer.one({ key, version, state: "lost" }, `${name} is recorded as lost`);
+  },
+});
 
 const rewrap = command({
   names: ["rewrap"],
@@ -20,40 +70,51 @@ const rewrap = command({
     ...kmsFlags,
     "dry-run": { type: "boolean", default: false, describe: "Only count what needs each version of a key" },
   },
-  examples: [["$0 kms rewrap --kms-key-file /etc/quorumfs/kms.keys", "After a new version has become the current one"]],
+  examples: [["$0 kms rewrap --kms-key-file /etc/quorumfs/kms.keys", "Once all gateways have the new version"]],
   async run({ operands: buckets, values }, context) {
     const { printer, config } = context;
     const { openNamedKeys } = await import("../adapters/named-keys.js");
     const { rewrapObjects } = await import("@quorumfs/connectors");
     const kms = await openNamedKeys(values, context);
     if (!kms) throw invalidArgument("name the gateways' keys with --kms-key-file or --kms-vault");
-    const [cluster, call, dryRun] = [await context.cluster(), operationOptions(context), values["dry-run"]];
-    // Anybody else may not see all buckets and uploads, and would be told that a key is no longer needed.
-    await cluster.keys.list(call);
+    const [record, call, dryRun] = [await openRecord(context), operationOptions(context), values["dry-run"]];
     const progress = { listed: 0, rewrapped: 0, failed: 0 };
     const endProgress = printer.progress(() => `${progress.listed} listed, ${progress.rewrapped} rewrapped`);
     const onFailure = (error: QuorumError) => printer.problem(error);
-    const work = { cluster, kms, buckets, dryRun, parallel: config.parallel, call, progress, onFailure };
-    const keys = await rewrapObjects(work).finally(() => {
+    const work = { record, kms, buckets, dryRun, parallel: config.parallel, call, progress, onFailure };
+    const { left, keys, unneeded } = await rewrapObjects({ ...work, random: systemRandom() }).finally(() => {
       endProgress();
       kms.close();
     });
     const { rewrapped, failed } = progress;
-    const left = keys.reduce((sum, { isCurrent, neededBy }) => sum + (isCurrent ? 0 : neededBy), 0);
     const verdict =
       left > 0
         ? `${left} left that need an old or unknown key`
         : failed > 0
           ? `${failed} failed, which may need an old key`
-          : `nothing in ${buckets.join(", ") || "the cluster"} needs an old key any more, but earlier backups and replicas may`;
-    const lines = [...(keys.length > 0 ? [keyTable(keys)] : []), `${rewrapped} rewrapped; ${verdict}`];
-    await printer.one({ rewrapped, failed, left, keys }, lines.join("\n"));
+          : dryRun || buckets.length > 0
+            ? `nothing in ${buckets.join(", ") || "the cluster"} needs an old key now; keep it until a rewrap of all buckets calls it unneeded`
+            : "nothing in the cluster needs an old key any more, but earlier backups and replicas may";
+    const lines = [
+      ...(keys.length > 0 ? [keyTable(keys)] : []),
+      ...unneeded.map((one) => `${keyVersionText(one)} is unneeded`),
+      `${rewrapped} rewrapped; ${verdict}`,
+    ];
+    await printer.one({ rewrapped, failed, left, keys, unneeded }, lines.join("\n"));
     if (left + failed === 0 || dryRun) return;
     const message =
       "keep the old keys; check that all gateways have the same keys as this command and that no snapshot is older than the rewrap, and run it again";
     throw new QuorumError({ code: "precondition_failed", message });
   },
 });
+
+async function openRecord(context: Context): Promise<KeyRecord> {
+  const { KeyRecord } = await import("@quorumfs/client/keys");
+  const [cluster, call] = [await context.cluster(), operationOptions(context)];
+  // Only operators may. Anybody else may not see all buckets and uploads, and would be told that a key is not needed.
+  await cluster.keys.list(call);
+  return new KeyRecord({ cluster, call, clock: context.clock });
+}
 
 function keyTable(keys: readonly KeyVersionUse[]): string {
   return tableText(
@@ -62,4 +123,8 @@ function keyTable(keys: readonly KeyVersionUse[]): string {
   );
 }
 
-export const kms = group({ name: "kms", describe: "Rotate the named keys of SSE-KMS and SSE-S3", commands: [rewrap] });
+export const kms = group({
+  name: "kms",
+  describe: "Check and rotate the named keys of SSE-KMS and SSE-S3",
+  commands: [status, rewrap, forget],
+});

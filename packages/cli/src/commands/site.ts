@@ -1,5 +1,5 @@
 import type { Login, QuorumFs } from "@quorumfs/client";
-import { invalidArgument, siteRoleText, countText } from "@quorumfs/core";
+import { invalidArgument, pause, siteRoleText, countText } from "@quorumfs/core";
 import { siteBucketText } from "@quorumfs/diagnostics";
 import { findContext, readContexts } from "../adapters/context-file.js";
 import { loginInUse } from "../adapters/logins.js";
@@ -9,6 +9,10 @@ import { type Context, operationOptions } from "../context.js";
 import { printable } from "../output/wording.js";
 import type { ClusterAddress } from "../settings.js";
 import { dateAt } from "../adapters/parse-time.js";
+
+/** How long `replicate` waits for the first objects to arrive, if they may need named keys. */
+const firstObjectsMs = 10_000;
+const askEveryMs = 250;
 
 const text = { type: "string", requiresArg: true } as const;
 const yes = { type: "boolean", default: false, describe: "Do not ask" } as const;
@@ -79,8 +83,24 @@ const replicate = command({
     }
     await sites.replicate(bucket, { ...call, peer, withSettings: values.settings, withUsers: values.users });
     await showRole(context, bucket);
+    await warnOfMissingKeys(context, bucket);
   },
 });
+
+/** Only the other site can tell that it lacks a key, and only once an object that needs it has arrived. */
+async function warnOfMissingKeys(context: Context, bucket: string): Promise<void> {
+  const { clock, printer } = context;
+  const { reportedKeys } = await import("@quorumfs/client/keys");
+  const [cluster, call] = [await context.cluster(), operationOptions(context)];
+  const gateways = await reportedKeys(cluster, call);
+  if (!gateways?.some(({ keys }) => keys && keys.source !== "none")) return;
+  for (const deadlineMs = clock.nowMs() + firstObjectsMs; clock.nowMs() < deadlineMs; await pause(clock, askEveryMs)) {
+    const status = (await cluster.sites.status(call)).buckets.find(({ name }) => name === bucket);
+    if (status?.problem) return printer.note(printable(status.problem));
+    if (status?.isComplete) return;
+  }
+  printer.note("the other site needs the named keys of this bucket's objects; quorumfs doctor tells if it lacks one");
+}
 
 function roleChange(verb: "stop" | "demote", describe: string, example: string) {
   return command({

@@ -2,12 +2,15 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import type { ByteSource } from "@quorumfs/client";
 import { AccessKeys, attributeOfEnvelope, envelopeOf, silentLog, withAddedWrapping } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { S3 } from "@aws-sdk/client-s3";
 import { startCluster } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
+
+jest.setTimeout(120_000);
 
 const lineOf = (name: string) => `${name}:${randomBytes(32).toString("base64")}`;
 const [main, newMain, other] = [lineOf("main"), lineOf("main"), lineOf("other")];
@@ -18,10 +21,26 @@ let cluster, fs, pair;
 let bench: CliBench;
 let s3: S3;
 
+/** The lines of the gateway `s3`. */
+let held = [main, other];
+
 function keyFile(...lines: string[]): string {
   const file = bench.path(randomBytes(4).toString("hex"));
   writeFileSync(file, lines.join("\n"), { mode: 0o600 });
   return file;
+}
+
+/** Restarts the gateway `s3`. */
+async function useKeys(lines: string[], more = {}): Promise<void> {
+  for (const close of closers.splice(0)) await close();
+  s3 = await gatewayWith((held = lines), more);
+}
+
+/** @returns the flag for a rewrap to a new version, which the gateway holds but does not prefer */
+async function addVersion(): Promise<string> {
+  const line = lineOf("main");
+  await useKeys([...held, line]);
+  return `--kms-key-file=${keyFile(line, ...held)}`;
 }
 
 async function gatewayWith(lines: string[], more = {}): Promise<S3> {
@@ -37,8 +56,8 @@ async function gatewayWith(lines: string[], more = {}): Promise<S3> {
   return client;
 }
 
-const run = (line: string) => bench.run(line.split(" "), { connectTo: () => cluster.client() });
-const read = async (object, client = s3) => (await client.getObject(object)).Body.transformToString();
+const run = (line: string) => bench.run(line.split(" "), { connectTo: () => cluster.client(), clock: systemClock() });
+const read = async (object) => (await s3.getObject(object)).Body.transformToString();
 const defaultOf = (SSEAlgorithm, KMSMasterKeyID?) => ({
   ServerSideEncryptionConfiguration: {
     Rules: [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm, KMSMasterKeyID } }],
@@ -132,16 +151,12 @@ test("bucket set and apply set the default, and SSE-S3 refuses plaintext too unl
 
 test("auto-encryption uses the default key, and a gateway with a different key of that name says so", async () => {
   const object = { Bucket: "files", Key: "auto" };
-  const stranger = await gatewayWith([lineOf("main")], { encryptsByDefault: true });
-  expect(await stranger.putObject({ ...object, Body: "a" })).toMatchObject({ ...kms, SSEKMSKeyId: "main" });
+  await useKeys([main], { encryptsByDefault: true });
+  expect(await s3.putObject({ ...object, Body: "a" })).toMatchObject({ ...kms, SSEKMSKeyId: "main" });
+  await useKeys([lineOf("main")]);
   await expect(read(object)).rejects.toThrow(/key main .* a different key has that name here/);
-  const { code, out, err } = await run(`kms rewrap files --kms-key-file ${keyFile(main)}`);
-  expect([code > 0, out, err]).toEqual([
-    true,
-    expect.stringContaining("1 left"),
-    expect.stringContaining("files/auto"),
-  ]);
-  expect(await read(object, stranger)).toBe("a");
+  expect((await run(`kms rewrap --kms-key-file ${keyFile(...held)}`)).err).toContain("put that version back");
+  await useKeys([main, other]);
   await s3.deleteObject(object);
 });
 
@@ -180,6 +195,7 @@ test("after a rewrap, objects, older and locked versions and open uploads need o
   const { etag, modifiedAt } = (await fs.stat("files/large")).file;
   const listed = (await s3.listObjectVersions({ Bucket: "locked" })).Versions;
 
+  await useKeys([main, newMain, other]);
   const command = `kms rewrap --kms-key-file ${keyFile(newMain, main, other)}`;
   const result = async (flags: string) => JSON.parse((await run(`${command} ${flags} -o json`)).out);
   expect(await result("files locked --dry-run")).toMatchObject({ rewrapped: 0, left: 5 });
@@ -190,19 +206,17 @@ test("after a rewrap, objects, older and locked versions and open uploads need o
       { isCurrent: false, neededBy: 0, alsoOpens: 1 },
     ],
   });
-  expect(await result("files locked")).toMatchObject({ rewrapped: 0, left: 0 });
   expect(await run(command)).toMatchObject({
     code: 0,
     out: expect.stringContaining("nothing in the cluster needs an old key"),
   });
 
-  const rotated = await gatewayWith([newMain]);
-  await rotated.completeMultipartUpload({ ...open, UploadId, MultipartUpload: { Parts: [{ PartNumber: 1, ETag }] } });
-  expect([await read(large, rotated), await read(open, rotated)]).toEqual([Body, "part"]);
-  for (const VersionId of versions) expect(await read({ ...versioned, VersionId }, rotated)).toBe("version");
+  await useKeys([newMain, other]);
+  await s3.completeMultipartUpload({ ...open, UploadId, MultipartUpload: { Parts: [{ PartNumber: 1, ETag }] } });
+  expect([await read(large), await read(open)]).toEqual([Body, "part"]);
+  for (const VersionId of versions) expect(await read({ ...versioned, VersionId })).toBe("version");
   expect((await fs.stat("files/large")).file).toMatchObject({ etag, modifiedAt, attributes: { a: "b" } });
   expect((await s3.listObjectVersions({ Bucket: "locked" })).Versions).toEqual(listed);
-  await expect(read(large)).rejects.toThrow("different key");
 });
 
 test("a wrong rewrap cannot make a locked version unreadable", async () => {
@@ -228,47 +242,69 @@ test("a wrong rewrap cannot make a locked version unreadable", async () => {
 
   // The last wrong wrapping names the current key, which must not pass for a rotation.
   const { wrapped: wrong } = await envelope();
-  await run(`kms rewrap held --kms-key-file ${keyFile(main)}`);
+  await run(`kms rewrap held --kms-key-file ${keyFile(...held)}`);
   expect((await envelope()).former).toContain(wrong);
 
   await fs.lock("held/a", { legalHold: false });
-  await run(`kms rewrap held --kms-key-file ${keyFile(main)}`);
+  await run(`kms rewrap held --kms-key-file ${keyFile(...held)}`);
   expect(await envelope()).not.toHaveProperty("former");
   expect(await read({ Bucket: "held", Key: "a" })).toBe("a");
 });
 
-test.each(["current", "older"])(
+test.each(["current", "older", "deleted"])(
   "a rewrap of the %s null version does not undo a concurrent change of key",
   async (Bucket) => {
     const copyOntoItself = (Key, SSEKMSKeyId) =>
       s3.copyObject({ Bucket, Key, CopySource: `${Bucket}/${Key}`, ...kms, SSEKMSKeyId });
+    const flag = await addVersion();
     await s3.createBucket({ Bucket });
     for (const Key of ["raced", "quiet"]) await s3.putObject({ Bucket, Key, Body: "a", ...kms });
     await fs.buckets.setSettings(Bucket, { versioning: "enabled" });
     if (Bucket === "older") for (const Key of ["raced", "quiet"]) await copyOntoItself(Key, "main");
+    const marker = Bucket === "deleted" && (await s3.deleteObject({ Bucket, Key: "raced" }));
+    const changeKey = async () => {
+      if (marker) await s3.deleteObject({ Bucket, Key: "raced", VersionId: marker.VersionId });
+      await copyOntoItself("raced", "other");
+    };
     await fs.buckets.setSettings(Bucket, { versioning: "suspended" });
 
     const client = await cluster.client();
     const setAttributes = client.setAttributes.bind(client);
     let copy;
     jest.spyOn(client, "setAttributes").mockImplementation(async (name: string, ...rest) => {
-      if (name.endsWith("raced")) await (copy ??= copyOntoItself("raced", "other"));
+      if (name.endsWith("raced")) await (copy ??= changeKey());
       return setAttributes(name, ...rest);
     });
-    const line = ["kms", "rewrap", Bucket, "--kms-key-file", keyFile(newMain, main, other)];
-    expect(await bench.run(line, { connectTo: async () => client })).toMatchObject({ code: 0 });
+    const line = ["kms", "rewrap", Bucket, flag];
+    expect(await bench.run(line, { connectTo: async () => client, clock: systemClock() })).toMatchObject({ code: 0 });
     expect(await s3.headObject({ Bucket, Key: "raced" })).toMatchObject({ SSEKMSKeyId: "other" });
   },
 );
 
-test("a rewrap fails for as long as a snapshot needs the old key", async () => {
-  await s3.createBucket({ Bucket: "kept" });
-  await s3.putObject({ Bucket: "kept", Key: "a", Body: "a", ...kms });
-  await fs.snapshots.create("kept", { name: "then" });
-  const line = `kms rewrap kept --kms-key-file ${keyFile(newMain, main)}`;
-  expect(await run(line)).toMatchObject({ code: 4, out: expect.stringContaining("1 rewrapped; 1 left") });
-  await fs.snapshots.delete("kept", "then");
-  expect(await run(line)).toMatchObject({ code: 0 });
+test("a write whose vote comes after the old key was called unneeded is rewrapped before its answer", async () => {
+  const flag = await addVersion();
+  const put = fs.put.bind(fs);
+  let rewrap;
+  const delayed = jest.spyOn(fs, "put").mockImplementation(async (name, content: ByteSource, options) => {
+    if (name !== "files/late") return put(name, content, options);
+    const writeTo = async (sink) => {
+      await content.writeTo(sink);
+      rewrap = await run(`kms rewrap ${flag}`);
+    };
+    return put(name, { writeTo }, options);
+  });
+  await s3.putObject({ Bucket: "files", Key: "late", Body: "late", ...kms }).finally(() => delayed.mockRestore());
+  expect(rewrap).toMatchObject({ code: 0 });
+  await useKeys([held.at(-1), main, other]);
+  expect(await read({ Bucket: "files", Key: "late" })).toBe("late");
+});
+
+test("a rewrap goes neither back to an unneeded version, nor past a gateway that reports no keys", async () => {
+  expect((await run(`kms rewrap --kms-key-file ${keyFile(main, ...held)}`)).err).toContain("declared unneeded");
+  const report = { address: "old:9000", url: "http://old:9000", version: "0.4.0", usedKeys: [] };
+  await fs.gateways.report({ ...report, stopping: false });
+  expect((await run(`kms rewrap --kms-key-file ${keyFile(...held)}`)).err).toContain("the gateway at old:9000");
+  await fs.gateways.report({ ...report, stopping: true });
 });
 
 test("recover cat asks for ciphertext only with --encrypted", async () => {

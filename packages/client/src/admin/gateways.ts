@@ -3,6 +3,7 @@ import {
   adminObstacles,
   type AdminTask,
   invalidArgument,
+  type KeyVersion,
   type Origin,
   parseFileName,
 } from "@quorumfs/core";
@@ -36,6 +37,26 @@ export interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "ve
   readonly usedKeys: readonly string[];
   /** Removes the gateway from the list. */
   readonly stopping: boolean;
+  readonly heldKeys?: HeldKeys | undefined;
+}
+
+/** How a gateway's named keys compare with those that the cluster's objects need. */
+export interface HeldKeys {
+  /** The SuperNode's round after which the gateway has looked. */
+  readonly round: number;
+  /** `file`, `vault` or `none`. */
+  readonly source: string;
+  /** Those that the cluster has recorded, and those in the gateway's file. */
+  readonly versions: readonly (KeyVersion & { readonly isHeld: boolean; readonly isNeeded: boolean })[];
+}
+
+export interface GatewayKeys {
+  readonly address: string;
+  readonly isUp: boolean;
+  /** It may be running, but has not reported since the last `refresh`. */
+  readonly isAwaited: boolean;
+  /** From its last report to the present leader. Gateways of 0.4.0 report none. */
+  readonly keys?: HeldKeys | undefined;
 }
 
 /** A call of MinIO's admin API. What is absent stays as it is. */
@@ -83,8 +104,17 @@ export interface Gateways {
    * to fill. Gateways of earlier releases are not listed.
    */
   list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
-  /** Called by each gateway every 3 seconds. It is not retried. */
-  report(report: GatewayReport, options?: OperationOptions): Promise<void>;
+  /**
+   * The named keys of each gateway, sorted by address. Needs the right `observe`.
+   *
+   * @param options.refresh asks the gateways to look again, which they do within about 4 seconds
+   */
+  keys(options?: OperationOptions & { readonly refresh?: boolean }): Promise<readonly GatewayKeys[]>;
+  /** Called by each gateway every 3 seconds. It is not retried. @param options.onKeysRound see {@link HeldKeys.round} */
+  report(
+    report: GatewayReport,
+    options?: OperationOptions & { readonly onKeysRound?: (round: number) => void },
+  ): Promise<void>;
   /**
    * For gateways: does a task with the rights of the caller, whose signature the gateway has checked. Resolves once
    * the gateways that are connected enforce it, or after waiting 10 seconds for one.
@@ -130,9 +160,14 @@ export function gatewaysOf(control: ControlPlane): Gateways {
         lastSeenAt: wallDate(lastSeenAtMs),
       }));
     },
+    async keys({ refresh = false, ...options } = {}) {
+      return (await control.ask(AccessServiceService.listGatewayKeys, { refresh }, toCallOptions(options))).gateways;
+    },
     async report(report, options = {}) {
-      const request = { ...report, usedKeys: [...report.usedKeys] };
-      await control.channel.unary(AccessServiceService.reportGateway, request, toCallOptions(options));
+      const heldKeys = report.heldKeys && { ...report.heldKeys, versions: [...report.heldKeys.versions] };
+      const request = { ...report, usedKeys: [...report.usedKeys], heldKeys };
+      const answer = await control.channel.unary(AccessServiceService.reportGateway, request, toCallOptions(options));
+      if (answer.keysRound !== undefined) options.onKeysRound?.(answer.keysRound);
     },
     async administer(caller, { name = "", names = [], ...fields }, options = {}) {
       const claimedAddresses = [...(caller?.claimedAddresses ?? [])];

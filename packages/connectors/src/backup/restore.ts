@@ -10,12 +10,15 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketSettings as SettingsDocuments, BucketInfo, QuorumFs } from "@quorumfs/client";
+import { KeyRecord } from "@quorumfs/client/keys";
 import {
   checkAttributes,
   comparePaths,
   envelopeOf,
   hasEnvelope,
   isInternalBucket,
+  type KeyVersion,
+  keyVersionText,
   isPolicyPublic,
   publicAccessBlock,
   QuorumError,
@@ -42,6 +45,7 @@ import {
   restoreProtection,
   protectionDuringRestore,
 } from "./restore-versions.js";
+import { RestoredKeys } from "./restore-keys.js";
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
 
 export interface RestoreOptions {
@@ -77,6 +81,8 @@ export interface RestoreResult {
   damaged: number;
   /** Files that are not encrypted, while their bucket takes only encrypted content. */
   refused: number;
+  /** The named keys that the files need, and that the gateways lack or are not known to hold. Absent if none. */
+  missingKeys?: readonly KeyVersion[];
 }
 
 /** Conflicts, damaged and refused files are reported and counted. Any other failure ends the restore. */
@@ -123,11 +129,21 @@ export async function restoreSnapshot(
       buckets.flatMap(({ pages }) => pages),
       "bytes",
     );
+  const namedKeys = new RestoredKeys(new KeyRecord({ cluster, clock: run.clock, call: run.call }), { dryRun });
   for (const { name, settings, documents = {}, pages } of buckets) {
     const bucket = part?.to ?? name;
     const before = await unlessMissing(cluster.buckets.info(bucket, run.call));
     const refusesPlaintext = needsNamedKey(cluster, before?.encryption);
-    const restorer = new BucketRestorer({ run, cluster, repository, options, result, bucket, refusesPlaintext });
+    const restorer = new BucketRestorer({
+      run,
+      cluster,
+      repository,
+      options,
+      result,
+      bucket,
+      refusesPlaintext,
+      namedKeys,
+    });
     const mayChangeSettings = !before || isRebuild;
     // Before the bucket is created, since it may refuse.
     if (bucket !== name && !before) policyOfCopy(documents.policy, { from: name, to: bucket });
@@ -153,7 +169,13 @@ export async function restoreSnapshot(
   if (path !== "" && options.files && run.progress.files === 0) {
     throw notFound(`snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`);
   }
-  return result;
+  const missingKeys = await namedKeys.missing();
+  for (const { lackedBy, ...version } of missingKeys) {
+    const where =
+      lackedBy.length > 0 ? `is missing at the gateway at ${lackedBy.join(" and at ")}` : "the gateways must have";
+    run.reporter.note(`files need ${keyVersionText(version)}, which ${where}; no backup contains it`);
+  }
+  return missingKeys.length > 0 ? { ...result, missingKeys } : result;
 }
 
 async function chooseSnapshot(
@@ -198,10 +220,13 @@ interface RestorerDeps {
   /** The target bucket in the cluster. */
   readonly bucket: string;
   readonly refusesPlaintext: boolean;
+  readonly namedKeys: RestoredKeys;
 }
 
 class BucketRestorer {
   readonly #deps: RestorerDeps;
+  /** The entries that are in the cluster under a key that no gateway holds, and so are not unchanged. */
+  readonly #unreadable = new WeakSet<Entry>();
 
   constructor(deps: RestorerDeps) {
     this.#deps = deps;
@@ -367,13 +392,38 @@ class BucketRestorer {
         const files: FileWrites[] = [];
         const selectedEntries = entries.filter(({ path }) => path === prefix || path.startsWith(directory));
         for await (const { path, versions: saved } of historiesOf(selectedEntries)) {
-          const file = this.#planHistory({ saved, existing: (await listing?.find(path))?.versions ?? [] }, state);
+          const history = { saved, existing: (await listing?.find(path))?.versions ?? [] };
+          await this.#restoreWrappings(history);
+          const file = this.#planHistory(history, state);
           if (file.entries.length > 0) files.push(file);
         }
         await this.#writeInOrder(files, target);
       }
     } finally {
       await listing?.close();
+    }
+  }
+
+  /** Undoes a rewrap to a key that no gateway holds. It works in place, and so for older and locked versions too. */
+  async #restoreWrappings(history: { saved: readonly Entry[]; existing: readonly ListedFile[] }): Promise<void> {
+    const { namedKeys, options } = this.#deps;
+    for (const existing of history.existing.filter(hasEnvelope)) {
+      const saved = history.saved.find((entry) => isSame(entry, existing));
+      if (!saved) continue;
+      if (!(await namedKeys.needsSavedWrapping({ saved, existing }))) {
+        await namedKeys.note(existing);
+        continue;
+      }
+      this.#unreadable.add(saved);
+      if (!options.overwrite) {
+        this.#reportFailure(
+          saved,
+          conflict("the cluster has it under a key that no gateway holds; --overwrite mends that"),
+        );
+      } else if (options.dryRun || (await namedKeys.restoreWrapping(saved, existing))) {
+        await namedKeys.note(saved);
+        this.#countRestored(saved, options.dryRun ? "would restore" : "restored");
+      } else this.#reportFailure(saved, conflict("it was written during the restore"));
     }
   }
 
@@ -440,14 +490,16 @@ class BucketRestorer {
   /** Decides whether to write an entry. If not, counts it in the result. */
   #shouldWrite(entry: Entry, existing: ListedFile | undefined): boolean {
     const { options, result } = this.#deps;
-    if (existing && isSame(entry, existing)) result.unchanged += 1;
+    if (existing && isSame(entry, existing)) result.unchanged += this.#unreadable.has(entry) ? 0 : 1;
     else if (entry.error !== undefined)
       this.#reportFailure(entry, corruptError(`it was unreadable during the backup: ${entry.error}`));
     else if (existing && !options.overwrite)
       this.#reportFailure(entry, conflict("the cluster has another version; --overwrite replaces it"));
     else if (this.#isRefused(entry)) this.#reportFailure(entry, plaintextError(this.#deps.bucket));
-    else if (options.dryRun) this.#countRestored(entry, "would restore");
-    else return true;
+    else if (options.dryRun) {
+      this.#deps.namedKeys.expect(entry);
+      this.#countRestored(entry, "would restore");
+    } else return true;
     return false;
   }
 
@@ -475,6 +527,7 @@ class BucketRestorer {
       } else {
         const details = { ...(lock && { lock }), size: entry.size, attributes: attributesOf(entry), ciphertext: true };
         file.version = (await cluster.put(name, content, { ...callOptions, ...details })).file.version;
+        await this.#deps.namedKeys.note(entry);
       }
       this.#countRestored(entry, "restored");
     } catch (thrown) {

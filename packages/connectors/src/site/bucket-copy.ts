@@ -26,6 +26,7 @@ import { Retries } from "../replicate/retries.js";
 import { StoredJson } from "../stored-json.js";
 import { SiteHistories } from "./histories.js";
 import { progressBucket, SiteBucket } from "./site-bucket.js";
+import type { SiteKeys } from "./site-keys.js";
 import { SnapshotCopy } from "./snapshots.js";
 
 export interface BucketCopyOptions {
@@ -35,6 +36,7 @@ export interface BucketCopyOptions {
   readonly there: () => Promise<QuorumFs>;
   readonly clusterId: string;
   readonly link: SiteLink;
+  readonly keys: SiteKeys;
   /** @param confirm throws if the source has gone back */
   readonly copyUsers: (confirm: () => Promise<unknown>) => Promise<void>;
   readonly stop: AbortController;
@@ -145,7 +147,7 @@ export class BucketCopy {
     const writing = { ...this.#call, siteTurn };
     const sides = {
       source: new SiteBucket({ ...side, cluster: there, call: this.#call }),
-      target: new SiteBucket({ ...side, cluster: here, call: writing }),
+      target: new SiteBucket({ ...side, cluster: here, call: writing }, this.#options.keys.record),
       clock,
     };
     const run = { since: site.since, sourceSince: first.site.since, isVersioned };
@@ -222,7 +224,7 @@ export class BucketCopy {
 
   /** Follows the settings, the users and the list of snapshots, saves the progress, and reports it. */
   async #accompany({ replicator, snapshots, there, first, confirm, save }: Run): Promise<void> {
-    const { bucket, here, copyUsers, clock, stop } = this.#options;
+    const { bucket, here, keys, copyUsers, clock, stop } = this.#options;
     let fence: { readonly turn: number; readonly seenAtMs: number } | undefined;
     for (; !stop.signal.aborted; await pause(clock, tickMs, stop.signal)) {
       const problems: string[] = [];
@@ -253,13 +255,17 @@ export class BucketCopy {
           `the copy differs in ${files}; unless they are locked, quorumfs site follow ${bucket.name} at the copy sets them aside`,
         );
       }
+      // It does not hold up a handover: the objects have arrived, and the key can follow.
+      const missingKey = await keys
+        .problemOf(bucket.name, there)
+        .catch((thrown: unknown) => QuorumError.from(thrown).message);
       this.#report({
         completeUntilMs: untilMs,
         pending,
         failing,
         diverged,
         pendingSnapshots,
-        problem: problems[0] ?? "",
+        problem: problems[0] ?? missingKey ?? "",
         handedOverAt: problems.length + pendingSnapshots === 0 ? drainedTurn : undefined,
       });
     }

@@ -1,6 +1,7 @@
 /** Serves one other site for the leading SuperNode: asks it for its roles, and runs a replicator for each copy here. */
 import { setMaxListeners } from "node:events";
 import { connect, type ConnectOptions, parseLogin, type QuorumFs } from "@quorumfs/client";
+import { KeyRecord } from "@quorumfs/client/keys";
 import {
   type Clock,
   invalidArgument,
@@ -12,6 +13,7 @@ import {
   type SiteLink,
 } from "@quorumfs/core";
 import { BucketCopy, outdated, tickMs, timeoutMs } from "./bucket-copy.js";
+import { SiteKeys } from "./site-keys.js";
 import { UserCopy } from "./users.js";
 
 export interface RunSiteOptions {
@@ -41,6 +43,7 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
   let connected: QuorumFs | undefined;
   const there = async () => connected ?? Promise.reject(outdated());
   const users = new UserCopy({ here, there, link, call: { timeoutMs, signal } });
+  const keys = new SiteKeys(new KeyRecord({ cluster: here, clock, call: { timeoutMs, signal } }));
   const ask = async () => {
     const client =
       connected ??
@@ -70,7 +73,19 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
       for (const bucket of wanted.filter(({ id }) => !copies.has(id))) {
         const stop = new AbortController();
         const copyUsers = (confirm: () => Promise<unknown>) => users.copy(clusterId, confirm);
-        const ended = new BucketCopy({ bucket, here, there, clusterId, link, copyUsers, stop, clock, random, log })
+        const ended = new BucketCopy({
+          bucket,
+          here,
+          there,
+          clusterId,
+          link,
+          keys,
+          copyUsers,
+          stop,
+          clock,
+          random,
+          log,
+        })
           .run()
           .then(() => pause(clock, tickMs, signal))
           .finally(() => copies.delete(bucket.id));

@@ -2,8 +2,10 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { FileInfo, ReadResult, VersionInfo } from "@quorumfs/client";
+import type { KeyRecord } from "@quorumfs/client/keys";
 import {
   canKeepVersionId,
+  envelopeOf,
   isContentHash,
   numberOfVersionId,
   QuorumError,
@@ -31,6 +33,14 @@ const keptPathBytesMax = 900;
 const renumbered = siteVersionId("", "");
 
 export class SiteBucket extends ClusterVersions {
+  readonly #keys: KeyRecord | undefined;
+
+  /** @param keys for the side that is written to */
+  constructor(options: ConstructorParameters<typeof ClusterVersions>[0], keys?: KeyRecord) {
+    super(options);
+    this.#keys = keys;
+  }
+
   async *filesOf(snapshot: string): AsyncGenerator<Copy> {
     const { cluster, name, call } = this.options;
     for await (const entry of cluster.versions(name, { ...call, snapshot }))
@@ -84,7 +94,9 @@ export class SiteBucket extends ClusterVersions {
     const id = isKept ? version.id : version.id + renumbered;
     const origin = { modifiedAt: dateOf(version.modifiedMs), ...(this.isVersioned && { versionId: id, reservedIds }) };
     if (!content) return this.putMarker(version, { ...expected, origin });
-    return this.put(version, content.body, { ...expected, ...storedAs(version), origin });
+    return this.#notingKey(version, () =>
+      this.put(version, content.body, { ...expected, ...storedAs(version), origin }),
+    );
   }
 
   /** Sets what an arriving snapshot shows at a path: nothing, or a file, `from` another snapshot or from its bytes. */
@@ -96,7 +108,7 @@ export class SiteBucket extends ClusterVersions {
     if (!shown) return cluster.delete(`${name}/${path}`, options);
     const { file, from } = shown;
     if (typeof from === "string") return cluster.restore(`${name}/${path}`, { ...options, snapshot: from });
-    return this.put(file, from, { ...options, ...storedAs(file) });
+    return this.#notingKey(file, () => this.put(file, from, { ...options, ...storedAs(file) }));
   }
 
   /** Gives a copy the lock and the attributes of its original. Only in a versioned bucket. */
@@ -122,8 +134,17 @@ export class SiteBucket extends ClusterVersions {
     const attributes = attributesFor(version, copy.hash);
     const set = (rewrap: boolean) =>
       cluster.setAttributes(`${name}/${copy.key}`, attributes, { ...call, versionId: String(copy.sequence), rewrap });
-    if (attributes[s3EnvelopeAttribute] !== copy.attributes[s3EnvelopeAttribute]) await set(true);
+    if (attributes[s3EnvelopeAttribute] !== copy.attributes[s3EnvelopeAttribute])
+      await this.#notingKey(version, () => set(true));
     if (!hasSameAttributes(copy, version)) await set(false);
+  }
+
+  /** Before the write in case this process dies, and after it in case a rewrap is counting. */
+  async #notingKey<Result>(version: Copy, write: () => Promise<Result>): Promise<Result> {
+    await this.#keys?.note(envelopeOf(version), this.options.name);
+    const result = await write();
+    await this.#keys?.note(envelopeOf(version), this.options.name);
+    return result;
   }
 
   /** Saves a version for the operator, under a name that no other version has. A marker becomes an empty file. */

@@ -197,6 +197,8 @@ export interface SuperNodeView {
 }
 
 export interface GatewayView {
+  /** The versions of named keys that objects need and it lacks, in words. Absent if none. */
+  readonly missingKeys?: readonly string[];
   /** Why it cannot serve although it is up. */
   readonly fault?: string;
   readonly address: string;

@@ -1,6 +1,7 @@
 /** The processes besides the DataNodes: SuperNodes and S3 gateways. */
 import type { QuorumFs } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { reportedKeys } from "@quorumfs/client/keys";
+import { keyVersionText, QuorumError } from "@quorumfs/core";
 import type { ClusterView, Condition } from "../api/index.js";
 
 export type Services = Pick<ClusterView, "superNodes" | "gateways">;
@@ -13,15 +14,19 @@ export async function fetchServices(
     client.superNodes.list(call).catch(emptyIfUnsupported),
     client.gateways.list(call).catch(emptyIfUnsupported),
   ]);
+  const held = gateways.length > 0 ? await reportedKeys(client, call) : [];
   return {
     superNodes,
     gateways: gateways.map(({ address, url, version, state, fault, lastSeenAt }) => {
+      const versions = held?.find((one) => one.address === address && one.isUp)?.keys?.versions ?? [];
+      const missingKeys = versions.filter(({ isNeeded, isHeld }) => isNeeded && !isHeld).map(keyVersionText);
       return {
         address,
         url,
         version,
         state,
         ...(fault !== undefined && { fault }),
+        ...(missingKeys.length > 0 && { missingKeys }),
         lastSeenAtMs: lastSeenAt.getTime(),
       };
     }),
@@ -45,6 +50,9 @@ export function serviceProblems(services: Services, reported: readonly object[] 
       .map(({ address, role }) => `The SuperNode at ${address} is down${role === "voter" ? risk : ""}.`),
     ...gateways.filter(isUnreported).map(({ address }) => `The S3 gateway at ${address} is down.`),
     ...gateways.flatMap(({ address, fault }) => (fault ? `The S3 gateway at ${address} cannot serve: ${fault}.` : [])),
+    ...gateways.flatMap(({ address, missingKeys = [] }) =>
+      missingKeys.map((name) => `The S3 gateway at ${address} lacks ${name}, which objects need.`),
+    ),
   ];
   return texts.map((text) => ({ level: "warning", text }));
 }

@@ -1,10 +1,19 @@
 /** Named keys, which wrap the data keys of objects. A named key has versions, of which one is current. */
 import { invalidArgument } from "../errors/invalid-argument.js";
 
+export interface KeyVersion {
+  /** The key's name. */
+  readonly key: string;
+  /** A fingerprint for a key from a file; like `v3` for one in Vault. */
+  readonly version: string;
+}
+
 export interface KeyUse {
   readonly keyName: string;
   /** Not secret. A data key unwraps only with the context that it was wrapped with. */
   readonly context: string;
+  /** For `wrap`. Default: the current one. */
+  readonly version?: string;
 }
 
 /**
@@ -25,12 +34,22 @@ export interface KeyService {
   currentVersion(keyName: string): Promise<string>;
   /** Why the service refuses this process, for operators. It calls nobody. */
   fault?(): string | undefined;
+  /** All that it holds. Absent for Vault, which is not asked to list its keys. */
+  versions?(): Promise<readonly KeyVersion[]>;
   close(): void;
 }
 
 /** The version of the named key that is needed to unwrap a data key. */
 export function keyVersionOf(wrapped: string): string {
   return wrapped.split(":")[1] ?? "";
+}
+
+export function keySourceOf(version: string): "file" | "vault" {
+  return version.startsWith("v") ? "vault" : "file";
+}
+
+export function keyVersionText({ key, version }: KeyVersion): string {
+  return `version ${version} of the key ${key}`;
 }
 
 /** A name goes into URLs and headers as it is. */
@@ -75,6 +94,8 @@ export type KmsSettings =
       readonly kind: "local";
       /** Lines of `NAME:KEY`. */
       readonly keys: SecretSource;
+      /** Allows a file that is not private, as the secrets of containers often are not. */
+      readonly othersMayRead?: boolean;
       /** Default: the name in the first line, at the start. */
       readonly defaultKeyName?: string | undefined;
     }

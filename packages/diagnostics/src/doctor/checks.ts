@@ -27,6 +27,7 @@ import { checkShards } from "./check-shards.js";
 import { checkTls } from "./check-tls.js";
 import type { Facts } from "./facts.js";
 import type { Finding, CheckResult } from "./finding.js";
+import { checkNamedKeys } from "./check-keys.js";
 import { checkSites } from "./check-sites.js";
 
 /** The checks by name, in report order. */
@@ -35,6 +36,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   nodes: checkNodes,
   ports: checkPorts,
   gateways: checkGateways,
+  kms: checkNamedKeys,
   replicas: checkReplicas,
   layout: checkLayout,
   copies: checkCopies,

@@ -3,6 +3,7 @@ import type {
   ClusterEvent,
   ClusterStatus,
   GatewayInfo,
+  GatewayKeys,
   LayoutInfo,
   NodeDisk,
   NodeInfo,
@@ -15,6 +16,7 @@ import type {
   SuperNodeInfo,
   SiteBucketStatus,
 } from "@quorumfs/client";
+import { reportedKeys } from "@quorumfs/client/keys";
 import { siteBucketsOf } from "./check-sites.js";
 
 /** What the doctor has gathered about the cluster. Every check is a pure function of it. */
@@ -30,6 +32,7 @@ export interface Facts {
   readonly superNode: ProcessInfo;
   readonly superNodes?: readonly SuperNodeInfo[];
   readonly gateways?: readonly GatewayInfo[];
+  readonly gatewayKeys?: readonly GatewayKeys[];
   readonly sites?: readonly SiteBucketStatus[];
   readonly processes: readonly NodeProcess[];
   /** Undefined if the disk measurement was skipped. */
@@ -120,6 +123,7 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
     disks,
     plaintextCallers,
     policies: status.tls === "off" ? [] : await track("policies", () => policiesOf(cluster, call)),
+    gatewayKeys: (gateways.length > 0 && (await reportedKeys(cluster, call))) || [],
     sites: await siteBucketsOf(cluster, status, call),
     errors: recentErrors,
   };

@@ -30,13 +30,13 @@ type HasAttributes = Pick<FileInfo, "attributes">;
 type Checksums = Pick<ContentFacts, "checksum" | "partSums">;
 
 export class ObjectKey {
-  readonly envelope: Envelope;
+  #envelope: Envelope;
   /** Private, so that no log or error can show it. */
   readonly #dataKey: Uint8Array;
   readonly #random: Random;
 
   private constructor(envelope: Envelope, dataKey: Uint8Array, random: Random) {
-    this.envelope = envelope;
+    this.#envelope = envelope;
     this.#dataKey = dataKey;
     this.#random = random;
   }
@@ -70,6 +70,20 @@ export class ObjectKey {
     const dataKey =
       checkCustomerKey(object, customerKey) ?? (await unwrapWithNamedKey(object, requireKeyService(context)));
     return new ObjectKey(envelope, dataKey, context.random);
+  }
+
+  /** Call right before the vote: gives the envelope the version of its named key that is current by now. */
+  async renew({ kms }: Call["context"]): Promise<void> {
+    if (kms) this.#envelope = await kms.renew(this.#envelope, this.#dataKey);
+  }
+
+  /** Call between the vote and the answer, so that no rotation can miss the object. */
+  async confirm({ kms }: Call["context"], file: FileInfo): Promise<void> {
+    await kms?.confirm(file, this.#dataKey);
+  }
+
+  get envelope(): Envelope {
+    return this.#envelope;
   }
 
   get dataKey(): Uint8Array {

@@ -1,7 +1,7 @@
 /** CompleteMultipartUpload: a single vote commits a version that references the parts. */
 import { createHash } from "node:crypto";
 import type { FileInfo } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { attributeOfEnvelope, QuorumError } from "@quorumfs/core";
 import {
   attributeOfFacts,
   type Checksum,
@@ -243,6 +243,7 @@ async function commitObject(call: Call, { upload, key, parts, facts }: Completio
     partsKey === undefined
       ? attributeOfFacts(hash, facts)
       : encryptedAttributesOf(hash, facts, { partsKey, parts, sums: key?.seal(facts) });
+  await key?.renew(call.context);
   const { file } = await runConditional(call, {
     name,
     ifMatch: headers["if-match"],
@@ -258,9 +259,14 @@ async function commitObject(call: Call, { upload, key, parts, facts }: Completio
         mayHaveRun: true,
         parts: parts.map(({ content }) => content),
         ciphertext: partsKey !== undefined,
-        attributes: ({ etag }) => ({ ...upload.attributes, ...describe(etag) }),
+        attributes: ({ etag }) => ({
+          ...upload.attributes,
+          ...(key && attributeOfEnvelope(key.envelope)),
+          ...describe(etag),
+        }),
       }),
   });
+  await key?.confirm(call.context, file);
   return file;
 }
 

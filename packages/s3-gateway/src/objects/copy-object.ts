@@ -185,7 +185,9 @@ function copyInPlace(
       };
     const facts = await factsInPlace(call, file, algorithm);
     const shown = key?.factsOf(file) ?? facts;
-    return { file: await replaceAttributes(call, file, { ...attributes, ...rewrapped }, facts), facts: shown };
+    const copied = await replaceAttributes(call, file, { ...attributes, ...rewrapped }, facts);
+    await key?.confirm(call.context, copied);
+    return { file: copied, facts: shown };
   });
 }
 

@@ -29,7 +29,13 @@ export async function putEncrypted(
   name: string,
   { key, body, attributes, requestId: upload, ...options }: EncryptedPut,
 ): Promise<Written> {
-  const { content, ...encrypted } = key.encrypt(body);
+  const { content, ...encrypted } = key.encrypt({
+    size: body.size,
+    writeTo: async (sink) => {
+      await body.writeTo(sink);
+      await key.renew(context);
+    },
+  });
   const facts = (): ContentFacts => ({ ...factsOfBody(body.check()), etag: key.etagOf(body.check().md5), upload });
   const { file } = await fs.put(name, content, {
     keepOnFailure: false,
@@ -40,6 +46,7 @@ export async function putEncrypted(
     signal,
     attributes: ({ etag }) => ({ ...attributes, ...key.attributesOf(etag, facts(), body.check().size) }),
   });
+  await key.confirm(context, file);
   return { file, facts: facts() };
 }
 

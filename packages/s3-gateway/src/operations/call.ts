@@ -1,6 +1,7 @@
 /** One request, as operations see it: the caller, the target, and the means to answer. */
 import { hash } from "node:crypto";
-import type { KeyService, Log, Random } from "@quorumfs/core";
+import type { Log, Random } from "@quorumfs/core";
+import type { GatewayKeyService } from "../named-keys.js";
 import type { BucketInfo, FileInfo, QuorumFs } from "@quorumfs/client";
 import type { AccessContext, RequestAccess } from "../auth/authorize.js";
 import type { Identity } from "../auth/identity.js";
@@ -18,7 +19,7 @@ export interface GatewayContext extends AccessContext {
   readonly region: string | undefined;
   readonly uploads: UploadRecords;
   /** The named keys, if the gateway has any. Its calls throw S3 errors. */
-  readonly kms?: KeyService | undefined;
+  readonly kms?: GatewayKeyService | undefined;
   readonly encryptsByDefault?: boolean | undefined;
   readonly random: Random;
   readonly log: Log;

@@ -142,14 +142,14 @@ describeProgram("vault")("Vault", () => {
   let vault: ChildProcess, gateway: Program, address: string, flags: string[], s3, token: string;
   let output = "";
 
-  async function post(path: string, body = {}) {
+  async function post(path: string, body = {}, method = "POST") {
     const agent = new Agent({ ca: readFileSync(at("vault-ca.pem")) });
     const sent = request(`https://${address}/v1/${path}`, {
-      method: "POST",
+      method,
       headers: { "X-Vault-Token": rootToken },
       agent,
     });
-    const [response] = await once(sent.end(JSON.stringify(body)), "response");
+    const [response] = await once(sent.end(method === "POST" ? JSON.stringify(body) : ""), "response");
     const answer = await text(response);
     if (response.statusCode >= 300) throw new Error(answer);
     return JSON.parse(answer || "{}");
@@ -274,6 +274,20 @@ describeProgram("vault")("Vault", () => {
     expect(said).toContain("1 rewrapped; nothing in in-vault needs an old key");
     await retireBelow(2);
     expect(await read()).toBe("hidden");
+  });
+
+  test("a key that was deleted and made again wraps nothing, until the first is declared lost", async () => {
+    const put = () => send(s3, "PutObject", { Bucket: "files", Key: "again", Body: "x", ...kms, SSEKMSKeyId: "again" });
+    await post("transit/keys/again");
+    await put();
+    await post("transit/keys/again/config", { deletion_allowed: true });
+    await post("transit/keys/again", undefined, "DELETE");
+    await post("transit/keys/again");
+    const { keys } = JSON.parse(await quorumfs(["kms", "status", "-o", "json"]));
+    expect(keys[0]).toMatchObject({ key: "again", version: "v1", neededBy: 1, heldBy: [] });
+    await expect(put()).rejects.toThrow("quorumfs kms forget again v1");
+    await quorumfs(["kms", "forget", "again", "v1", "--yes"]);
+    await put();
   });
 
   test("a rewrap waits for a rate limit, and a request that cannot wait any longer gets SlowDown", async () => {

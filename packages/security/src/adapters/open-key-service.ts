@@ -27,7 +27,8 @@ const rereadMs = 1000;
  */
 export async function openKeyService(settings: KmsSettings, ports: Ports): Promise<KeyService> {
   if (settings.kind === "local") {
-    const keys = await follow(settings.keys, { ...ports, read: readKeyFile, parse: parseLocalKeys });
+    const read = settings.othersMayRead ? readSetting : readKeyFile;
+    const keys = await follow(settings.keys, { ...ports, read, parse: parseLocalKeys });
     const atStart = await keys();
     const { defaultKeyName = atStart[0].name } = settings;
     if (!atStart.some(({ name }) => name === defaultKeyName)) {

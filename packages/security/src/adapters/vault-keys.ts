@@ -35,10 +35,14 @@ export class VaultKeys implements KeyService {
     this.#token = new VaultToken({ ...options, connection: this.#connection });
   }
 
-  async wrap(dataKey: Uint8Array, { keyName, context }: KeyUse): Promise<string> {
+  async wrap(dataKey: Uint8Array, { keyName, context, version }: KeyUse): Promise<string> {
     // If the token allows it, Vault creates a missing key on first use. A client's typo must not do that.
     if (performance.now() >= (this.#checkedUntilMs.get(keyName) ?? 0)) await this.currentVersion(keyName);
-    const request = { plaintext: Buffer.from(dataKey).toString("base64"), ...boundTo(context) };
+    const request = {
+      plaintext: Buffer.from(dataKey).toString("base64"),
+      ...boundTo(context),
+      ...(version && { key_version: Number(version.slice(1)) }),
+    };
     const { ciphertext } = await this.#call("encrypt", keyName, request);
     if (typeof ciphertext !== "string" || !/^vault:v\d+:[\w+/=]+$/.test(ciphertext)) throw strangeAnswer();
     return ciphertext;

@@ -1,5 +1,5 @@
 /**
- * Named keys that this process holds, from lines of `NAME:KEY`. The first line of a name is its current version.
+ * Named keys that this process holds, from lines of `NAME:KEY`. The first line of a name is its preferred version.
  *
  * A version is identified by a fingerprint, not a number, so that two machines cannot mean different keys by it. Each
  * wrap derives a key of its own with HKDF, since random nonces would limit a named key to 2^32 objects.
@@ -53,8 +53,9 @@ export function localKeys(options: {
   };
   return {
     defaultKeyName: options.defaultKeyName,
-    async wrap(dataKey, { keyName, context }) {
-      const [key] = await versionsOf(keyName);
+    async wrap(dataKey, { keyName, context, version }) {
+      const key = (await versionsOf(keyName)).find((one) => version === undefined || one.version === version);
+      if (!key) throw differentKey(keyName, `local:${version}`);
       const salt = options.random.bytes(saltBytes);
       const cipher = createCipheriv("aes-256-gcm", derive(key, salt), nonce).setAAD(Buffer.from(context));
       const sealed = Buffer.concat([salt, cipher.update(dataKey), cipher.final(), cipher.getAuthTag()]);
@@ -74,6 +75,7 @@ export function localKeys(options: {
       }
     },
     currentVersion: async (keyName) => (await versionsOf(keyName))[0].version,
+    versions: async () => (await options.keys()).map(({ name, version }) => ({ key: name, version })),
     close: () => undefined,
   };
 }

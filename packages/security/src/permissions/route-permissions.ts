@@ -113,6 +113,7 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/ExportAccessKeys": operate,
   "/quorumfs.v1.AccessService/ImportAccessKey": operate,
   "/quorumfs.v1.AccessService/ListAccessKeys": operate,
+  "/quorumfs.v1.AccessService/ListGatewayKeys": observe,
   "/quorumfs.v1.AccessService/ListGateways": "known",
   "/quorumfs.v1.AccessService/ListRevocations": { nodes: ["gateway", "datanode"] },
   // The handler checks further rights.

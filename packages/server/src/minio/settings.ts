@@ -97,7 +97,7 @@ export function translateMinio(
     region: variables.take("SITE_REGION", "REGION_NAME", "REGION"),
     "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
     "minio-metrics": metricsAuth === "jwt" ? "token" : metricsAuth,
-    "kms-secret-key": secretKeyOf(variables),
+    ...namedKeysOf(variables),
     "kms-auto-encryption": encryptsByDefault ? "true" : undefined,
     "log-level": flags.quiet === "true" ? "warn" : undefined,
     "log-format": flags.json === "true" ? "json" : undefined,
@@ -149,12 +149,12 @@ const ownMetricsNotice =
 const autoEncryptionNotice =
   "MINIO_KMS_AUTO_ENCRYPTION covers only writes through S3, not the console; see `quorumfs bucket set --encryption`";
 
-function secretKeyOf(variables: Variables): string | undefined {
-  const [given, inFile] = [variables.take("KMS_SECRET_KEY"), variables.takeFile("KMS_SECRET_KEY_FILE")];
-  if (given && inFile) throw invalidArgument("set MINIO_KMS_SECRET_KEY or MINIO_KMS_SECRET_KEY_FILE, not both");
-  const keys = given ?? inFile;
+function namedKeysOf(variables: Variables) {
+  const [given, inFile] = [variables.take("KMS_SECRET_KEY"), variables.findFile("KMS_SECRET_KEY_FILE")];
+  if (given && inFile?.text) throw invalidArgument("set MINIO_KMS_SECRET_KEY or MINIO_KMS_SECRET_KEY_FILE, not both");
+  const keys = given ?? inFile?.text;
   if (keys !== undefined) parseLocalKeys(keys, `MINIO_KMS_SECRET_KEY${given ? "" : "_FILE"}`);
-  return keys;
+  return { "kms-secret-key": given, "kms-secret-key-file": given ? undefined : inFile?.path };
 }
 
 /** The URL of a service that listens on `host`, for clients that reach this machine as `machine`. */

@@ -60,11 +60,18 @@ export class Variables {
 
   /** The text of the file that a variable names. @throws QuorumError `invalid_argument` */
   takeFile(name: string): string | undefined {
+    return this.findFile(name)?.text;
+  }
+
+  /** Like {@link takeFile}, and says where the file is. */
+  findFile(name: string): { readonly path: string; readonly text: string } | undefined {
     const path = this.take(name);
     if (path === undefined) return undefined;
-    const text =
-      this.#files.read(path) ?? (isAbsolute(path) ? undefined : this.#files.read(join(secretsDirectory, path)));
-    if (text !== undefined || optionalFiles.includes(path)) return text?.trim();
+    for (const place of isAbsolute(path) ? [path] : [path, join(secretsDirectory, path)]) {
+      const text = this.#files.read(place);
+      if (text !== undefined) return { path: place, text: text.trim() };
+    }
+    if (optionalFiles.includes(path)) return undefined;
     throw invalidArgument(`${prefix}${name} names ${path}, which does not exist`);
   }
 

@@ -273,6 +273,10 @@ const withoutAStart: Cases = {
     "a",
     () => expect(() => output("--print-config", "--kms-secret-key=a")).toThrow("QUORUMFS_KMS_SECRET_KEY"),
   ],
+  "kms-secret-key-file": [
+    at("kms.keys"),
+    () => expect(() => output("--print-config", "--kms-secret-key-file=a", "--kms-key-file=b")).toThrow("not both"),
+  ],
   "kms-vault-token": [
     "a",
     () => expect(() => output("--print-config", "--kms-vault-token=a")).toThrow("QUORUMFS_KMS_VAULT_TOKEN"),

@@ -12,6 +12,7 @@ export const kmsFlags = {
     ...text,
     describe: "File with lines of NAME:KEY, for SSE-KMS and SSE-S3; read again when it changes",
   },
+  "kms-secret-key-file": { ...text, describe: "Like --kms-key-file, for a container's secret that others may read" },
   "kms-vault": { ...text, describe: "URL of a transit engine of Vault or OpenBao, like https://vault:8200/v1/transit" },
   "kms-vault-token-file": { ...text, describe: "File with the token for --kms-vault; read again when it changes" },
   "kms-vault-ca": {
@@ -53,13 +54,19 @@ export type KmsFlagValues = {
 /** @returns undefined if no flag names any keys @throws QuorumError `invalid_argument` */
 export function kmsSettingsOf(values: KmsFlagValues): KmsSettings | undefined {
   const { "kms-vault": url, "kms-vault-ca": ca, "kms-vault-timeout": timeout, "kms-default-key": name } = values;
-  const keys = sourceOf(values["kms-key-file"], values["kms-secret-key"], "--kms-key-file or QUORUMFS_KMS_SECRET_KEY");
+  const { "kms-key-file": privateFile, "kms-secret-key-file": sharedFile } = values;
+  if (privateFile && sharedFile) throw invalidArgument("set --kms-key-file or --kms-secret-key-file, not both");
+  const keys = sourceOf(
+    privateFile || sharedFile,
+    values["kms-secret-key"],
+    "--kms-key-file or QUORUMFS_KMS_SECRET_KEY",
+  );
   const tokenChoice = "--kms-vault-token-file or QUORUMFS_KMS_VAULT_TOKEN";
   const token = sourceOf(values["kms-vault-token-file"], values["kms-vault-token"], tokenChoice);
   const defaultKeyName = name ? parseKeyName(name) : undefined;
   if (!url) {
     if (token || ca || timeout) throw invalidArgument("a token, authority or timeout for Vault needs --kms-vault");
-    if (keys) return { kind: "local", keys, defaultKeyName };
+    if (keys) return { kind: "local", keys, defaultKeyName, ...(sharedFile && { othersMayRead: true }) };
     if (!name && !values["kms-auto-encryption"]) return undefined;
     throw invalidArgument(`--kms-${name ? "default-key" : "auto-encryption"} needs --kms-key-file or --kms-vault`);
   }

@@ -12,7 +12,7 @@ import {
   pause,
   QuorumError,
 } from "@quorumfs/core";
-import { type Gateway, ReportGatewayRequest } from "@quorumfs/proto";
+import { type Gateway, type GatewayKeys, ReportGatewayRequest } from "@quorumfs/proto";
 import { parseGatewayUrl } from "@quorumfs/service/http";
 import { SealedTable } from "@quorumfs/storage";
 
@@ -54,10 +54,13 @@ export class GatewayList {
   /** The addresses whose rows are out of date. */
   readonly #unstored = new Set<string>();
   #isStoring = false;
+  #keysRound: number;
 
   constructor(options: GatewayListOptions) {
     this.#options = options;
     this.#startedMs = options.clock.nowMs();
+    // So that it differs from the rounds of earlier leaders.
+    this.#keysRound = Math.floor(options.clock.wallMs());
     const table = options.disk.table(tableName);
     this.#table = new SealedTable(table);
     for (const key of Array.from(table.range({ start: new Uint8Array(1) }), (row) => Buffer.from(row.key))) {
@@ -72,7 +75,15 @@ export class GatewayList {
   }
 
   /** @throws QuorumError `invalid_argument` */
-  addReport({ address, url: urlText, version, stopping, fault, keyServiceFault }: ReportGatewayRequest): void {
+  addReport({
+    address,
+    url: urlText,
+    version,
+    stopping,
+    fault,
+    keyServiceFault,
+    heldKeys,
+  }: ReportGatewayRequest): void {
     if ([address, urlText, version].some((text) => text.length > textCharsMax || !/^[!-~]+$/.test(text))) {
       throw invalidArgument(`a gateway's address, URL and version must each have 1 to ${textCharsMax} characters`);
     }
@@ -80,7 +91,7 @@ export class GatewayList {
     const known = this.#reports.get(address);
     if (known?.url !== url || known.version !== version || known.stopping !== stopping) this.#unstored.add(address);
     const faults = { fault: fault?.slice(0, faultCharsMax), keyServiceFault: keyServiceFault?.slice(0, faultCharsMax) };
-    this.#note({ address, url, version, stopping, ...faults }, { isInherited: false });
+    this.#note({ address, url, version, stopping, heldKeys, ...faults }, { isInherited: false });
     for (const report of this.#reports.values()) {
       if (this.#reports.size <= gatewaysMax) {
         if (this.#ageMs(report) < forgetAfterMs) break;
@@ -107,6 +118,35 @@ export class GatewayList {
       .sort((a, b) => (a.address < b.address ? -1 : 1));
   }
 
+  /** When it changes, each gateway compares its named keys with the cluster's record again. */
+  get keysRound(): number {
+    return this.#keysRound;
+  }
+
+  beginKeysRound(): void {
+    this.#keysRound += 1;
+  }
+
+  /** Unlike {@link list}, this has the inherited gateways too: a rotation must not overlook them. */
+  keys(): GatewayKeys[] {
+    const isUpByAddress = new Map(this.list().map(({ address, up }) => [address, up]));
+    return [...this.#reports.values()]
+      .flatMap((report) => {
+        const { address, stopping, heldKeys: keys } = report;
+        const mayRun = !stopping && this.#ageMs(report) < downAfterMs;
+        if (!mayRun && !isUpByAddress.has(address)) return [];
+        const isAwaited = mayRun && keys?.round !== this.#keysRound;
+        return { address, isUp: isUpByAddress.get(address) === true, isAwaited, keys };
+      })
+      .sort((a, b) => (a.address < b.address ? -1 : 1));
+  }
+
+  /** How many running gateways lack a named key that objects need. */
+  get lackingKeys(): number {
+    return this.keys().filter(({ isUp, keys }) => isUp && keys?.versions.some((one) => one.isNeeded && !one.isHeld))
+      .length;
+  }
+
   /**
    * The URL of a running gateway; if possible, one that other machines can reach.
    *
@@ -127,13 +167,23 @@ export class GatewayList {
   }
 
   #note(
-    { address, url, version, stopping, fault, keyServiceFault }: Identity,
+    { address, url, version, stopping, fault, keyServiceFault, heldKeys }: Identity,
     { isInherited }: Pick<Report, "isInherited">,
   ): void {
     const { clock } = this.#options;
     const times = { lastSeenAtMs: clock.wallMs(), receivedAtMs: clock.nowMs() };
     this.#reports.delete(address);
-    this.#reports.set(address, { address, url, version, stopping, fault, keyServiceFault, isInherited, ...times });
+    this.#reports.set(address, {
+      address,
+      url,
+      version,
+      stopping,
+      fault,
+      keyServiceFault,
+      heldKeys,
+      isInherited,
+      ...times,
+    });
   }
 
   #ageMs({ receivedAtMs }: Report): number {
@@ -155,7 +205,13 @@ export class GatewayList {
       const report = this.#reports.get(address);
       const row =
         report &&
-        ReportGatewayRequest.encode({ ...report, usedKeys: [], fault: undefined, keyServiceFault: undefined }).finish();
+        ReportGatewayRequest.encode({
+          ...report,
+          usedKeys: [],
+          fault: undefined,
+          keyServiceFault: undefined,
+          heldKeys: undefined,
+        }).finish();
       try {
         await disk.commit([this.#table.write(Buffer.from(address), row)]);
       } catch (error) {

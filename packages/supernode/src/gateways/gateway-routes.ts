@@ -11,7 +11,12 @@ export function gatewayRoutes(options: ShareLinkOptions & { readonly clusterId: 
       checkCallersCluster(call, clusterId);
       gatewayList.addReport(report);
       for (const name of report.usedKeys) keys.noteUse(name);
-      return {};
+      return { keysRound: gatewayList.keysRound };
+    }),
+    unaryRoute(AccessServiceService.listGatewayKeys, async ({ refresh }, call) => {
+      checkCallersCluster(call, clusterId);
+      if (refresh) gatewayList.beginKeysRound();
+      return { gateways: gatewayList.keys() };
     }),
     unaryRoute(AccessServiceService.listGateways, async (_request, call) => {
       checkCallersCluster(call, clusterId);

@@ -351,10 +351,49 @@ export interface ReportGatewayRequest {
     | string
     | undefined;
   /** Why its key service refuses it. Only requests that need a named key fail. */
-  keyServiceFault?: string | undefined;
+  keyServiceFault?:
+    | string
+    | undefined;
+  /** Absent until it has read the cluster's record of named keys. */
+  heldKeys?: HeldKeys | undefined;
 }
 
 export interface ReportGatewayResponse {
+  /** When it changes, the gateway compares its named keys with the record again. */
+  keysRound?: number | undefined;
+}
+
+export interface HeldKeys {
+  /** The `keys_round` after which the gateway has looked. */
+  round: number;
+  /** `file`, `vault` or `none`. */
+  source: string;
+  /** Those in the record, and those in the gateway's file. */
+  versions: HeldKeyVersion[];
+}
+
+export interface HeldKeyVersion {
+  key: string;
+  version: string;
+  isHeld: boolean;
+  isNeeded: boolean;
+}
+
+export interface ListGatewayKeysRequest {
+  /** Begins a new round. */
+  refresh: boolean;
+}
+
+export interface ListGatewayKeysResponse {
+  gateways: GatewayKeys[];
+}
+
+export interface GatewayKeys {
+  address: string;
+  isUp: boolean;
+  /** It may be running, but has not reported for the latest round. */
+  isAwaited: boolean;
+  keys?: HeldKeys | undefined;
 }
 
 export interface ListGatewaysRequest {
@@ -3384,6 +3423,7 @@ function createBaseReportGatewayRequest(): ReportGatewayRequest {
     stopping: false,
     fault: undefined,
     keyServiceFault: undefined,
+    heldKeys: undefined,
   };
 }
 
@@ -3409,6 +3449,9 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     }
     if (message.keyServiceFault !== undefined) {
       writer.uint32(650).string(message.keyServiceFault);
+    }
+    if (message.heldKeys !== undefined) {
+      HeldKeys.encode(message.heldKeys, writer.uint32(658).fork()).join();
     }
     return writer;
   },
@@ -3482,6 +3525,14 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
             message.keyServiceFault = reader.string();
             continue;
           }
+          case 82: {
+            if (tag !== 658) {
+              break;
+            }
+
+            message.heldKeys = HeldKeys.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3506,16 +3557,22 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     message.stopping = object.stopping ?? false;
     message.fault = object.fault ?? undefined;
     message.keyServiceFault = object.keyServiceFault ?? undefined;
+    message.heldKeys = (object.heldKeys !== undefined && object.heldKeys !== null)
+      ? HeldKeys.fromPartial(object.heldKeys)
+      : undefined;
     return message;
   },
 };
 
 function createBaseReportGatewayResponse(): ReportGatewayResponse {
-  return {};
+  return { keysRound: undefined };
 }
 
 export const ReportGatewayResponse: MessageFns<ReportGatewayResponse> = {
-  encode(_: ReportGatewayResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+  encode(message: ReportGatewayResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.keysRound !== undefined) {
+      writer.uint32(8).uint64(message.keysRound);
+    }
     return writer;
   },
 
@@ -3532,6 +3589,14 @@ export const ReportGatewayResponse: MessageFns<ReportGatewayResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.keysRound = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3547,8 +3612,380 @@ export const ReportGatewayResponse: MessageFns<ReportGatewayResponse> = {
   create<I extends Exact<DeepPartial<ReportGatewayResponse>, I>>(base?: I): ReportGatewayResponse {
     return ReportGatewayResponse.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<ReportGatewayResponse>, I>>(_: I): ReportGatewayResponse {
+  fromPartial<I extends Exact<DeepPartial<ReportGatewayResponse>, I>>(object: I): ReportGatewayResponse {
     const message = createBaseReportGatewayResponse();
+    message.keysRound = object.keysRound ?? undefined;
+    return message;
+  },
+};
+
+function createBaseHeldKeys(): HeldKeys {
+  return { round: 0, source: "", versions: [] };
+}
+
+export const HeldKeys: MessageFns<HeldKeys> = {
+  encode(message: HeldKeys, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.round !== 0) {
+      writer.uint32(8).uint64(message.round);
+    }
+    if (message.source !== "") {
+      writer.uint32(18).string(message.source);
+    }
+    for (const v of message.versions) {
+      HeldKeyVersion.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HeldKeys {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHeldKeys();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.round = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.versions.push(HeldKeyVersion.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<HeldKeys>, I>>(base?: I): HeldKeys {
+    return HeldKeys.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<HeldKeys>, I>>(object: I): HeldKeys {
+    const message = createBaseHeldKeys();
+    message.round = object.round ?? 0;
+    message.source = object.source ?? "";
+    message.versions = object.versions?.map((e) => HeldKeyVersion.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseHeldKeyVersion(): HeldKeyVersion {
+  return { key: "", version: "", isHeld: false, isNeeded: false };
+}
+
+export const HeldKeyVersion: MessageFns<HeldKeyVersion> = {
+  encode(message: HeldKeyVersion, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.version !== "") {
+      writer.uint32(18).string(message.version);
+    }
+    if (message.isHeld !== false) {
+      writer.uint32(24).bool(message.isHeld);
+    }
+    if (message.isNeeded !== false) {
+      writer.uint32(32).bool(message.isNeeded);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HeldKeyVersion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHeldKeyVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isHeld = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isNeeded = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<HeldKeyVersion>, I>>(base?: I): HeldKeyVersion {
+    return HeldKeyVersion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<HeldKeyVersion>, I>>(object: I): HeldKeyVersion {
+    const message = createBaseHeldKeyVersion();
+    message.key = object.key ?? "";
+    message.version = object.version ?? "";
+    message.isHeld = object.isHeld ?? false;
+    message.isNeeded = object.isNeeded ?? false;
+    return message;
+  },
+};
+
+function createBaseListGatewayKeysRequest(): ListGatewayKeysRequest {
+  return { refresh: false };
+}
+
+export const ListGatewayKeysRequest: MessageFns<ListGatewayKeysRequest> = {
+  encode(message: ListGatewayKeysRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.refresh !== false) {
+      writer.uint32(8).bool(message.refresh);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListGatewayKeysRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListGatewayKeysRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.refresh = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListGatewayKeysRequest>, I>>(base?: I): ListGatewayKeysRequest {
+    return ListGatewayKeysRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListGatewayKeysRequest>, I>>(object: I): ListGatewayKeysRequest {
+    const message = createBaseListGatewayKeysRequest();
+    message.refresh = object.refresh ?? false;
+    return message;
+  },
+};
+
+function createBaseListGatewayKeysResponse(): ListGatewayKeysResponse {
+  return { gateways: [] };
+}
+
+export const ListGatewayKeysResponse: MessageFns<ListGatewayKeysResponse> = {
+  encode(message: ListGatewayKeysResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.gateways) {
+      GatewayKeys.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListGatewayKeysResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListGatewayKeysResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.gateways.push(GatewayKeys.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListGatewayKeysResponse>, I>>(base?: I): ListGatewayKeysResponse {
+    return ListGatewayKeysResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListGatewayKeysResponse>, I>>(object: I): ListGatewayKeysResponse {
+    const message = createBaseListGatewayKeysResponse();
+    message.gateways = object.gateways?.map((e) => GatewayKeys.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseGatewayKeys(): GatewayKeys {
+  return { address: "", isUp: false, isAwaited: false, keys: undefined };
+}
+
+export const GatewayKeys: MessageFns<GatewayKeys> = {
+  encode(message: GatewayKeys, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.isUp !== false) {
+      writer.uint32(16).bool(message.isUp);
+    }
+    if (message.isAwaited !== false) {
+      writer.uint32(24).bool(message.isAwaited);
+    }
+    if (message.keys !== undefined) {
+      HeldKeys.encode(message.keys, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GatewayKeys {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGatewayKeys();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isUp = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isAwaited = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.keys = HeldKeys.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GatewayKeys>, I>>(base?: I): GatewayKeys {
+    return GatewayKeys.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GatewayKeys>, I>>(object: I): GatewayKeys {
+    const message = createBaseGatewayKeys();
+    message.address = object.address ?? "";
+    message.isUp = object.isUp ?? false;
+    message.isAwaited = object.isAwaited ?? false;
+    message.keys = (object.keys !== undefined && object.keys !== null) ? HeldKeys.fromPartial(object.keys) : undefined;
     return message;
   },
 };
@@ -4185,6 +4622,18 @@ export const AccessServiceService = {
       asBuffer(ListGatewaysResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListGatewaysResponse => ListGatewaysResponse.decode(value),
   },
+  /** The named keys that each gateway has reported. */
+  listGatewayKeys: {
+    path: "/quorumfs.v1.AccessService/ListGatewayKeys" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListGatewayKeysRequest): Buffer =>
+      asBuffer(ListGatewayKeysRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListGatewayKeysRequest => ListGatewayKeysRequest.decode(value),
+    responseSerialize: (value: ListGatewayKeysResponse): Buffer =>
+      asBuffer(ListGatewayKeysResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListGatewayKeysResponse => ListGatewayKeysResponse.decode(value),
+  },
   /**
    * Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is
    * running.
@@ -4243,6 +4692,8 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
   reportGateway: handleUnaryCall<ReportGatewayRequest, ReportGatewayResponse>;
   /** The gateways that have reported to this leader within an hour, in order of address. */
   listGateways: handleUnaryCall<ListGatewaysRequest, ListGatewaysResponse>;
+  /** The named keys that each gateway has reported. */
+  listGatewayKeys: handleUnaryCall<ListGatewayKeysRequest, ListGatewayKeysResponse>;
   /**
    * Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is
    * running.
@@ -4510,6 +4961,22 @@ export interface AccessServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListGatewaysResponse) => void,
+  ): ClientUnaryCall;
+  /** The named keys that each gateway has reported. */
+  listGatewayKeys(
+    request: ListGatewayKeysRequest,
+    callback: (error: ServiceError | null, response: ListGatewayKeysResponse) => void,
+  ): ClientUnaryCall;
+  listGatewayKeys(
+    request: ListGatewayKeysRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListGatewayKeysResponse) => void,
+  ): ClientUnaryCall;
+  listGatewayKeys(
+    request: ListGatewayKeysRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListGatewayKeysResponse) => void,
   ): ClientUnaryCall;
   /**
    * Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is

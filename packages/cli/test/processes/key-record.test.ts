@@ -1,0 +1,225 @@
+/** No slip with a named key loses an object: real gateways, whose files the tests change while they run. */
+import { createHmac, randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PassThrough } from "node:stream";
+import { S3 } from "@aws-sdk/client-s3";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { attributeOfEnvelope, envelopeOf, keyVersionOf } from "@quorumfs/core";
+import {
+  binary,
+  buildTimeoutMs,
+  type Cluster,
+  localPorts,
+  Program,
+  startCluster,
+  waitUntil,
+} from "@quorumfs/test-support";
+import { send } from "@quorumfs/test-support/s3";
+
+jest.setTimeout(240_000);
+
+function newKey() {
+  const secret = randomBytes(32);
+  const version = createHmac("sha256", secret).update("quorumfs-kms-version").digest("hex").slice(0, 12);
+  return { line: `main:${secret.toString("base64")}`, version };
+}
+
+const [first, second, wrong] = [newKey(), newKey(), newKey()];
+const Bucket = "files";
+const encrypted = { Bucket, ServerSideEncryption: "aws:kms" };
+let cluster: Cluster<"processes">;
+let a, b;
+
+const at = (name: string) => join(cluster.directory, name);
+const until = (what: string, holds: () => Promise<boolean>) => waitUntil(what, holds, 60_000);
+const versionOf = async (Key) => keyVersionOf(envelopeOf((await cluster.admin.stat(`files/${Key}`)).file).wrapped);
+const page = async (path: string) => (await fetch(new URL(path, cluster.consoleUrl))).text();
+
+function keyFile(name: string, ...keys): string {
+  writeFileSync(at(`${name}.keys`), keys.map(({ line }) => line).join("\n"), { mode: 0o600 });
+  return at(`${name}.keys`);
+}
+
+async function quorumfs(line: string, { endpoints } = cluster) {
+  const program = new Program(binary("client"), [...line.split(" "), "-e", endpoints.join()]);
+  return { code: (await program.ended).code, out: program.stdout, err: program.stderr };
+}
+
+const json = async (line: string) => JSON.parse((await quorumfs(`${line} -o json`)).out);
+const rewrapWith = (...keys) => `kms rewrap --kms-key-file ${keyFile("command", ...keys)}`;
+
+async function startGateway(name: string, keys, site = cluster) {
+  const { url, program } = await site.startGateway(name, "--kms-key-file", keyFile(name, ...keys));
+  const s3 = site.s3Client({ endpoint: url, maxAttempts: 1, requestChecksumCalculation: "WHEN_REQUIRED" });
+  return {
+    program,
+    send: (operation, input) => send(s3, operation, { Bucket, ...input }),
+    put: (Key) => send(s3, "PutObject", { ...encrypted, Key, Body: Key }),
+    read: async (Key, more = {}) => (await send(s3, "GetObject", { Bucket, Key, ...more })).Body.transformToString(),
+    async give(...wanted) {
+      keyFile(name, ...wanted);
+      await until("the gateway reports its new keys", async () => {
+        const report = (await site.admin.gateways.keys()).find(({ address }) => address === program.address);
+        const held = report?.keys?.versions.filter(({ isHeld }) => isHeld) ?? [];
+        return held.length === wanted.length && held.every((one) => wanted.some((key) => key.version === one.version));
+      });
+    },
+  };
+}
+
+beforeAll(async () => {
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1, consolePort: 0 });
+  await cluster.gateway.stop();
+  a = await startGateway("a", [first]);
+  await a.put("early");
+}, buildTimeoutMs);
+
+afterAll(() => cluster?.close());
+
+test("a wrong key stops only encrypted writes, also in a store without a record, and everybody says so", async () => {
+  await a.program.stop();
+  await cluster.admin.delete(".named-keys/record");
+  b = await startGateway("b", [wrong]);
+  await b.program.said("kms.key-missing");
+  await expect(b.put("refused")).rejects.toThrow(`quorumfs kms forget main ${first.version}`);
+  await b.send("PutObject", { Key: "plain", Body: "plain" });
+
+  await until("the alert's metric rises", async () => /gateways_lacking_keys\S* 1/.test(await page("/metrics")));
+  const name = `version ${first.version} of the key main`;
+  expect((await quorumfs("doctor")).out).toContain(`objects need ${name}`);
+  await until("the console says so", async () => (await page("/api/cluster")).includes(`lacks ${name}`));
+});
+
+test("while no SuperNode is up, a gateway that starts still tells the right key from a wrong one", async () => {
+  await cluster.superNode.stop();
+  try {
+    a = await startGateway("a", [second, first]);
+    await a.put("meanwhile");
+    await expect(b.put("refused")).rejects.toMatchObject({ name: "KMS.KMSInvalidStateException" });
+  } finally {
+    await cluster.superNode.start();
+  }
+  expect(await versionOf("meanwhile")).toBe(first.version);
+});
+
+test("neither a write nor a rewrap goes to a version that a gateway lacks", async () => {
+  await b.give(first);
+  await a.put("halfway");
+  expect(await quorumfs(rewrapWith(second, first))).toMatchObject({
+    code: 4,
+    err: expect.stringContaining(`${b.program.address} lacks version ${second.version}`),
+  });
+  for (const Key of ["early", "halfway"]) expect(await b.read(Key)).toBe(Key);
+});
+
+test("a version becomes unneeded after its last snapshot, and uploads that began under it do without it", async () => {
+  const { UploadId } = await b.send("CreateMultipartUpload", { ...encrypted, Key: "parts" });
+  const { ETag } = await b.send("UploadPart", { Key: "parts", UploadId, PartNumber: 1, Body: "parts" });
+  await cluster.admin.snapshots.create(Bucket, { name: "then" });
+  const [Body, content] = [new PassThrough(), "x".repeat(500_000)];
+  const slow = b.send("PutObject", { ...encrypted, Key: "slow", Body, ContentLength: content.length });
+  let sent = 0;
+  const trickle = setInterval(() => Body.write(content.slice(sent, (sent += 1000))), 500);
+  try {
+    // This gateway's file never gets the new version at its top.
+    await b.give(first, second);
+    expect(await json(rewrapWith(second, first))).toMatchObject({ rewrapped: 4, left: 3, unneeded: [] });
+    const heldBy = [a.program.address, b.program.address].sort();
+    expect((await json("kms status")).keys).toMatchObject([
+      { version: first.version, state: "needed", neededBy: 3, inSnapshots: 3, heldBy },
+      { version: second.version, state: "current", neededBy: 4, inSnapshots: 0, heldBy },
+    ]);
+    await cluster.admin.snapshots.delete(Bucket, "then");
+    expect(await json(rewrapWith(second, first))).toMatchObject({ left: 0, unneeded: [{ version: first.version }] });
+  } finally {
+    clearInterval(trickle);
+    Body.end(content.slice(sent));
+  }
+  await slow;
+  const MultipartUpload = { Parts: [{ PartNumber: 1, ETag }] };
+  await b.send("CompleteMultipartUpload", { Key: "parts", UploadId, MultipartUpload });
+  await b.send("CopyObject", { ...encrypted, Key: "early", CopySource: "files/early" });
+
+  await Promise.all([a.give(second), b.give(first)]);
+  expect(await a.read("slow")).toBe(content);
+  for (const Key of ["early", "parts"]) expect(await a.read(Key)).toBe(Key);
+  await expect(b.put("refused")).rejects.toThrow(`needs version ${second.version}`);
+  await b.program.stop();
+  expect((await quorumfs("doctor")).out).toContain("no S3 gateway lacks a named key");
+});
+
+test("a restore mends versions that were rewrapped to a key which no gateway holds", async () => {
+  await cluster.admin.buckets.create("kept", { versioning: "enabled" });
+  const put = (Body) => a.send("PutObject", { ...encrypted, Bucket: "kept", Key: "a", Body });
+  const ids = [(await put("0")).VersionId, (await put("1")).VersionId];
+  await quorumfs(`backup create ${at("backup")} kept`);
+  for (const versionId of ids) {
+    const { file } = await cluster.admin.stat("kept/a", { versionId });
+    const envelope = attributeOfEnvelope({ ...envelopeOf(file), wrapped: `local:${wrong.version}:AAAA` });
+    await cluster.admin.setAttributes("kept/a", { ...file.attributes, ...envelope }, { versionId, rewrap: true });
+  }
+  expect(await json(`backup restore ${at("backup")} kept --overwrite`)).toMatchObject({ restored: 2, unchanged: 0 });
+  for (const [index, VersionId] of ids.entries())
+    expect(await a.read("a", { Bucket: "kept", VersionId })).toBe(`${index}`);
+});
+
+test("a restore and a replication to a site without the key say so, until it is declared lost there", async () => {
+  await using site = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  const name = `version ${second.version} of the key main`;
+  const restored = await quorumfs(`backup restore ${at("backup")} kept --to restored`, site);
+  expect(restored.err).toContain(`files need ${name}, which is missing`);
+
+  for (const [here, there] of [
+    [cluster, site],
+    [site, cluster],
+  ])
+    await here.admin.sites.add({
+      name: "other",
+      clusterId: (await there.admin.status()).clusterId,
+      endpoints: there.endpoints,
+    });
+  await until("the command warns", async () => (await quorumfs("site replicate kept")).err.includes(name));
+  for (const one of [cluster, site]) expect((await quorumfs("doctor", one)).out).toContain(`the copy needs ${name}`);
+
+  const gateway = await startGateway("c", [wrong], site);
+  await expect(gateway.put("anew")).rejects.toThrow(name);
+  const forget = `kms forget main ${second.version} --yes`;
+  expect(await Promise.all([quorumfs(forget), quorumfs(forget, site)])).toMatchObject([
+    { code: 4, err: expect.stringContaining("is not lost") },
+    { code: 0 },
+  ]);
+  await gateway.put("anew");
+  expect(await gateway.read("anew")).toBe("anew");
+});
+
+test("a gateway that has crashed holds up a rewrap to a version that it did not have", async () => {
+  await a.program.stop("SIGKILL");
+  const third = newKey();
+  b = await startGateway("b", [third, second]);
+  expect(await quorumfs(rewrapWith(third, second))).toMatchObject({
+    code: 4,
+    err: expect.stringContaining(`${a.program.address} is down`),
+  });
+});
+
+test("MINIO_KMS_SECRET_KEY_FILE is followed while the server runs, even if others may read it", async () => {
+  const [file, port] = [at("minio.keys"), await localPorts(183)];
+  writeFileSync(file, first.line, { mode: 0o644 });
+  const address = `127.0.0.1:${port + 181}`;
+  const args = ["server", at("minio"), `--port=${port}`, `--address=${address}`];
+  await using server = new Program(binary("server"), args, { MINIO_KMS_SECRET_KEY_FILE: file, MINIO_BROWSER: "off" });
+  await server.said("API:");
+  const credentials = { accessKeyId: "minioadmin", secretAccessKey: "minioadmin" };
+  const s3 = new S3({ endpoint: `http://${address}`, region: "us-east-1", forcePathStyle: true, credentials });
+  const put = () => send(s3, "PutObject", { ...encrypted, Key: "a", Body: "a" });
+  try {
+    await s3.createBucket({ Bucket });
+    await put();
+    writeFileSync(file, wrong.line);
+    await server.said("kms.key-missing");
+    await expect(put()).rejects.toThrow(`needs version ${first.version}`);
+  } finally {
+    s3.destroy();
+  }
+});

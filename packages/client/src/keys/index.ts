@@ -1,0 +1,20 @@
+/** Named keys, for the servers and the command line. Not a part of the SDK's public interface. */
+export { AcceptedKeys } from "./accepted-keys.js";
+export {
+  freshlyReportedKeys,
+  gatewaysBehind,
+  gatewaysLacking,
+  holdsVersion,
+  missingKeys,
+  reportedKeys,
+} from "./holders.js";
+export {
+  findVersion,
+  hasKeyRecord,
+  isNeeded,
+  KeyRecord,
+  type RecordedVersion,
+  versionIn,
+  withVersion,
+} from "./key-record.js";
+export { completeRecord, replaceWrapping, type WrappedObject, wrappedObjects } from "./wrapped-objects.js";

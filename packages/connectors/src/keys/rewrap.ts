@@ -1,0 +1,192 @@
+/**
+ * Wraps every object's data key with the current version of its named key (PROTOCOL.md, "Named keys"). The envelopes in
+ * the listings tell what is left, so a run can be stopped and repeated.
+ */
+import {
+  AcceptedKeys,
+  findVersion,
+  freshlyReportedKeys,
+  gatewaysBehind,
+  holdsVersion,
+  isNeeded,
+  type KeyRecord,
+  type RecordedVersion,
+  replaceWrapping,
+  type WrappedObject,
+  wrappedObjects,
+} from "@quorumfs/client/keys";
+import {
+  type KeyService,
+  keySourceOf,
+  type KeyVersion,
+  keyVersionOf,
+  keyVersionText,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
+import { unwrapWithNamedKey } from "@quorumfs/platform";
+import { inParallel } from "../in-parallel.js";
+import { countKeyUse, type KeyVersionCount } from "./key-status.js";
+
+export interface RewrapOptions {
+  readonly record: KeyRecord;
+  readonly kms: KeyService;
+  /** Empty for all. */
+  readonly buckets: readonly string[];
+  readonly dryRun: boolean;
+  readonly parallel: number;
+  readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
+  readonly random: Random;
+  readonly onFailure: (error: QuorumError) => void;
+  /** Updated as the work goes on. */
+  readonly progress: { listed: number; rewrapped: number; failed: number };
+}
+
+export interface KeyVersionUse extends KeyVersionCount {
+  readonly isCurrent: boolean;
+}
+
+interface RewrapResult {
+  /** How many still need an old version that is not lost. */
+  readonly left: number;
+  /** What a listing after the work has found in use. */
+  readonly keys: readonly KeyVersionUse[];
+  /** Nothing in the cluster needs these, and no gateway will use them again. */
+  readonly unneeded: readonly KeyVersion[];
+}
+
+const batchSize = 1000;
+
+/** @throws QuorumError `precondition_failed` before any object has changed, if a gateway could not read the result */
+export async function rewrapObjects(options: RewrapOptions): Promise<RewrapResult> {
+  const { record, kms, buckets, dryRun, random, progress } = options;
+  const search = { buckets, dryRun, onListed: () => void (progress.listed += 1) };
+  if (!dryRun) await rewrapAll(await acceptTargets(options), options);
+  const run = Buffer.from(random.bytes(8)).toString("hex");
+  const changeEach = (change: (one: RecordedVersion) => RecordedVersion) =>
+    record.update((keys) => ({ ...keys, versions: keys.versions.map(change) }));
+  const retires = !dryRun && buckets.length === 0;
+  if (retires) {
+    await changeEach((one) => (one.state === "needed" ? { ...one, retiringBy: run } : one));
+    await record.awaitReaders();
+  }
+  // Each object that this finds, or that is stored meanwhile, takes the mark off its version.
+  const counts = await countKeyUse(record, search);
+  const { versions } = await changeEach((one) =>
+    one.retiringBy === run ? { ...one, state: "unneeded", retiringBy: undefined, siteBuckets: undefined } : one,
+  );
+  const keys: KeyVersionUse[] = [];
+  const isLost = (one: KeyVersion) => findVersion(versions, one)?.state === "lost";
+  for (const count of counts) {
+    const preferred =
+      !isLost(count) && (await kms.currentVersion(count.key).catch((thrown: unknown) => fail(options, "", thrown)));
+    keys.push({ ...count, isCurrent: count.version === preferred });
+  }
+  const old = keys.filter((use) => !use.isCurrent && !isLost(use));
+  const usedMeanwhile = versions.filter(
+    (one) => retires && one.state === "needed" && !findVersion(counts, one)?.neededBy,
+  );
+  return {
+    left: old.reduce((sum, { neededBy }) => sum + neededBy, usedMeanwhile.length),
+    keys: keys.sort((a, b) => a.key.localeCompare(b.key) || Number(b.isCurrent) - Number(a.isCurrent)),
+    unneeded: versions.flatMap(({ key, version, state }) => (state === "unneeded" ? { key, version } : [])),
+  };
+}
+
+/** Makes the versions that this command prefers the current ones, and waits until all writers know. */
+async function acceptTargets({ record, kms }: RewrapOptions): Promise<readonly KeyVersion[]> {
+  const accepted = new AcceptedKeys(kms, record);
+  await accepted.completeRecord();
+  const needed = (await record.readNow()).versions.filter(isNeeded);
+  const targets: KeyVersion[] = [];
+  for (const key of new Set(needed.map((one) => one.key))) {
+    // An object that needs a key which this command lacks is reported later.
+    const version = await kms.currentVersion(key).catch(rethrowOutage);
+    if (version && needed.some((one) => one.key === key && keySourceOf(one.version) === keySourceOf(version)))
+      targets.push({ key, version });
+  }
+  // Gateways can try a version in Vault only once the record has its check value.
+  for (const target of targets) if (keySourceOf(target.version) === "vault") await accepted.makeCurrent(target);
+  await requireHeldByAll(record, targets);
+  for (const target of targets) await accepted.makeCurrent(target);
+  if (targets.some((target) => findVersion(needed, target)?.state !== "current")) await record.awaitReaders();
+  return targets;
+}
+
+async function requireHeldByAll(record: KeyRecord, targets: readonly KeyVersion[]): Promise<void> {
+  const refusal = (reason: string) =>
+    new QuorumError({ code: "precondition_failed", message: `nothing was rewrapped, because ${reason}` });
+  const gateways = await freshlyReportedKeys(record.options);
+  if (!gateways) throw refusal("the SuperNode does not say which keys the gateways hold; finish the upgrade first");
+  const silent = gateways.find(({ isUp, keys }) => isUp && !keys);
+  if (silent) throw refusal(`the gateway at ${silent.address} does not report its keys; upgrade it, or see its log`);
+  for (const target of targets) {
+    const [name, [behind]] = [keyVersionText(target), gatewaysBehind(gateways, target)];
+    if (behind?.isUp) throw refusal(`the gateway at ${behind.address} lacks ${name}; give it to all gateways first`);
+    if (behind) {
+      throw refusal(
+        `the gateway at ${behind.address} is down, and may lack ${name}; start it, or wait an hour until it is forgotten`,
+      );
+    }
+    if (!gateways.some((one) => one.isUp && holdsVersion(one, target)))
+      throw refusal(`no running gateway holds ${name}; start one with it`);
+  }
+}
+
+async function rewrapAll(targets: readonly KeyVersion[], options: RewrapOptions): Promise<void> {
+  const { record, buckets, progress } = options;
+  const versionsByKey = new Map(targets.map(({ key, version }) => [key, version]));
+  const batch: (WrappedObject & { readonly target: string })[] = [];
+  const flush = () => inParallel(batch.splice(0), options, (object) => rewrap(object, object.target, options));
+  const search = { buckets, withSnapshots: false, onListed: () => void (progress.listed += 1) };
+  for await (const object of wrappedObjects(record.options, search)) {
+    const [target, { wrapped, former }] = [versionsByKey.get(object.keyName), object.envelope];
+    if (target !== undefined && (former || keyVersionOf(wrapped) !== target)) batch.push({ ...object, target });
+    if (batch.length === batchSize) await flush();
+  }
+  await flush();
+}
+
+async function rewrap(object: WrappedObject, version: string, options: RewrapOptions): Promise<void> {
+  const { file, envelope, keyName: key } = object;
+  const { record, kms, progress } = options;
+  const { versions } = await record.read();
+  if (findVersion(versions, { key, version })?.state !== "current") {
+    const message = `the key ${key} was rotated again meanwhile; keep all its versions, and repeat this with the newest`;
+    throw new QuorumError({ code: "precondition_failed", message });
+  }
+  const before = keyVersionOf(envelope.wrapped);
+  try {
+    const use = { keyName: key, context: envelope.context ?? "" };
+    const dataKey = await unwrapWithNamedKey(file, kms);
+    const wrapped = await kms.wrap(dataKey, { ...use, version });
+    // The cluster cannot check a wrapping that is added under a lock, so its label proves nothing.
+    const isNeedless = async () => {
+      const opened = before === version ? await kms.unwrap(envelope.wrapped, use).catch(() => undefined) : undefined;
+      return opened !== undefined && Buffer.compare(opened, dataKey) === 0;
+    };
+    if (await replaceWrapping(record.options, object, { wrapped, isNeedless })) progress.rewrapped += 1;
+    await record.note({ ...envelope, wrapped });
+  } catch (thrown) {
+    const isLost = findVersion(versions, { key, version: before })?.state === "lost";
+    if (isLost && QuorumError.from(thrown).code === "precondition_failed") return;
+    fail(
+      options,
+      file.versionId === undefined ? `${file.name}: ` : `${file.name}, version ${file.versionId}: `,
+      thrown,
+    );
+  }
+}
+
+function fail({ progress, onFailure }: RewrapOptions, subject: string, cause: unknown): undefined {
+  const { code, message } = QuorumError.from(cause);
+  const error = new QuorumError({ code, message: subject + message, cause });
+  rethrowOutage(error);
+  progress.failed += 1;
+  onFailure(error);
+}
+
+/** An outage ends the run, since it would fail every other object too. */
+function rethrowOutage(thrown: unknown): undefined {
+  if (["unavailable", "cancelled"].includes(QuorumError.from(thrown).code)) throw thrown;
+}
