@@ -19,6 +19,7 @@ const debian = {
   initdb: "postgresql",
   ip: "iproute2",
   jq: "jq",
+  "mkfs.btrfs": "btrfs-progs",
   nft: "nftables",
   nginx: "nginx-light",
   openssl: "openssl",

@@ -14,6 +14,7 @@ export {
 export { lockDirectory, ownDirectory } from "./adapters/directory-lock.js";
 export { doubledFile } from "./adapters/doubled-file.js";
 export { lockFile, LockHeld } from "./adapters/file-lock.js";
+export { tryRecordLock } from "./adapters/kernel-lock.js";
 export {
   type CommandName,
   commandScript,

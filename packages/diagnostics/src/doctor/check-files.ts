@@ -171,7 +171,8 @@ export function checkSpace(facts: Facts): readonly CheckResult[] {
   const faults = disks.flatMap(({ id, name, full, fullest: { what, used, freeBytes } }): readonly CheckResult[] => {
     const space = `the ${what} of ${name} is ${percent(used)} full, with ${formatBytes(freeBytes)} free`;
     const advice = "free some space, enlarge the disk, or add DataNodes and run quorumfs layout apply";
-    if (full) return [error(`${space}: the node accepts no new content`, advice, id)];
+    const inodeHint = used < usedFractionWarn ? "; df -i shows whether it has run out of inodes" : "";
+    if (full) return [error(`${space}: the node accepts no new content`, advice + inodeHint, id)];
     return used >= usedFractionWarn ? [warning(space, advice, id)] : [];
   });
   const usedFractions = disks.map((node) => node.used);

@@ -1,6 +1,7 @@
 /** A server on a small volume that another program fills to the last byte. It needs the right to mount a tmpfs. */
+import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { appendFileSync, existsSync, readFileSync, rmSync, statSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import {
@@ -46,7 +47,7 @@ afterAll(async () => {
 });
 
 async function start(): Promise<Program> {
-  const args = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${pathOf("data")}`, "--retire-after=1s"];
+  const args = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${pathOf("data")}`];
   server = new Program(binary("server"), [...args, "--buckets=plain,audited"], {
     QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
     QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
@@ -148,4 +149,39 @@ testOnVolume("logs and the audit log leave the last room to deletes, and go on w
   );
   await expect(get("c", "audited")).rejects.toMatchObject({ name: "NoSuchKey" });
   await until("the log names its gap", () => logSomething().then(() => logText().includes("log.lines-left-out")));
+});
+
+testOnVolume("one key is overwritten with more than the volume holds, without a refusal", async () => {
+  for (let round = 0; round < 14; round += 1) await put("new", content);
+});
+
+testOnVolume("without a free inode, a server answers 507, says that it is full, starts, and recovers", async () => {
+  await until("it holds inodes", () => existsSync(pathOf("data/ballast.d/31")));
+  execFileSync("mount", ["-o", "remount,nr_inodes=400", pathOf()]);
+  let count = 0;
+  const takeInodes = () =>
+    expect(() => {
+      for (;;) writeFileSync(pathOf(`empty-${(count += 1)}`), "");
+    }).toThrow("ENOSPC");
+  // Replaced content gives its inodes up first.
+  await until("it says that it is full", async () => {
+    takeInodes();
+    const metrics = await (await fetch(`http://127.0.0.1:${port + 101}/metrics`)).text();
+    return /^quorumfs_datanode_full\S* 1$/m.test(metrics);
+  });
+  await expect(put("more", content)).rejects.toMatchObject({
+    name: "XMinioStorageFull",
+    $metadata: { httpStatusCode: 507 },
+  });
+
+  server?.signal("SIGTERM");
+  await server?.ended;
+  takeInodes();
+  await start();
+  expect(content.equals(await get("new"))).toBe(true);
+  await remove("new");
+  await until(
+    "it takes content again",
+    succeeds(() => put("more", content.subarray(0, mebibyte))),
+  );
 });

@@ -13,6 +13,7 @@ import type { Database, RootDatabase } from "lmdb";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { StoreReader } from "../lmdb/store-reader.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
+import { checkRoomToOverwrite, withSafeLockTable } from "./lmdb-copy-on-write.js";
 import { checkLmdbHeader } from "./lmdb-header.js";
 import { loadLmdb } from "./lmdb-library.js";
 import { checkLmdbTrees, markDamaged, pageFile } from "./lmdb-page-file.js";
@@ -76,7 +77,7 @@ export interface Tables {
 /** Calls to `apply` must not overlap. */
 export class LmdbTables implements Tables {
   readonly #directory: string;
-  #root: RootDatabase<Uint8Array, Uint8Array>;
+  #lmdb: { readonly root: RootDatabase<Uint8Array, Uint8Array>; readonly release: () => void };
   readonly #databases = new Map<string, Database<Uint8Array, Uint8Array>>();
   readonly #reader: StoreReader;
   #descriptor: number | undefined;
@@ -90,7 +91,7 @@ export class LmdbTables implements Tables {
     checkLmdbHeader(path);
     checkLmdbTrees(path, log, rowChecks);
     this.#directory = directory;
-    this.#root = openRoot(directory);
+    this.#lmdb = withSafeLockTable(directory, openRoot);
     try {
       this.#descriptor = openSync(path, "r");
       this.#reader = new StoreReader({
@@ -130,7 +131,7 @@ export class LmdbTables implements Tables {
   async apply(writes: readonly LmdbWrite[]): Promise<void> {
     const checked = this.#prepare(writes);
     try {
-      await this.#root.batch(() => this.#putAll(checked));
+      await this.#lmdb.root.batch(() => this.#putAll(checked));
     } catch (error) {
       throw await reasonOf(error);
     }
@@ -139,14 +140,14 @@ export class LmdbTables implements Tables {
 
   applySync(writes: readonly LmdbWrite[]): void {
     const checked = this.#prepare(writes);
-    this.#root.transactionSync(() => this.#putAll(checked));
+    this.#lmdb.root.transactionSync(() => this.#putAll(checked));
     this.#reader.refresh();
   }
 
   openForWriting(names: readonly string[]): void {
     const unopened = new Set(names.filter((name) => !this.#databases.has(name)));
     for (const name of unopened) {
-      this.#databases.set(name, this.#root.openDB({ name, encoding: "binary", keyEncoding: "binary" }));
+      this.#databases.set(name, this.#lmdb.root.openDB({ name, encoding: "binary", keyEncoding: "binary" }));
     }
     // Creating a table commits a transaction.
     if (unopened.size > 0) this.#reader.refresh();
@@ -162,13 +163,14 @@ export class LmdbTables implements Tables {
     const [path, newPath] = [join(this.#directory, "data.mdb"), join(directory, "data.mdb")];
     checkLmdbHeader(newPath);
     this.#failure = new QuorumError({ code: "unavailable", message: `${path} could not be replaced by its copy` });
-    await this.#root.close();
+    await this.#lmdb.root.close();
+    this.#lmdb.release();
     this.#databases.clear();
     try {
       renameSync(newPath, path);
     } finally {
       syncDirectory(this.#directory);
-      this.#root = openRoot(this.#directory);
+      this.#lmdb = withSafeLockTable(this.#directory, openRoot);
       const oldDescriptor = this.#openDescriptor();
       this.#descriptor = openSync(path, "r");
       // Closing the last descriptor frees the old file's blocks, which can take seconds.
@@ -181,7 +183,8 @@ export class LmdbTables implements Tables {
   async close(): Promise<void> {
     if (this.#descriptor !== undefined) closeSync(this.#descriptor);
     this.#descriptor = undefined;
-    await this.#root.close();
+    await this.#lmdb.root.close();
+    this.#lmdb.release();
   }
 
   #openDescriptor(): number {
@@ -196,6 +199,7 @@ export class LmdbTables implements Tables {
   #prepare(writes: readonly LmdbWrite[]): readonly LmdbWrite[] {
     if (this.#damage) throw this.#damage;
     if (this.#failure) throw this.#failure;
+    checkRoomToOverwrite(this.#directory, writes);
     this.#reader.refresh();
     const removals = writes.flatMap(({ table, key, value }) => {
       const misplaced = this.#reader.checkForWrite(table, key, { isRemoval: !value });

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmdirSync } from "node:fs";
+import { mkdtempSync, rmdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -10,18 +10,24 @@ export interface SmallVolume {
 }
 
 /**
- * Mounts a small tmpfs that fills up quickly. Returns undefined if this process may not mount one.
+ * Mounts a small volume that fills up quickly. Returns undefined if this process may not mount one.
  *
+ * @param options.type default: tmpfs; a btrfs needs `mkfs.btrfs`, a loop device and at least 128 MiB
  * @param options.path an empty directory; default: a new one
  */
-export function smallVolume(options: { readonly bytes: number; readonly path?: string }): SmallVolume | undefined {
+export function smallVolume(options: {
+  readonly bytes: number;
+  readonly path?: string;
+  readonly type?: "btrfs";
+}): SmallVolume | undefined {
   if (process.platform !== "linux") return undefined;
   const path = options.path ?? mkdtempSync(join(tmpdir(), "quorumfs-volume-"));
   const removeDirectory = (): void => {
     if (options.path === undefined) rmdirSync(path);
   };
   try {
-    execFileSync("mount", ["-t", "tmpfs", "-o", `size=${options.bytes}`, "tmpfs", path], { stdio: "ignore" });
+    if (options.type === "btrfs") mountBtrfs(path, options.bytes);
+    else execFileSync("mount", ["-t", "tmpfs", "-o", `size=${options.bytes}`, "tmpfs", path], { stdio: "ignore" });
   } catch {
     removeDirectory();
     return undefined;
@@ -33,4 +39,15 @@ export function smallVolume(options: { readonly bytes: number; readonly path?: s
       removeDirectory();
     },
   };
+}
+
+function mountBtrfs(path: string, bytes: number): void {
+  const image = `${path}.img`;
+  try {
+    execFileSync("truncate", ["-s", String(bytes), image]);
+    execFileSync("mkfs.btrfs", [image], { stdio: "ignore" });
+    execFileSync("mount", ["-o", "loop", image, path], { stdio: "ignore" });
+  } finally {
+    rmSync(image, { force: true });
+  }
 }

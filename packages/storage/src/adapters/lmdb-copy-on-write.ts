@@ -1,0 +1,83 @@
+/** Keeps LMDB from killing the process on a full copy-on-write file system, where even an overwrite needs a new block. */
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, statfsSync, symlinkSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { noop, QuorumError } from "@quorumfs/core";
+import { tryRecordLock, volumeSpace } from "@quorumfs/platform";
+
+/** The magic numbers of btrfs, ZFS and bcachefs. */
+const copyOnWriteTypes: ReadonlySet<number> = new Set([0x9123683e, 0x2fc12fc1, 0xca451a4e]);
+
+/** Many times the size of a lock table. */
+const memoryBytesMin = 2 ** 20;
+
+/** For the pages on the way to a transaction's rows. */
+const transactionBytesMin = 256 * 1024;
+
+/**
+ * Refuses a transaction that will not fit. When lmdb-js fails to write a page, its message can overrun its buffer,
+ * which later aborts the process.
+ *
+ * @throws QuorumError `resource_exhausted`
+ */
+export function checkRoomToOverwrite(
+  directory: string,
+  writes: readonly { readonly value: Uint8Array | undefined }[],
+): void {
+  if (!isCopyOnWrite(directory)) return;
+  const bytes = writes.reduce((sum, { value }) => sum + (value?.length ?? 0), transactionBytesMin);
+  if (volumeSpace(directory).freeBytes >= bytes) return;
+  throw new QuorumError({ code: "resource_exhausted", message: "its volume is full; make room on it" });
+}
+
+/**
+ * LMDB maps `lock.mdb` and writes to it in every transaction. If that finds no block, the kernel sends SIGBUS. So LMDB
+ * opens the store through a directory in memory, and creates its lock table there. No other process needs the table.
+ *
+ * @param open opens LMDB in the directory that it is given
+ * @returns its result, and an idempotent function to call once that is closed
+ */
+export function withSafeLockTable<Root>(
+  directory: string,
+  open: (path: string) => Root,
+): { readonly root: Root; readonly release: () => void } {
+  const detour = newDetour(directory);
+  if (detour === undefined) return { root: open(directory), release: noop };
+  let witness: number | undefined;
+  const release = (): void => {
+    if (witness !== undefined) closeSync(witness);
+    witness = undefined;
+  };
+  try {
+    // `lockDirectory` expects the lock that LMDB would hold on this file.
+    witness = openSync(join(directory, "lock.mdb"), "a+");
+    tryRecordLock(witness);
+    symlinkSync(resolve(directory, "data.mdb"), join(detour, "data.mdb"));
+    return { root: open(detour), release };
+  } catch (error) {
+    release();
+    throw error;
+  } finally {
+    rmSync(detour, { recursive: true, force: true });
+  }
+}
+
+function isCopyOnWrite(directory: string): boolean {
+  try {
+    return copyOnWriteTypes.has(statfsSync(directory).type);
+  } catch {
+    // An open store works on if its directory has been moved.
+    return false;
+  }
+}
+
+/** @returns undefined if none is needed, or the system has no memory for it */
+function newDetour(directory: string): string | undefined {
+  mkdirSync(directory, { recursive: true });
+  if (!isCopyOnWrite(directory)) return undefined;
+  try {
+    return volumeSpace("/dev/shm").freeBytes < memoryBytesMin ? undefined : mkdtempSync("/dev/shm/quorumfs-");
+  } catch {
+    // The store works without it, as long as its volume has room.
+    return undefined;
+  }
+}
