@@ -234,7 +234,7 @@ export const alerts: readonly Alert[] = [
     description: "The free space on its volume is down to full-below, or an upload has just brought it there.",
     meaning:
       "The node accepts no new content; other replicas still do. If too few have space, writes fail with `resource_exhausted`. Reads and deletes still work. An upload that did not fit frees its space again; the alert lasts 5 more minutes.",
-    todo: "Abort [unfinished uploads](CLI.md#unfinished-uploads), delete files (their space is freed after `retire-after`, 10 min), add a node and run `quorumfs layout apply`, or enlarge the volume.",
+    todo: "Abort [unfinished uploads](CLI.md#unfinished-uploads), delete files (their space is freed after five seconds), add a node and run `quorumfs layout apply`, or enlarge the volume.",
   },
   {
     name: "DiskFilling",

@@ -142,6 +142,7 @@ export * from "./versions/bucket-versioning.js";
 export * from "./versions/change.js";
 export * from "./versions/entry.js";
 export * from "./versions/origin.js";
+export * from "./versions/sharing.js";
 export * from "./versions/twin.js";
 export * from "./versions/version-listing.js";
 export { groupBy } from "./group-by.js";

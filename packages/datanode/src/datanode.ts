@@ -162,6 +162,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     countsOf: (buckets, weights) => digests.countsOf(buckets, weights),
     changedBuckets,
     isFull,
+    isReserveSpent: () => chunks.isReserveSpent,
     manifestAgeMaxMs: config.uploadLeaseMs / 2,
     ...ports,
   });

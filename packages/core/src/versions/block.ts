@@ -48,6 +48,12 @@ export interface PreservedSpan extends EpochSpan {
   readonly graft?: "file" | "none" | undefined;
 }
 
+/** Versions and preserved files that have the same chunks. */
+export interface SharedContent {
+  readonly size: number;
+  readonly ids: readonly number[];
+}
+
 export interface VersionBlock {
   /** The counter of the ballot that created the version. 0 in a head that holds no version. */
   readonly id: number;
@@ -81,7 +87,11 @@ export interface VersionBlock {
   readonly epoch?: number | undefined;
   /** Heads only: the earlier states of the file that are preserved for snapshots. */
   readonly preserved?: readonly PreservedSpan[] | undefined;
-  /** In the entry of such a state: when it was current, and how users knew it. */
+  /** Heads only: a restore has created this version. */
+  readonly isRestored?: true | undefined;
+  /** Heads only: see `sharing.ts`. */
+  readonly shared?: readonly SharedContent[] | undefined;
+  /** In the entry of a preserved state: when it was current, and how users knew it. */
   readonly original?: (PreservedSpan & { readonly version: number; readonly versionId: string }) | undefined;
 }
 

@@ -13,6 +13,7 @@ import { KeepNotices } from "./files/keep-notices.js";
 import { ManifestPages } from "./files/manifest-pages.js";
 import { NeededChunks } from "./files/needed-chunks.js";
 import { OwnerWalks } from "./files/owner-walks.js";
+import { storageFullError } from "../store/chunks/disk-space.js";
 import { VersionedChanges } from "./files/versioned-changes.js";
 import { Lister } from "./listing/lister.js";
 import { RangeQuorum } from "./listing/range-quorum.js";
@@ -55,6 +56,9 @@ export function createContent(options: ContentOptions) {
   // A disk failure stops this node anyway.
   const onChunksRemoved = (owner: FileOwner) => void owedFiles.owe([owner], "removed").catch(noop);
   const versions = new VersionedChanges({
+    checkRoomToRestore: (file) => {
+      if (chunks.isReserveSpent && !coordinator.hasRoomWithout(isLocal, file)) throw storageFullError();
+    },
     coordinator,
     epochs,
     history,

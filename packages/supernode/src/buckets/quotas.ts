@@ -29,6 +29,8 @@ export async function watchQuotas(options: QuotasOptions & { readonly dataNodes:
   const bucketChanges = new BucketChanges(options);
   /** The ids of the buckets to measure, those that have waited longest first. */
   const owed = new Set<number>();
+  /** For the rounds in which a DataNode gives no counts, as after its start. */
+  const lastSharedBytes = new Map<number, number>();
   let buckets = new Map<number, Bucket>();
   for (;;) {
     await pause(clock, measureEveryMs, stopping);
@@ -38,6 +40,7 @@ export async function watchQuotas(options: QuotasOptions & { readonly dataNodes:
       state.buckets.flatMap((bucket) => (bucket.quotaBytes === undefined ? [] : [[bucket.id, bucket]])),
     );
     for (const id of owed) if (!buckets.has(id)) owed.delete(id);
+    for (const id of lastSharedBytes.keys()) if (!buckets.has(id)) lastSharedBytes.delete(id);
     if (buckets.size === 0) continue;
     const changed = await bucketChanges.next(stopping);
     // A bucket is another object after each change of its settings or of `full`.
@@ -48,8 +51,10 @@ export async function watchQuotas(options: QuotasOptions & { readonly dataNodes:
     const untilMs = clock.nowMs() + measureEveryMs;
     for (const bucket of due) {
       if (clock.nowMs() > untilMs) break;
-      const totals = await applyQuota(bucket, options, totalsOf);
+      const totals = await applyQuota(bucket, options, totalsOf, lastSharedBytes.get(bucket.id));
       owed.delete(bucket.id);
+      if (totals?.sharedBytes !== undefined) lastSharedBytes.set(bucket.id, totals.sharedBytes);
+      else if (totals?.olderBytes) owed.add(bucket.id);
       if (!totals || totals.unreachable.some((node) => changed.nodes.has(node))) owed.add(bucket.id);
     }
   }
@@ -59,15 +64,16 @@ export async function watchQuotas(options: QuotasOptions & { readonly dataNodes:
 export async function applyQuota(
   measuredBucket: Bucket,
   options: QuotasOptions,
-  totalsOf = (bucket: Bucket): Promise<BucketTotals> => options.queries.totals(bucket, options.stopping),
+  totalsOf = async (bucket: Bucket) => (await options.queries.totalsOfMany([bucket], options.stopping))(bucket),
+  lastSharedBytes = 0,
 ): Promise<BucketTotals | undefined> {
   const { state, changes, stopping, notice, log } = options;
   if (stopping.aborted) return undefined;
   const { name } = measuredBucket;
   try {
     const totals = await totalsOf(measuredBucket);
-    const { bytes, olderBytes = 0, unreachable } = totals;
-    const usedBytes = bytes + olderBytes;
+    const { bytes, olderBytes = 0, sharedBytes = lastSharedBytes, unreachable } = totals;
+    const usedBytes = bytes + Math.max(0, olderBytes - sharedBytes);
     await changes.run(async () => {
       const bucket = state.bucket(name);
       if (bucket?.id !== measuredBucket.id || bucket.deleting || bucket.quotaBytes === undefined) return;

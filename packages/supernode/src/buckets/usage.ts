@@ -24,7 +24,7 @@ import { requireMayWatch } from "./settings.js";
 
 export interface BucketUsageOptions {
   readonly state: ClusterState;
-  readonly queries: Pick<StateQueries, "totals" | "totalsOfMany">;
+  readonly queries: Pick<StateQueries, "totalsOfMany">;
   readonly disk: Disk;
   readonly stopping: AbortSignal;
   readonly clock: Clock;
@@ -63,7 +63,7 @@ export class BucketUsage {
 
   get routes(): readonly Route[] {
     const { state, queries, stopping, clock } = this.#options;
-    const totalsOf = (bucket: Bucket) => queries.totals(bucket, stopping);
+    const totalsOf = async (bucket: Bucket) => (await queries.totalsOfMany([bucket], stopping))(bucket);
     return [
       unaryRoute(AdminServiceService.getBucketUsage, async ({ name }, call) => {
         checkCallersCluster(call, state.clusterId);
@@ -103,9 +103,10 @@ export class BucketUsage {
     const beganMs = clock.nowMs();
     if (beganMs - measurement.endedAtMs < measurement.elapsedMs * pauseFactor) return;
     measurement.running ??= totalsOf(bucket)
-      .then(({ files, bytes, olderVersions = 0, olderBytes = 0, unreachable }) => {
+      .then(({ files, bytes, olderVersions = 0, olderBytes: allOlderBytes = 0, sharedBytes = 0, unreachable }) => {
         // With N nodes unreachable, some files may not have been counted.
         if (unreachable.length >= state.replicas) return;
+        const olderBytes = Math.max(0, allOlderBytes - sharedBytes);
         measurement.latest = { atMs: clock.wallMs(), files, bytes, olderVersions, olderBytes };
       })
       .catch((thrown: unknown) => {

@@ -50,7 +50,11 @@ export interface StateQueriesOptions {
   readonly clock: Clock;
 }
 
-export type BucketTotals = BucketSize & Pick<StateSummary, "unreachable">;
+export type BucketTotals = BucketSize &
+  Pick<StateSummary, "unreachable"> & {
+    /** The part of the bytes that is counted more than once, because files share chunks. Undefined if not known. */
+    readonly sharedBytes?: number | undefined;
+  };
 
 /** The state of a running query. */
 interface QueryRun {
@@ -135,12 +139,14 @@ export class StateQueries {
     const { state, dataNodes } = this.#options;
     const { layout } = state;
     const unreachable = this.#downNodes();
-    const sizes = layout && (await countBuckets(buckets, { layout, dataNodes, signal }));
+    const counts = layout && (await countBuckets(buckets, { layout, dataNodes, signal }));
     // A node leaves out the partitions that have moved away meanwhile.
     const isSameLayout = state.layout === layout;
     return async (bucket) => {
-      const size = isSameLayout ? sizes?.get(bucket.id) : undefined;
-      return size ? { ...size, unreachable } : await this.totals(bucket, signal);
+      if (!counts || !isSameLayout) return await this.totals(bucket, signal);
+      const size = counts.sizes.get(bucket.id);
+      const totals = size ? { ...size, unreachable } : await this.totals(bucket, signal);
+      return { ...totals, sharedBytes: counts.sharedBytes.get(bucket.id) ?? 0 };
     };
   }
 

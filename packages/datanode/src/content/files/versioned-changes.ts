@@ -38,6 +38,7 @@ import {
   type VersionLock,
   visibleEntry,
   withPreservation,
+  withSharing,
   claimOf,
   planGraft,
   type VersionOrigin,
@@ -70,6 +71,8 @@ export interface VersionedChangesOptions {
   readonly history: VersionHistory;
   /** Whether a recovery may have set this file back. */
   readonly isAtRisk: (file: FileRequest) => boolean;
+  /** Throws if a small file, whose content is part of its record, has no room to be restored. */
+  readonly checkRoomToRestore?: (file: FileRequest) => void;
   /** Called when a version that may have had chunks has been removed. */
   readonly onChunksRemoved: (owner: FileOwner) => void;
   readonly clock: Clock;
@@ -268,7 +271,10 @@ export class VersionedChanges {
     if (head && !(await this.#completePending(run, head, signal)) && run.change.kind !== "reinstate") return undefined;
     checkVersioningIsKnown(bucket, path, head);
     if (origin?.snapshot !== undefined) return this.#graft(run, head, origin);
-    return this.#carryOut(run, head, await this.#plan(run, head));
+    const { plan, target } = await this.#plan(run, head);
+    const restored = run.change.kind === "restore" ? target : undefined;
+    if (restored?.content.kind === "inline" && !plan.refusal) this.#options.checkRoomToRestore?.(run);
+    return this.#carryOut(run, head, { plan: withSharing(plan, { head, restored }), target });
   }
 
   async #graft(run: RunningChange, head: Value | undefined, origin: VersionOrigin) {

@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import {
+  blockOf,
   type BucketId,
   bucketId,
   entryIdOf,
@@ -8,6 +9,7 @@ import {
   isTwinBucketId,
   recordHashHigh,
   recordHashLow,
+  sharedBytesOf,
   twinBucketId,
 } from "@quorumfs/core";
 import { type BucketCount, type FileBytes, ScanPart } from "@quorumfs/proto";
@@ -41,8 +43,8 @@ export interface TallyPlace {
   readonly isPreserved: boolean;
 }
 
-/** Added to the id of a twin, this gives an id that no bucket has. */
-const preservedOffset = 2 ** 31;
+/** Added to the id of a bucket or twin, this gives an id that no bucket has. */
+const extraIdOffset = 2 ** 31;
 
 /** Whether this is the record of a file that is preserved for snapshots. */
 export function isPreservedKey(bucket: BucketId, key: Buffer): boolean {
@@ -51,7 +53,7 @@ export function isPreservedKey(bucket: BucketId, key: Buffer): boolean {
 
 /** A preserved file counts in its twin like an older version, and once more under an id of its own. */
 export function totalsIdsOf({ bucket, isPreserved }: TallyPlace): readonly BucketId[] {
-  return isPreserved ? [bucket, bucketId(bucket + preservedOffset)] : [bucket];
+  return isPreserved ? [bucket, bucketId(bucket + extraIdOffset)] : [bucket];
 }
 
 export const storedTallyBytes = 28;
@@ -97,6 +99,27 @@ export function tallyOf(hash: FileHash, before: StoredRecord | undefined, after:
     low: (removed ? recordHashLow(hash, removed.version) : 0) ^ (added ? recordHashLow(hash, added.version) : 0),
     high: (removed ? recordHashHigh(hash, removed.version) : 0) ^ (added ? recordHashHigh(hash, added.version) : 0),
   };
+}
+
+/** The heads that note shared content count once more, under an id of their own, with the bytes that they share. */
+export function sharedPlaceOf({ bucket, partition }: Omit<TallyPlace, "isPreserved">): TallyPlace {
+  return { bucket: sharedIdOf(bucket), partition, isPreserved: false };
+}
+
+function sharedIdOf(bucket: BucketId): BucketId {
+  return bucketId(bucket + extraIdOffset);
+}
+
+/** Like {@link tallyOf}, for {@link sharedPlaceOf}. @returns undefined if nothing changes */
+export function sharedTallyOf(before: StoredRecord | undefined, after: StoredRecord | undefined): Tally | undefined {
+  const [removed, added] = [sharedBytesIn(before), sharedBytesIn(after)];
+  if (added === removed) return undefined;
+  return { files: Math.sign(added) - Math.sign(removed), bytes: added - removed, inlineBytes: 0, low: 0, high: 0 };
+}
+
+function sharedBytesIn(record: StoredRecord | undefined): number {
+  // Few records have the field, and searching is cheaper than decoding.
+  return record?.isVersioned && record.bytes.includes('"shared":') ? sharedBytesOf(blockOf(record.listedValue())) : 0;
 }
 
 function inlineBytesOf(record: StoredRecord | undefined): number {
@@ -256,7 +279,7 @@ export class BucketTotals {
   /** The sizes of a bucket's files in all partitions. */
   fileBytesOf(bucket: BucketId): BucketFileBytes {
     const twin = twinBucketId(bucket);
-    const [older, snapshots] = [this.#bytesIn(twin), this.#bytesIn(bucketId(twin + preservedOffset))];
+    const [older, snapshots] = [this.#bytesIn(twin), this.#bytesIn(bucketId(twin + extraIdOffset))];
     const versions = { inline: older.inline - snapshots.inline, chunked: older.chunked - snapshots.chunked };
     return { current: this.#bytesIn(bucket), versions, snapshots };
   }
@@ -275,20 +298,26 @@ export class BucketTotals {
   /** See `CountBucketsRequest`. */
   countsOf(buckets: readonly BucketId[], weights: readonly number[]): BucketCount[] {
     return buckets.flatMap((bucket) => {
-      const totals = this.#buckets.get(bucket);
-      if (!totals) return [];
-      const count = { bucket, files: 0, bytes: 0, balanceLow: 0, balanceHigh: 0 };
-      for (let row = 0; row < totals.rows; row += 1) {
-        const { files, bytes, low, high } = totals.tallyAt(row);
-        const weight = weights[totals.partitionAt(row)] ?? 0;
-        const factor = weight > 0 ? weight - 1 : weight;
-        count.balanceLow = (count.balanceLow + Math.imul(factor, low)) | 0;
-        count.balanceHigh = (count.balanceHigh + Math.imul(factor, high)) | 0;
-        if (weight <= 0) continue;
-        count.files += files;
-        count.bytes += bytes;
-      }
+      const count = this.#countOf(bucket, weights);
+      const sharedBytes = isTwinBucketId(bucket) ? 0 : this.#countOf(sharedIdOf(bucket), weights).bytes;
+      if (sharedBytes > 0) return [{ ...count, sharedBytes }];
       return count.files === 0 && count.balanceLow === 0 && count.balanceHigh === 0 ? [] : [count];
     });
+  }
+
+  #countOf(bucket: BucketId, weights: readonly number[]): BucketCount {
+    const totals = this.#buckets.get(bucket);
+    const count = { bucket, files: 0, bytes: 0, balanceLow: 0, balanceHigh: 0 };
+    for (let row = 0; totals && row < totals.rows; row += 1) {
+      const { files, bytes, low, high } = totals.tallyAt(row);
+      const weight = weights[totals.partitionAt(row)] ?? 0;
+      const factor = weight > 0 ? weight - 1 : weight;
+      count.balanceLow = (count.balanceLow + Math.imul(factor, low)) | 0;
+      count.balanceHigh = (count.balanceHigh + Math.imul(factor, high)) | 0;
+      if (weight <= 0) continue;
+      count.files += files;
+      count.bytes += bytes;
+    }
+    return count;
   }
 }

@@ -29,6 +29,7 @@ import {
 import { SealedTable } from "@quorumfs/storage";
 import {
   BucketTotals,
+  sharedPlaceOf,
   storedTallyBytes,
   sumOf,
   type Tally,
@@ -61,6 +62,8 @@ const totalsBytesMax = 8 * 2 ** 20;
 
 export interface RecordChange extends DigestChange, TallyPlace {
   readonly tally: Tally;
+  /** Logged as a change of its own, at {@link sharedPlaceOf}. */
+  readonly shared?: Tally | undefined;
 }
 
 export interface RecordSummary {
@@ -197,12 +200,14 @@ export class DigestLog {
       if (!change) continue;
       this.#pendingChanges.delete(key);
       if (!this.#digests) continue;
-      this.#append(change);
-      isRowDirty = true;
-      if (this.#rowLength < this.#rowBuffer.length) continue;
-      extraWrites.push(this.#changesWrite());
-      this.#beginRow(this.#rowNumber + 1);
-      isRowDirty = false;
+      for (const part of loggedPartsOf(change)) {
+        this.#append(part);
+        isRowDirty = true;
+        if (this.#rowLength < this.#rowBuffer.length) continue;
+        extraWrites.push(this.#changesWrite());
+        this.#beginRow(this.#rowNumber + 1);
+        isRowDirty = false;
+      }
     }
     if (isRowDirty) extraWrites.push(this.#changesWrite());
     // Replace the Map: once in V8's old generation, it keeps deleted entries alive until the next full collection.
@@ -329,12 +334,18 @@ export class DigestLog {
   }
 }
 
+function loggedPartsOf(change: RecordChange): readonly RecordChange[] {
+  const { subRange, shared } = change;
+  return shared ? [change, { ...sharedPlaceOf(change), subRange, low: 0, high: 0, tally: shared }] : [change];
+}
+
 function joined(first: RecordChange, second: RecordChange): RecordChange {
   return {
     ...second,
     low: first.low ^ second.low,
     high: first.high ^ second.high,
     tally: sumOf(first.tally, second.tally),
+    shared: first.shared && second.shared ? sumOf(first.shared, second.shared) : (first.shared ?? second.shared),
   };
 }
 

@@ -47,7 +47,14 @@ import {
 import { openRecord, type StoredRecord } from "../../store/records/record.js";
 import { isCollectable } from "../../store/records/tombstone-index.js";
 import type { WindowRequest } from "../../store/records/window.js";
-import { type BucketFileBytes, BucketTotals, isPreservedKey, tallyOf } from "./bucket-totals.js";
+import {
+  type BucketFileBytes,
+  BucketTotals,
+  isPreservedKey,
+  sharedPlaceOf,
+  sharedTallyOf,
+  tallyOf,
+} from "./bucket-totals.js";
 import { DigestLog, type RecordChange } from "./digest-log.js";
 import { RecentRecords } from "./recent-records.js";
 
@@ -181,6 +188,7 @@ export class Digests implements RecordChanges {
       bucket,
       isPreserved: isPreservedKey(bucket, key.bytes),
       tally: tallyOf(hash, recordBefore, record),
+      shared: sharedTallyOf(recordBefore, record),
       partition,
       subRange: subRangeOf(hash),
       low: (before ? recordHashLow(hash, before) : 0) ^ (after ? recordHashLow(hash, after) : 0),
@@ -191,6 +199,9 @@ export class Digests implements RecordChanges {
     this.#totals?.add(change, change.tally);
     affectedRebuild?.digests.apply(change);
     affectedRebuild?.totals.add(change, change.tally);
+    if (change.shared) {
+      for (const totals of [this.#totals, affectedRebuild?.totals]) totals?.add(sharedPlaceOf(change), change.shared);
+    }
     this.#digestLog.changed(key.bytes, change);
     this.recent.changed(file, change);
   }
@@ -291,6 +302,8 @@ function addRecord(
   const hash = fileHashOf(key);
   digests.toggle(partition, hash, record.accepted);
   totals.add({ bucket, partition, isPreserved: isPreservedKey(bucket, key) }, tallyOf(hash, undefined, record));
+  const shared = sharedTallyOf(undefined, record);
+  if (shared) totals.add(sharedPlaceOf({ bucket, partition }), shared);
 }
 
 function addRow(

@@ -82,14 +82,15 @@ export class FileChanges {
     if (bucket.dropsLeadingSlash && isSlashDropped(path)) {
       return largePuts.refuseUnlessApplied(request, leadingSlashError(bucket.name), finish);
     }
-    if (chunks.isFull) return this.#refuseForSpace(request, finish);
+    // A large file's own chunks may have filled the disk.
+    if (manifest ? chunks.isReserveSpent : chunks.isFull) return this.#refuseForSpace(request, finish);
     return manifest ? largePuts.put({ ...request, intent, manifest }, finish) : mutate(request, finish);
   }
 
   /** Only a node that is full itself makes the refusal final, since what it knows of the others is seconds old. */
   #refuseForSpace(request: ChangeRequest, done: Done<ChangeResult>): CancelOperation {
     const { chunks, coordinator, largePuts, self } = this.#options;
-    const isFinal = !chunks.expectsSpace && !coordinator.hasRoomWithout(self(), request);
+    const isFinal = !chunks.expectsSpace && !coordinator.hasRoomWithout((node) => node === self(), request);
     if (isFinal && request.mayHaveRun) return largePuts.refuseUnlessApplied(request, storageFullError(), done);
     done(isFinal ? storageFullError() : nearlyFull(self()), undefined);
     return noop;
@@ -160,7 +161,7 @@ export interface FileChangesOptions {
   readonly notices: KeepNotices;
   readonly ownerWalks: Pick<OwnerWalks, "announce">;
   readonly replica: Pick<LocalReplica, "manifestOf">;
-  readonly chunks: Pick<ChunkStore, "isFull" | "expectsSpace">;
+  readonly chunks: Pick<ChunkStore, "isFull" | "isReserveSpent" | "expectsSpace">;
   readonly coordinator: Pick<Coordinator, "hasRoomWithout">;
   /** The number of this node. */
   readonly self: () => number;

@@ -565,6 +565,11 @@ export class ChunkStore {
     return this.#diskSpace.isFull;
   }
 
+  /** Whether even new manifests and the restores of small files are refused. */
+  get isReserveSpent(): boolean {
+    return this.isFull && this.#diskSpace.isReserveSpent;
+  }
+
   /** Whether a chunk has room, or will have within seconds. */
   get expectsSpace(): boolean {
     return this.#diskSpace.expectsSpace;

@@ -94,6 +94,12 @@ export class DiskSpace {
     return !this.#fitsChunk(this.#reusableBytes + bytes, inodes);
   }
 
+  /** Whether the store's volume is down to the last room, which is left to deletes. */
+  get isReserveSpent(): boolean {
+    const { freeBytes, totalBytes } = this.#options.disk.space();
+    return freeBytes < Math.min(workingBytesMax, (totalBytes * this.#options.fullBelow) / 2);
+  }
+
   /** Whether a chunk has room, or will have within seconds. */
   get expectsSpace(): boolean {
     const { reaper, expectsKeep } = this.#options;

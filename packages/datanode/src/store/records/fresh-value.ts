@@ -10,6 +10,8 @@ export const manifestAgeMaxMsDefault = 12 * 3_600_000;
 export interface AcceptContext {
   /** Whether too little space is left for new content. */
   readonly isFull: boolean;
+  /** Whether too little is left even for a manifest, or to restore a small file; default: never. */
+  readonly isReserveSpent?: (() => boolean) | undefined;
   readonly wallMs: number;
   /** How old a manifest may be when it is first voted for. */
   readonly manifestAgeMaxMs: number;
@@ -30,8 +32,13 @@ export function refusalOfNewValue(request: ReplicaRequest, context: AcceptContex
   // In a versioned bucket, `id` is the counter of the ballot that created the version. Allow an existing version to be
   // copied, amended or made current again; otherwise a full disk could never be freed. Without versioning, `id` is the
   // counter of `value.version`, so this check exempts nothing.
-  if (blockOf(value).id !== ballot.counter) return undefined;
-  if (isFull) return { kind: "refused", code: "resource_exhausted", reason: "its disk is nearly full" };
+  const { id, isRestored } = blockOf(value);
+  if (id !== ballot.counter) return undefined;
+  // A manifest's chunks have their space already, and a restore copies only small content. Both may use the reserve.
+  const isLarge = value.content.kind === "manifest";
+  const fitsReserve = context.isReserveSpent?.() ? isLarge && isRestored : isLarge || isRestored;
+  if (isFull && !fitsReserve) return { kind: "refused", code: "resource_exhausted", reason: "its disk is nearly full" };
+  if (!isLarge) return undefined;
   const ageMs = wallMs - (request.proposedAtMs ?? value.modifiedAtMs);
   if (ageMs <= manifestAgeMaxMs) return undefined;
   return {

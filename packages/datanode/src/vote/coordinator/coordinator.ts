@@ -227,17 +227,18 @@ export class Coordinator {
     this.#options.hedges.close();
   }
 
-  /** Whether a write quorum of the file's replicas may have room, if `node` has none. */
-  hasRoomWithout(node: number, { bucket, path }: MutateRequest): boolean {
+  /** Whether a write quorum of the file's replicas may have room, if these nodes have none. */
+  hasRoomWithout(isFull: (node: NodeId) => boolean, { bucket, path }: Pick<MutateRequest, "bucket" | "path">): boolean {
     const { store, links } = this.#options;
     const voters = store.view.place(bucket, path)?.voters;
-    return !voters || hasQuorum(voters, "write", (voter) => voter !== node && !links.full.has(voter));
+    return !voters || hasQuorum(voters, "write", (voter) => !isFull(voter) && !links.full.has(voter));
   }
 
-  /** The error for a put if too many of the file's replicas are full. */
+  /** The error for a small put if too many of the file's replicas are full. */
   noRoomErrorFor({ intent, bucket, path, mayHaveRun }: MutateRequest): QuorumError | undefined {
     // A retry must first check whether it already took effect, even if the replicas are full.
     if (intent.kind !== "put" || mayHaveRun) return undefined;
+    if (intent.content.kind === "manifest") return undefined;
     const { full } = this.#options.links;
     if (full.isEmpty) return undefined;
     const voters = this.#options.store.view.place(bucket, path)?.voters;

@@ -1,6 +1,6 @@
 import type { Clock, ErrorCode, ReplicaReply, ReplicaRequest } from "@quorumfs/core";
 import { assignmentAt } from "@quorumfs/core";
-import { manifestAgeMaxMsDefault, refusalOfNewValue } from "../../store/records/fresh-value.js";
+import { type AcceptContext, manifestAgeMaxMsDefault, refusalOfNewValue } from "../../store/records/fresh-value.js";
 import type { ReplicaTarget } from "../../store/records/messages.js";
 import type { VoteBatches } from "../../store/records/vote-batches.js";
 import type { ReplicaContext } from "./replica-context.js";
@@ -11,6 +11,7 @@ export interface VoteAdmissionOptions {
   readonly clock: Clock;
   /** Whether too little space is left for new content; default: never. */
   readonly isFull?: () => boolean;
+  readonly isReserveSpent?: AcceptContext["isReserveSpent"];
   /** Maximum age of new manifests; default {@link manifestAgeMaxMsDefault}. */
   readonly manifestAgeMaxMs?: number;
 }
@@ -72,8 +73,13 @@ export class VoteAdmission {
   /** Refuses new content if the disk is full, and a new manifest if it is too old. */
   #refusalOfNewValue(request: ReplicaRequest): ReplicaReply | undefined {
     if (request.kind !== "accept") return undefined;
-    const { clock, isFull, manifestAgeMaxMs = manifestAgeMaxMsDefault } = this.#options;
-    return refusalOfNewValue(request, { isFull: isFull?.() ?? false, wallMs: clock.wallMs(), manifestAgeMaxMs });
+    const { clock, isFull, isReserveSpent, manifestAgeMaxMs = manifestAgeMaxMsDefault } = this.#options;
+    return refusalOfNewValue(request, {
+      isFull: isFull?.() ?? false,
+      isReserveSpent,
+      wallMs: clock.wallMs(),
+      manifestAgeMaxMs,
+    });
   }
 }
 

@@ -39,15 +39,14 @@ async function passing<Result>(operation: Promise<Result>): Promise<Result> {
 const outOfSpace = { code: "resource_exhausted", message: expect.stringContaining("nearly full") };
 
 describe("DataNodes whose disks are nearly full (N=3 R=2 W=2)", () => {
-  test("a full node refuses all puts but serves reads and deletes, while the other nodes accept puts", async () => {
+  test("a full node refuses new content but serves reads, deletes and manifests, while the other nodes accept puts", async () => {
     await start();
     await cluster.files(0).put("a", "there");
     const extent = await client.upload("b", 1, bytes);
     await fill(0);
     await expect(cluster.files(0).put("a", "more")).rejects.toMatchObject(outOfSpace);
-    await expect(client.put("b", 1, { extents: [extent] })).rejects.toMatchObject(outOfSpace);
     await passing(cluster.files(1).put("a", "more"));
-    await passing(client.put("b", 1, { extents: [extent] }, { bytes, through: 1 }));
+    await passing(client.put("b", 1, { extents: [extent] }, { bytes }));
     expect((await passing(client.read("b"))).equals(bytes)).toBe(true);
     expect((await passing(cluster.files(0).stat("a"))).file).toMatchObject({ size: 4 });
     await passing(cluster.files(0).delete("a"));

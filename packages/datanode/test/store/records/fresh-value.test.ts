@@ -20,13 +20,11 @@ describe("a replica whose disk is nearly full", () => {
   let full = true;
   const open = () => openReplica(new MemoryDisk(), { clock, isFull: () => full }).replica;
 
-  test("refuses new values, whatever their size", async () => {
+  test("refuses new content, but accepts the manifest of chunks that are stored", async () => {
     const replica = open();
     full = true;
-    for (const value of [valueOf(5), manifestOf(5, 0)]) {
-      const reply = await ask(replica, "a", fresh(value));
-      expect(reply).toMatchObject({ kind: "refused", code: "resource_exhausted" });
-    }
+    expect(await ask(replica, "a", fresh(valueOf(5)))).toMatchObject({ kind: "refused", code: "resource_exhausted" });
+    expect(await ask(replica, "b", fresh(manifestOf(5, 0)))).toEqual({ kind: "ok" });
     expect(await ask(replica, "a", read)).toMatchObject({ accepted: { counter: 0 } });
   });
 

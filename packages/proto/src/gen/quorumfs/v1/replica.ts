@@ -349,6 +349,8 @@ export interface BucketCount {
   /** Of the two halves of the digests in ScanWindowResponse.tallies, each modulo 2^32. */
   balanceLow: number;
   balanceHigh: number;
+  /** By how much the bytes of the bucket and its twin exceed what is stored, because files share chunks. */
+  sharedBytes?: number | undefined;
 }
 
 export interface WitnessRequest {
@@ -2741,7 +2743,7 @@ export const CountBucketsResponse: MessageFns<CountBucketsResponse> = {
 };
 
 function createBaseBucketCount(): BucketCount {
-  return { bucket: 0, files: 0, bytes: 0, balanceLow: 0, balanceHigh: 0 };
+  return { bucket: 0, files: 0, bytes: 0, balanceLow: 0, balanceHigh: 0, sharedBytes: undefined };
 }
 
 export const BucketCount: MessageFns<BucketCount> = {
@@ -2760,6 +2762,9 @@ export const BucketCount: MessageFns<BucketCount> = {
     }
     if (message.balanceHigh !== 0) {
       writer.uint32(45).sfixed32(message.balanceHigh);
+    }
+    if (message.sharedBytes !== undefined) {
+      writer.uint32(80).uint64(message.sharedBytes);
     }
     return writer;
   },
@@ -2817,6 +2822,14 @@ export const BucketCount: MessageFns<BucketCount> = {
             message.balanceHigh = reader.sfixed32();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.sharedBytes = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2839,6 +2852,7 @@ export const BucketCount: MessageFns<BucketCount> = {
     message.bytes = object.bytes ?? 0;
     message.balanceLow = object.balanceLow ?? 0;
     message.balanceHigh = object.balanceHigh ?? 0;
+    message.sharedBytes = object.sharedBytes ?? undefined;
     return message;
   },
 };
