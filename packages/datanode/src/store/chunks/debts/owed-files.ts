@@ -115,7 +115,7 @@ export class OwedFiles {
     // The entries of older versions change only on behalf of a vote on their head.
     const change = isTwinBucketId(file.bucket) ? undefined : chunkChangeOf(previous, value);
     if (!change) return undefined;
-    const replacesChunks = previous !== undefined && previous.size > inlineBytesMax && !hasBlock(value);
+    const replacesChunks = previous?.hasManifest === true && !hasBlock(value);
     if (replacesChunks || change.reason === "purge") this.#removedAtMs = this.#clock.nowMs();
     this.#listener(change.reason);
     return this.#rowOf(file, change.reason, change.counter);
