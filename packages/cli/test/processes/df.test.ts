@@ -56,13 +56,18 @@ function expectSameAsDu(fs: QuorumFs, ...directories: string[]): Promise<void> {
   });
 }
 
+/** A snapshot fails if the machine stalls for two seconds. */
+function takeSnapshot(fs: QuorumFs, bucket: string, name: string): Promise<void> {
+  return waitUntil("the snapshot is taken", () => fs.snapshots.create(bucket, { name }));
+}
+
 /** Leaves 2 MiB current, 4 in an older version, 6 only in a snapshot, and 8 in an open upload. */
 async function writeHistory(fs: QuorumFs, bucket: string): Promise<void> {
   const name = `${bucket}/a`;
   const { file } = await fs.put(name, contentOf(6));
-  await fs.snapshots.create(bucket, { name: "first" });
+  await takeSnapshot(fs, bucket, "first");
   await fs.put(name, contentOf(4));
-  await fs.snapshots.create(bucket, { name: "second" });
+  await takeSnapshot(fs, bucket, "second");
   await fs.put(name, contentOf(2));
   await fs.delete(name, { versionId: file.versionId });
   await fs.uploads.part(`${bucket}/open`, {
@@ -83,14 +88,14 @@ test("on one machine, every byte has its line, also after a restart", async () =
   const putSmall = (count: number) =>
     Promise.all(Array.from({ length: count }, (_, index) => fs.put(`small/${index}`, contentOf(1 / 8))));
   await putSmall(16);
-  await fs.snapshots.create("small");
+  await takeSnapshot(fs, "small", "before");
   await putSmall(8);
 
   await fs.buckets.create("restored");
   await fs.put("restored/a", contentOf(5));
-  await fs.snapshots.create("restored", { name: "before" });
+  await takeSnapshot(fs, "restored", "before");
   await fs.put("restored/a", contentOf(1));
-  await fs.snapshots.restore("restored", "before");
+  await waitUntil("it is restored", () => fs.snapshots.restore("restored", "before"));
 
   await fs.buckets.create("gone");
   await fs.put("gone/a", contentOf(3));
@@ -147,7 +152,7 @@ test("in an encrypted cluster, copies and shards add up, and a silent node is na
   });
   await expectSameAsDu(fs, dataDir, ssd);
 
-  await cluster.kill(4);
+  await cluster.dataNode(4).kill();
   const { code, out, err } = await df(() => cluster.client());
   expect([code, err]).toEqual([9, expect.stringContaining("DataNode 4: ")]);
   expect(out).toMatch(/^DataNodes 1, 2, 3 on [^]*^to be freed +0 B[^]*^No answer from DataNode 4/m);

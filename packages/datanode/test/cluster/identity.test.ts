@@ -1,5 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
 import { nodeId } from "@quorumfs/core";
+import { SealedTable } from "@quorumfs/storage";
 import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { openIdentity, rememberFault, storeMember } from "../../src/cluster/identity.js";
 import { CountingRandom } from "../support/small-cluster.js";
@@ -14,6 +15,14 @@ describe("identity", () => {
     expect(first).toMatchObject({ incarnation: 1, member: undefined });
     expect(second.incarnation).toBe(2);
     expect(Buffer.from(second.storeId)).toEqual(Buffer.from(first.storeId));
+  });
+
+  it("trusts no totals that 0.4.0 has stored", async () => {
+    const disk = new MemoryDisk();
+    await openIdentity({ disk, random });
+    expect((await openIdentity({ disk, random })).summarizedSince).toBe(1);
+    await disk.commit([new SealedTable(disk.table("node")).write(Buffer.from("summarized"), Buffer.from("1 2"))]);
+    expect((await openIdentity({ disk, random })).summarizedSince).toBe(3);
   });
 
   it("is returned only once it is durable", async () => {

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
-import { firstLayout, nodeId, partitionOf, silentLog } from "@quorumfs/core";
+import { entryPath, firstLayout, nodeId, partitionOf, preservedId, silentLog, twinBucketId } from "@quorumfs/core";
 import { MemoryDisk, settle, VirtualClock } from "@quorumfs/test-support/fakes";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { Jobs } from "../../../src/jobs/jobs.js";
@@ -59,7 +59,11 @@ class Subject {
     );
     this.replica = openReplica(this.digests.disk, {
       changes: this.digests,
-      context: { ...context, layout: () => layout },
+      context: {
+        ...context,
+        layout: () => layout,
+        bucket: (id) => context.bucket(id === twinBucketId(files) ? files : id),
+      },
     }).replica;
     counting.push(jobs);
   }
@@ -230,6 +234,18 @@ describe("stored digests", () => {
     await ask(before.replica, "a", accept(1));
     expect(new Subject(before.disk.crash(), partitionCount, run).digests.isReady).toBe(false);
     expect(new Subject(before.disk.crash(), partitionCount, 2).digests.isReady).toBe(true);
+  });
+
+  test("keep older versions and preserved files apart, in checkpoints, in the log and in a count", async () => {
+    const subject = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
+    for (let counter = 2; counter < 62; counter += 1) {
+      const path = entryPath("a", counter % 3 === 0 ? counter : preservedId({ from: 0, to: counter }));
+      await ask(subject.replica, path, accept(counter, valueOf(counter, "small")), { bucket: twinBucketId(files) });
+    }
+    const loaded = new Subject(subject.disk.crash(), partitionCount, 2);
+    for (const { digests } of [subject, loaded, await new Subject(subject.disk.crash()).counted()]) {
+      expect(digests.fileBytesOf(files)).toMatchObject({ versions: { inline: 100 }, snapshots: { inline: 200 } });
+    }
   });
 
   test("are loaded after a start that has failed", async () => {

@@ -70,7 +70,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     rule: "a start counts after an earlier release",
     story: "stored totals",
     file: "datanode/src/cluster/identity.ts",
-    find: "since !== undefined && until === lastRun ? since : lastRun + 1",
+    find: "format === summariesFormat && since !== undefined && until === lastRun ? since : lastRun + 1",
     replace: "1",
     failure: /outdated/,
   },
