@@ -30,7 +30,7 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
   diff: ["check", "cmp", "compare"],
   find: ["search", "locate"],
   stat: ["info"],
-  status: ["info", "df", "about", "health", "ping"],
+  status: ["info", "about", "health", "ping"],
   doctor: ["health", "check"],
   events: ["log", "logs"],
   "node list": ["nodes", "member", "members"],

@@ -81,6 +81,7 @@ test("on one machine, every byte has its line, also after a restart", async () =
   await using machine = await startCluster({ kind: "machine" });
   const directory = join(machine.directory, "data");
   const fs = await machine.client();
+  expect((await fs.checkup.space()).volumes).toMatchObject([{ parts: { uploads: 0, setAside: 0 } }]);
   await fs.buckets.create("history", { versioning: "enabled", audit: "all" });
   await writeHistory(fs, "history");
 

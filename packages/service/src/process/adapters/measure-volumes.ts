@@ -91,8 +91,10 @@ async function volumeAt(path: string): Promise<VolumeMeasurement> {
 async function bytesIn(path: string, inspect = lstat): Promise<number> {
   const stats = await inspect(path).catch(unlessGone);
   if (!stats) return 0;
-  let bytes = stats.blocks * sectorBytes;
-  if (stats.isDirectory()) for (const name of await namesIn(path)) bytes += await bytesIn(join(path, name));
+  if (!stats.isDirectory()) return stats.blocks * sectorBytes;
+  // Without the directory's own blocks, so that an empty one shows as nothing.
+  let bytes = 0;
+  for (const name of await namesIn(path)) bytes += await bytesIn(join(path, name));
   return bytes;
 }
 
