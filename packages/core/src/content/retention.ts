@@ -24,7 +24,7 @@ export type UploadStanding =
        * own over to this one.
        */
       readonly abortable?: true;
-      /** Set by an abort that came too late for that, until somebody renews the upload or relies on it again. */
+      /** Set by an abort that came too late for that, until the upload is renewed. Changes when it is counted. */
       readonly abortId?: number;
     }
   /** The upload's mutation has taken effect. */

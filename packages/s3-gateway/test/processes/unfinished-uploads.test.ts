@@ -1,10 +1,14 @@
 /** Tests `quorumfs uploads` with an S3 gateway, whose records of open uploads must stay hidden. */
 import { execFile } from "node:child_process";
+import { PassThrough } from "node:stream";
 import { promisify } from "node:util";
 import {
   AbortMultipartUploadCommand,
+  CreateBucketCommand,
   CreateMultipartUploadCommand,
+  DeleteBucketCommand,
   ListMultipartUploadsCommand,
+  PutObjectCommand,
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
@@ -43,6 +47,38 @@ async function begin(Key: string) {
 test("AbortMultipartUpload frees the parts at once", async () => {
   await s3.send(new AbortMultipartUploadCommand(await begin("by-s3")));
   expect(await cluster.admin.uploads.list(Bucket)).toEqual({ uploads: [], unreachable: [] });
+});
+
+const hasNoUploads = async () => (await cluster.admin.uploads.list(Bucket)).uploads.length === 0;
+
+test("a part that is still arriving during the abort is refused and freed", async () => {
+  const upload = await begin("late-part");
+  const [first, stream] = [Buffer.alloc(5 * 2 ** 20), new PassThrough()];
+  const part = { ...upload, PartNumber: 2, Body: stream, ContentLength: first.length + Body.length };
+  const outcome = s3.send(new UploadPartCommand(part)).catch(({ name }) => name);
+  stream.write(first);
+  await waitUntil("the first chunk is stored", async () => {
+    return (await cluster.admin.uploads.list(Bucket)).uploads[0].storedBytes > 3 * 4 * 2 ** 20;
+  });
+  await s3.send(new AbortMultipartUploadCommand(upload));
+  stream.end(Body);
+  expect(await outcome).toBe("NoSuchUpload");
+  await waitUntil("the part is freed", hasNoUploads);
+});
+
+test("a condition that fails is answered before a large body has arrived", async () => {
+  const object = { Bucket, Key: "exists" };
+  await s3.send(new PutObjectCommand({ ...object, Body: "there already" }));
+  const endless = { Body: new PassThrough(), ContentLength: 2 ** 30 };
+  const put = s3.send(new PutObjectCommand({ ...object, ...endless, IfNoneMatch: "*" }));
+  await expect(put).rejects.toMatchObject({ name: "PreconditionFailed" });
+});
+
+test("DeleteBucket removes the records of the bucket's open uploads", async () => {
+  await s3.send(new CreateBucketCommand({ Bucket: "gone" }));
+  await s3.send(new CreateMultipartUploadCommand({ Bucket: "gone", Key: "open" }));
+  await s3.send(new DeleteBucketCommand({ Bucket: "gone" }));
+  for await (const { name } of cluster.admin.list(".s3-uploads")) throw new Error(`${name} was left behind`);
 });
 
 test("`uploads list` shows native and S3 uploads, and `uploads abort` also ends one for S3 clients", async () => {

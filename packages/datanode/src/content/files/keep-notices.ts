@@ -33,7 +33,7 @@ const rangesMax = 65_536;
 // About 3 MiB, more than one version needs. With a longer history, each node has to read the file itself.
 export const noticeRangesMax = 100_000;
 // The closed uploads that a notice takes over from those that it supersedes: ten seconds of a very busy file.
-const closedMax = 1024;
+export const closedMax = 1024;
 // A node that stops waits this long for its last notices.
 const drainMsMax = 1000;
 // The notices of a batch share a message and a commit. A receiver can handle batches from 64 nodes at once.
@@ -229,8 +229,9 @@ class NoticeQueue {
   }
 
   add(notice: KeepNotice, done: Done): void {
-    // Notices with `adds` do not supersede each other, so each version gets a place of its own in the queue.
-    const place = notice.adds ? `${notice.version.counter}${notice.check ? "?" : ""}` : "";
+    // Notices with `adds` do not supersede each other, so each version gets a place of its own in the queue. One that
+    // closes nothing may come from a retry with other chunks, and must not inherit what another closes.
+    const place = notice.adds ? `${notice.version.counter}${notice.check ? "?" : ""}${notice.closed ? "!" : ""}` : "";
     const name = `${place}/${notice.owner.bucket}/${notice.owner.path}`;
     const queued = this.#waiting.get(name);
     const newest = queued && compareBallots(queued.notice.version, notice.version) > 0 ? queued.notice : notice;

@@ -22,8 +22,10 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { FileRequest } from "../../vote/coordinator/operations.js";
+import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
+import type { KeepNotice } from "../pieces/piece-peers.js";
 import type { FileChunks, NeededChunks } from "./needed-chunks.js";
-import { type KeepNotices, noticeRangesMax } from "./keep-notices.js";
+import { closedMax, type KeepNotices, noticeRangesMax } from "./keep-notices.js";
 
 const operationTimeoutMs = 10_000;
 // The checks that are recorded in one commit.
@@ -77,6 +79,8 @@ export class OwnerWalks {
     const overtaken = await chunks.keep(owner, needed?.value.version ?? zeroBallot, needed?.ranges ?? [], {
       afterIdentityRound: true,
       ended,
+      // The sweep that proves the removal of other chunks may be on its way.
+      ...(ended && needed?.lacksRemoval && { adds: true }),
       ...this.#cautionFor(file, needed),
     });
     if (overtaken.length > 0) await owedFiles.owe(overtaken, "check", { isRoutine: true });
@@ -158,11 +162,16 @@ export class OwnerWalks {
         ? undefined
         : ((await neededChunks.read(file, signal)) ??
           (await neededChunks.settle({ ...file, orTombstone: isRemoval }, signal)));
-    const isProof = needed && file !== "deleted" && !this.#isAtRisk(file) && (isRemoval || !needed.lacksRemoval);
     const fits = needed && needed.ranges.length <= noticeRangesMax;
     const named = fits ? { version: needed.value.version, ranges: needed.ranges } : { version: zeroBallot, ranges: [] };
-    if (await notices.notifyAll({ owner, ...named, ...(isProof && fits ? { closed } : { adds: true, check: true }) }))
-      return;
+    let notice: KeepNotice = { owner, ...named, adds: true, check: true };
+    if (fits && file !== "deleted" && !this.#isAtRisk(file)) {
+      const isProof = isRemoval || !needed.lacksRemoval;
+      // Unless the named uploads are closed, the check would set their unused parts aside. The newest come first.
+      const uploads = isProof ? [] : new ChunkSet(needed.ranges).uploads.slice(0, closedMax);
+      notice = isProof ? { owner, ...named, closed } : { ...notice, closed: uploads };
+    }
+    if (await notices.notifyAll(notice)) return;
     throw new QuorumError({ code: "unavailable", message: "no holder of some partition could be reached" });
   }
 

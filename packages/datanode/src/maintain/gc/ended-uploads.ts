@@ -76,6 +76,8 @@ export class EndedUploads {
     chunks.onAbortDeferred(() => aborts.wakeWithin(gatherMs));
     const search = async (signal: AbortSignal): Promise<boolean> => {
       await this.#searchMarks(signal);
+      // A late count of its chunks revives an aborted upload.
+      if (this.#ages.size > 0 && aborts.state === "done") aborts.wake();
       marks.wakeWithin(markSearchEveryMs);
       return true;
     };

@@ -114,16 +114,16 @@ export class FileChanges {
       void (replacedRanges && !hasUnusedChunks
         ? notices.notifyHolders(notice, replacedRanges)
         : notices.notifyAll(notice));
-    if (keepsPast) {
+    if (!isOwn && (hasUnusedChunks || !keepsPast)) {
+      // If this fails, the replicas still owe the notice, and the holders find the upload's mark.
+      ownerWalks.announce(owner, { isRemoval: false, closed, signal: new CancelSource() }).catch(noop);
+    } else if (keepsPast) {
       // The chunks of an older version, or of one that a snapshot shows, go only with the sweep after its removal.
       const createdVersion = { ...value.version, counter: version };
       const notice = { owner, version: createdVersion, ranges, adds: true };
       if (isOwn || result.ranges) send(isOwn ? { ...notice, closed } : notice, []);
-    } else if (isOwn) {
-      send({ owner, version: value.version, ranges, closed }, replacedRangesOf(result, oldManifest));
     } else {
-      // If this fails, the replicas still owe the notice, and the holders find the upload's mark.
-      ownerWalks.announce(owner, { isRemoval: false, closed, signal: new CancelSource() }).catch(noop);
+      send({ owner, version: value.version, ranges, closed }, replacedRangesOf(result, oldManifest));
     }
   }
 }

@@ -42,6 +42,7 @@ const losing: readonly Mutant[] = [
     "= isOwnValue(request, result)",
     "= true",
   ],
+  ["a notice that adds inherits nothing", "retry with other chunks", notices, 'notice.closed ? "!" : ""', '""'],
   ["only a lease can be closed", "reuses the id", retention, 'upload?.kind === "leased" && (end.kind', "(end.kind"],
   ["only its mark closes an upload", "refused completion", ended, "mark && !isRefusal(mark)", "true"],
   ["an abort spares running puts", "put that is running", ended, "!running.has(uploadName(upload))", "true"],
@@ -55,7 +56,7 @@ const losing: readonly Mutant[] = [
     "await neededChunks.read(file, signal)",
   ],
   [
-    "counting cancels an abort",
+    "counting restarts an abort",
     "after the question",
     "datanode/src/store/chunks/retention/upload-leases.ts",
     "if (lease?.abortId !== undefined) return undefined;",

@@ -129,6 +129,30 @@ export const stories = {
       await untilCopies(disaster, 6);
     }),
 
+  "two completions at once leave a versioned file with the parts of one": () =>
+    withBox({ nodes: 1, versioning: "enabled" }, async (disaster, fs) => {
+      const parts = await sendParts(fs, "box/a", uploadId, ["1", "2", "3"].map(large));
+      // These make the next notices wait for each other.
+      for (const name of ["box/b", "box/c", "box/d"]) await fs.put(name, large("other"));
+      await fs.uploads.complete("box/a", { uploadId, parts: parts.slice(0, 2) });
+      await fs.uploads.complete("box/a", { uploadId, parts: parts.slice(2) });
+      await untilCopies(disaster, 5);
+      assert.equal((await disaster.read("box/a")).length, 2 * large("1").length);
+    }),
+
+  "the notice of a retry with other chunks closes nothing": () =>
+    withBox({ nodes: 1, versioning: "enabled" }, async (disaster, fs, bucket) => {
+      const user = await Uploader.connect(disaster.cluster);
+      const chunk = user.newChunk(bucket);
+      const attempts = [chunk, { ...chunk, index: 1 }];
+      for (const attempt of attempts) await user.write(attempt, [1]);
+      for (const name of ["box/b", "box/c", "box/d"]) await fs.put(name, large("other"));
+      for (const attempt of attempts) assert.equal(await user.put(1, attempt, noReceipts), "done");
+      await disaster.world.sleep(1000);
+      const retiredKeys = [...disaster.node(1).volume.rows("chunk-retired").entries()];
+      assert(!retiredKeys.some(([key]) => key.endsWith("\0")), retired);
+    }),
+
   "a put that reuses the id of an older version takes none of its chunks": () =>
     withBox({ versioning: "enabled" }, async (disaster, fs) => {
       await fs.put("box/a", large("old"), { requestId: uploadId, mayHaveRun: false });
@@ -216,7 +240,7 @@ export const stories = {
       assert(version?.deleted, `${retired}, with no tombstone to outvote an old proposal`);
     }),
 
-  "a put that begins after the question cancels the abort": () =>
+  "a put that begins after the question makes the abort begin again": () =>
     staysDespiteAbort(({ count }) => count().then(() => ({ uploads: [], revision: 2 }))),
 
   "a second abort needs a question of its own": () =>

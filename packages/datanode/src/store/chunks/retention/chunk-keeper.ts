@@ -103,6 +103,8 @@ interface Job extends Notice {
 interface EndingLease {
   readonly end: UploadEnd;
   readonly uploadKey: Buffer;
+  /** The notice names some of its chunks. */
+  readonly isNamed: boolean;
   /** A vote or a node may have relied on the chunks, and only their absence from the file speaks against them. */
   readonly isInDoubt: boolean;
 }
@@ -256,7 +258,7 @@ export class ChunkKeeper {
     const isStale = !isNews(knownVersion, version);
     // Notices that add often overtake each other. That matters only if the newer one has named all chunks.
     if (isStale && (!job.adds || this.#lastReferenced.get(job.mapKey)))
-      job.needsCheck = leases.some(({ end }) => referencedChunks.spansOf(end.upload).length > 0);
+      job.needsCheck = leases.some(({ isNamed }) => isNamed);
     if (isStale && !job.adds) {
       if (job.needsCheck) this.#lastReferenced.delete(job.mapKey);
       for (const lease of leases) change = yield* this.#endLease(change, job, lease);
@@ -288,9 +290,13 @@ export class ChunkKeeper {
   }
 
   /** Retires the chunks of an upload that the notice does not name. @returns the change to go on with */
-  *#endLease(firstChange: IndexChange, job: Job, { end, uploadKey, isInDoubt }: EndingLease): Steps<IndexChange> {
+  *#endLease(
+    firstChange: IndexChange,
+    job: Job,
+    { end, uploadKey, isNamed, isInDoubt }: EndingLease,
+  ): Steps<IndexChange> {
     const { index, quarantine, clock } = this.#options;
-    const hasTakenEffect = end.kind === "closed" || job.referencedChunks.spansOf(end.upload).length > 0;
+    const hasTakenEffect = end.kind === "closed" || isNamed;
     let change = firstChange;
     // An aborted upload stays leased, so that it may be sent again under the same id.
     if (hasTakenEffect) change.updateUpload(uploadKey, () => keptStanding);
@@ -431,12 +437,16 @@ export class ChunkKeeper {
  * Leaves out uploads that are kept already. Callers choose their request ids, so a later put can have the id of an
  * upload that an older version still needs.
  */
-function leasesEndedBy(change: IndexChange, { ownerKey, ended, quarantines }: Job): readonly EndingLease[] {
-  return ended.flatMap((end) => {
+function leasesEndedBy(change: IndexChange, job: Job): readonly EndingLease[] {
+  const { ownerKey, referencedChunks, ended, quarantines } = job;
+  // Such a notice lists all versions. Once these uploads were kept, their unused parts would go into quarantine.
+  const named = quarantines ? referencedChunks.uploads.map((upload): UploadEnd => ({ kind: "closed", upload })) : [];
+  return [...named, ...ended].flatMap((end) => {
     const uploadKey = Buffer.concat([ownerKey, end.upload]);
     const upload = change.upload(uploadKey);
-    const isInDoubt = quarantines && end.kind === "closed" && !isAbortable(upload);
-    return hasEnded(upload, end) ? [{ end, uploadKey, isInDoubt }] : [];
+    const isNamed = referencedChunks.spansOf(end.upload).length > 0;
+    const isInDoubt = quarantines && end.kind === "closed" && !isNamed && !isAbortable(upload);
+    return hasEnded(upload, end) ? [{ end, uploadKey, isNamed, isInDoubt }] : [];
   });
 }
 

@@ -13,7 +13,7 @@ import { type ChunkContent, wholeContentOf } from "../chunk.js";
 import type { ChunkDamage } from "../chunk-damage.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { chunkKeyOf, type FileOwner, indexedKeyBytes, isShardKey, uploadKeyBytes } from "../chunk-key.js";
-import { type ChunkRow, openLeaseRow } from "../chunk-rows.js";
+import { abortIdBytes, type ChunkRow, openLeaseRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 import { pageOf, prefixRange } from "../row-range.js";
 
@@ -73,9 +73,7 @@ export class UploadLeases {
    * Records that another DataNode relies on the local copies of this upload, so that an abort no longer deletes them.
    */
   protect(change: IndexChange, uploadKey: Buffer): void {
-    change.updateUpload(uploadKey, (upload) =>
-      upload && (isAbortable(upload) || isAborted(upload)) ? reliedOn(upload) : undefined,
-    );
+    change.updateUpload(uploadKey, (upload) => (upload && isAbortable(upload) ? reliedOn(upload) : undefined));
   }
 
   /** See `ChunkStore.stat`. */
@@ -170,6 +168,11 @@ export class UploadLeases {
       if (isRenewalDue || isAborted(upload) || retiredKeys.length > 0) this.renew(change, uploadKey, retiredKeys);
     }
     if (options.reliedOn) this.protect(change, uploadKey);
+    if (options.reliedOn && upload?.kind === "leased" && upload.abortId !== undefined) {
+      // The question may be a straggler of the put that was aborted, so the abort stands, but has to begin again.
+      const abortId = (upload.abortId + 1) % 2 ** (8 * abortIdBytes);
+      change.updateUpload(uploadKey, (lease) => lease && { ...lease, abortId });
+    }
     // A download may still read the retired chunks of a version. Those that no version ever referenced count as gone.
     const includesRetired = !options.forVote && upload?.kind === "kept";
     return keys.map((key) => {

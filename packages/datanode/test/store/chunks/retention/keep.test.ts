@@ -230,8 +230,7 @@ describe("KEEP", () => {
   });
 
   test("release frees the referenced chunks, and those of uploads in progress", async () => {
-    const leaseMs = 60_000;
-    const node = await start({ leaseMs });
+    const node = await start();
     await putAll(node, 1, 2);
     await node.store.keep(owner, version(7), [range(1, 0, 2)]);
     await putAll(node, 2, 1);
