@@ -3,7 +3,7 @@
  * long the token lasts, since other processes may share it, and its file may have a new one.
  */
 import { type CancelTimer, type Clock, isRecord, type Log, noop } from "@quorumfs/core";
-import type { VaultConnection } from "./vault-connection.js";
+import type { Fields, VaultConnection } from "./vault-connection.js";
 
 interface VaultTokenOptions {
   readonly connection: VaultConnection;
@@ -64,17 +64,21 @@ export class VaultToken {
   async #check(): Promise<number | undefined> {
     const { connection, defaultKeyName } = this.#options;
     const lookup = await connection.call("/v1/auth/token/lookup-self");
+    const { data } = lookup.answer;
+    // First, so that trouble with the transit engine does not let the token run out.
+    const nextMs = isRecord(data) ? await this.#renewIfDue(data) : undefined;
     // Without Vault's default policy, a valid token may not look itself up. So the key decides.
     const { status } = await connection.call(`keys/${defaultKeyName}`);
     if (![200, 403, 404].includes(status)) return undefined;
     this.#noteRefusal(status === 403);
-    const { data } = lookup.answer;
-    if (status !== 403 && lookup.status === 403) {
-      this.#noteRenewalObstacle("its policies do not allow auth/token/lookup-self");
-      return checkMs.max;
-    }
-    if (!isRecord(data)) return undefined;
-    const { renewable, ttl: leftSeconds, creation_ttl: lifeSeconds } = data;
+    if (status === 403 || lookup.status !== 403) return nextMs;
+    this.#noteRenewalObstacle("its policies do not allow auth/token/lookup-self");
+    return checkMs.max;
+  }
+
+  /** @returns the time until the next check */
+  async #renewIfDue(token: Fields): Promise<number> {
+    const { renewable, ttl: leftSeconds, creation_ttl: lifeSeconds } = token;
     if (renewable !== true || typeof leftSeconds !== "number" || typeof lifeSeconds !== "number") return checkMs.max;
     if (leftSeconds <= lifeSeconds * renewalShare) await this.#renew(lifeSeconds);
     return Math.max(checkMs.min, Math.min(checkMs.max, (leftSeconds * 1000) / 4));
