@@ -575,7 +575,9 @@ export interface Buckets {
   setSettings(
     name: string,
     change: BucketSettingsChange,
-    options?: OperationOptions & Pick<CreateBucketOptions, "actsFor"> & { readonly ifRevision?: number },
+    options?: OperationOptions &
+      Pick<CreateBucketOptions, "actsFor"> &
+      Pick<BucketSettingsInfo, "encryptionForm"> & { readonly ifRevision?: number },
   ): Promise<BucketSettingsInfo>;
   /**
    * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is current, unless

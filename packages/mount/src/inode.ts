@@ -6,7 +6,16 @@
  * versions.
  */
 import type { FileHandle, FileInfo } from "@quorumfs/client";
-import { assert, chunkBytesMax, type Clock, inlineBytesMax, type Log, noop, Semaphore } from "@quorumfs/core";
+import {
+  assert,
+  chunkBytesMax,
+  type Clock,
+  inlineBytesMax,
+  type Log,
+  noop,
+  plaintextSizeOf,
+  Semaphore,
+} from "@quorumfs/core";
 import type { DirectoryTimes } from "./directory-times.js";
 import { Draft, type ReadBase, type Scratch } from "./draft.js";
 import { errnoOf, ignore, SystemError } from "./errno.js";
@@ -167,7 +176,8 @@ export class Inode {
     const changedNs = this.#entriesChangedNs;
     const ctimeNs = changedNs ?? (this.file ? storedNs : metadata.mtimeNs);
     const times = { ctimeNs, mtimeNs: changedNs ?? metadata.mtimeNs };
-    return { id: this.id, kind: this.kind, size: this.size, links: this.isRemoved ? 0 : 1, ...metadata, ...times };
+    const size = this.file && !this.#draft ? plaintextSizeOf(this.file) : this.size;
+    return { id: this.id, kind: this.kind, size, links: this.isRemoved ? 0 : 1, ...metadata, ...times };
   }
 
   /** When a directory's entries last changed, if that was after its marker was stored. */

@@ -1,5 +1,5 @@
 import type { FileInfo } from "@quorumfs/client";
-import { type Clock, invalidArgument, parseBytes } from "@quorumfs/core";
+import { type Clock, invalidArgument, parseBytes, withPlaintextSize } from "@quorumfs/core";
 import type { Settings } from "@quorumfs/service/settings";
 import type { InferredOptionTypes } from "yargs";
 import { command } from "../command.js";
@@ -49,7 +49,8 @@ export const find = command({
     const rows = printer.rows<FileInfo>({ line: long ? listingLine : ({ name }) => printable(name) });
     try {
       for (const root of await searchRoots(context, operands)) {
-        for await (const { file } of searchRemote(context, root, { literal, filter })) {
+        for await (const found of searchRemote(context, root, { literal, filter })) {
+          const file = withPlaintextSize(found.file);
           if (matches(file)) await (print0 ? terminal.write(`${file.name}\0`) : rows.add(file));
         }
       }

@@ -1,5 +1,5 @@
 import type { FileInfo } from "@quorumfs/client";
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, withPlaintextSize } from "@quorumfs/core";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { parseEnd } from "../options/moment.js";
@@ -71,7 +71,7 @@ export const lock = command({
             ...(hold && { legalHold: hold === "on" }),
             bypassGovernance: values["bypass-governance"],
           });
-          await rows.add(result.file);
+          await rows.add(withPlaintextSize(result.file));
         },
       });
     } finally {

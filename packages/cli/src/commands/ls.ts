@@ -1,4 +1,5 @@
 import type { ListEntry, VersionEntry } from "@quorumfs/client";
+import { withPlaintextSize } from "@quorumfs/core";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { allOption, literalOption } from "../options/shared-options.js";
@@ -47,7 +48,7 @@ export const ls = command({
     try {
       for (const operand of operands) {
         for await (const entry of entriesOf({ context, operand, recursive, literal, filter, versions }))
-          await rows.add(entry);
+          await rows.add(entry.kind === "prefix" ? entry : withPlaintextSize(entry));
       }
     } finally {
       await rows.end();

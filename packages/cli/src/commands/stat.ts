@@ -1,3 +1,4 @@
+import { withPlaintextSize } from "@quorumfs/core";
 import { command } from "../command.js";
 import { readOptions } from "../context.js";
 import { explainOption, literalOption } from "../options/shared-options.js";
@@ -32,7 +33,7 @@ export const stat = command({
               await context.cluster()
             ).stat(name, readOptions({ ...context, versionId }));
             context.printer.trace(vote.trace);
-            await rows.add({ ...file, ...vote });
+            await rows.add({ ...withPlaintextSize(file), ...vote });
           }
         },
       });

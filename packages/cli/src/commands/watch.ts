@@ -1,6 +1,6 @@
 import type { FileChange } from "@quorumfs/client";
 import type { Webhook, WebhookOptions } from "@quorumfs/connectors";
-import { formatBytes, type QuorumError } from "@quorumfs/core";
+import { formatBytes, type QuorumError, withPlaintextSize } from "@quorumfs/core";
 import { localError, privateFile, smallFileBytesMax } from "@quorumfs/platform";
 import { readSecret } from "../adapters/read-text.js";
 import { command, type Input } from "../command.js";
@@ -95,7 +95,7 @@ export const watch = command({
         outage.onSuccess();
         if (lastCursor === undefined && !once) printer.note(`quorumfs: watching ${remote}`);
         await webhook?.deliver(changes);
-        for (const change of changes) await rows.add(change);
+        for (const change of changes) await rows.add(change.type === "put" ? withPlaintextSize(change) : change);
         await printer.flush();
         if (cursor !== lastCursor) await file?.write(cursor);
         lastCursor = cursor;

@@ -1,7 +1,7 @@
 /** Parses, validates and lists the two sides of `sync` and `diff`. Each is a place: a local directory or a prefix. */
 import { join } from "node:path";
 import type { FileInfo } from "@quorumfs/client";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, plaintextSizeOf, QuorumError, withPlaintextSize } from "@quorumfs/core";
 import { isDirectory, statOf } from "../adapters/find-local.js";
 import { walkLocal } from "../adapters/local-tree.js";
 import { type Context, operationOptions } from "../context.js";
@@ -83,7 +83,7 @@ export async function* filesOf(
     for await (const file of filesUnder(context, place.bucket, place.prefix)) {
       const relative = file.path.slice(place.prefix.length);
       // Skip the directory marker of the place itself.
-      if (relative === "" && file.size === 0) continue;
+      if (relative === "" && plaintextSizeOf(file) === 0) continue;
       if (filter.accepts(relative)) yield { kind: "file", file: remoteTreeFile(file, relative) };
     }
     return;
@@ -95,7 +95,8 @@ export async function* filesOf(
   }
 }
 
-export function remoteTreeFile({ name, size, etag, version, attributes }: FileInfo, relative: string): TreeFile {
+export function remoteTreeFile(file: FileInfo, relative: string): TreeFile {
+  const { name, size, etag, version, attributes } = withPlaintextSize(file);
   return { kind: "remote", relative, name, size, etag, version, attributes };
 }
 

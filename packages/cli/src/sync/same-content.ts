@@ -1,4 +1,4 @@
-import { isContentHash } from "@quorumfs/core";
+import { hasEnvelope, isContentHash } from "@quorumfs/core";
 import { consuming, hashStream } from "@quorumfs/platform";
 import { hashLocal } from "../adapters/read-local.js";
 import { type Context, readOptions } from "../context.js";
@@ -6,11 +6,12 @@ import type { RemoteTreeFile, TreeFile } from "./tree.js";
 
 /**
  * Whether copying would leave the target unchanged. The etag of a multipart upload is not a content hash. Such a source
- * is read and hashed; such a target is replaced, which gives it a content hash.
+ * is read and hashed; such a target is replaced, which gives it a content hash. An encrypted file is copied unless the
+ * target has the same ciphertext.
  */
 export async function haveSameContent(context: Context, source: TreeFile, target: TreeFile): Promise<boolean> {
-  if (target.kind === "remote" && !isContentHash(target.etag)) {
-    return source.kind === "remote" && source.etag === target.etag;
+  if (isEncrypted(source) || isEncrypted(target) || (target.kind === "remote" && !isContentHash(target.etag))) {
+    return source.kind === "remote" && target.kind === "remote" && source.etag === target.etag;
   }
   return areIdentical(context, source, target);
 }
@@ -18,13 +19,19 @@ export async function haveSameContent(context: Context, source: TreeFile, target
 /** Whether two files have the same content. Reads them only if sizes and etags do not decide it. */
 export async function areIdentical(context: Context, source: TreeFile, target: TreeFile): Promise<boolean> {
   if (source.size !== target.size) return false;
+  if (source.size === 0 && (isEncrypted(source) || isEncrypted(target))) return true;
   if (source.kind === "remote" && target.kind === "remote" && source.etag === target.etag) return true;
   return (await hashOf(context, source)) === (await hashOf(context, target));
 }
 
+function isEncrypted(file: TreeFile): boolean {
+  return file.kind === "remote" && hasEnvelope(file);
+}
+
 async function hashOf(context: Context, file: TreeFile): Promise<string> {
   if (file.kind === "local") return hashLocal(file.path);
-  return isContentHash(file.etag) ? file.etag : hashRemote(context, file);
+  // The hash of ciphertext says nothing about the content, so let the read fail with the reason.
+  return isContentHash(file.etag) && !isEncrypted(file) ? file.etag : hashRemote(context, file);
 }
 
 async function hashRemote(context: Context, { name }: RemoteTreeFile): Promise<string> {

@@ -1,6 +1,6 @@
 /** The implementation of `cp` and `mv`. */
 import type { FileInfo, PutResult, VoteInfo } from "@quorumfs/client";
-import { formatBytes, parseFileName, QuorumError } from "@quorumfs/core";
+import { formatBytes, parseFileName, plaintextSizeOf, QuorumError, withPlaintextSize } from "@quorumfs/core";
 import type { Settings } from "@quorumfs/service/settings";
 import type { Input } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -57,13 +57,14 @@ export async function copyFiles(
         const { from, to } = copy;
         parseFileName(to);
         if (isDryRun) {
-          const size = copy.size ?? (await (await context.cluster()).stat(from, operationOptions(context))).file.size;
+          const size =
+            copy.size ?? plaintextSizeOf((await (await context.cluster()).stat(from, operationOptions(context))).file);
           const existing = await checkTarget(context, to, options);
           return rows.add({ from, name: to, size, replaces: existing?.version, dryRun: true });
         }
         const { file, ...vote } = await (verb === "move" ? move : copyRemote)(context, { from, to, meter, options });
         context.printer.trace(vote.trace);
-        await rows.add({ ...file, ...vote, from });
+        await rows.add({ ...withPlaintextSize(file), ...vote, from });
       },
     });
   } finally {

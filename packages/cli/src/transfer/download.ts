@@ -1,4 +1,4 @@
-import { isContentHash, QuorumError } from "@quorumfs/core";
+import { isContentHash, QuorumError, withPlaintextSize } from "@quorumfs/core";
 import type { FileInfo, ReadResult, Traced, TransferProgress, VoteInfo } from "@quorumfs/client";
 import { consuming } from "@quorumfs/platform";
 import { PartialDownload } from "../adapters/partial-download.js";
@@ -59,9 +59,10 @@ export async function makeMarkedDirectory(
   { name, path }: Pick<Download, "name" | "path">,
 ): Promise<Downloaded> {
   const { file, ...vote } = await (await context.cluster()).stat(name, readOptions(context));
-  checkDirectoryMarker(file);
+  const marker = withPlaintextSize(file);
+  checkDirectoryMarker(marker);
   await makeDirectory(path);
-  return { ...file, ...vote };
+  return { ...marker, ...vote };
 }
 
 /** Writes a file, or a part of it, to standard output. */

@@ -1,4 +1,4 @@
-import { formatBytes, QuorumError } from "@quorumfs/core";
+import { formatBytes, QuorumError, withPlaintextSize } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 
 /**
@@ -27,7 +27,9 @@ async function requireEmpty(context: Context, name: string): Promise<void> {
   let size = 0;
   let version = 0;
   try {
-    ({ size, version } = (await (await context.cluster()).stat(name, operationOptions(context))).file);
+    ({ size, version } = withPlaintextSize(
+      (await (await context.cluster()).stat(name, operationOptions(context))).file,
+    ));
   } catch (thrown) {
     if (!(thrown instanceof QuorumError) || thrown.code !== "not_found") throw thrown;
   }

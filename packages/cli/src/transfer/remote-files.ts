@@ -1,5 +1,5 @@
 /** Resolves an operand such as `bucket/path`, `bucket/directory` or `bucket/*.log` to files in the cluster. */
-import { checkBucketName, parseFileName, QuorumError } from "@quorumfs/core";
+import { checkBucketName, parseFileName, plaintextSizeOf, QuorumError } from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/client";
 import { type Context, operationOptions } from "../context.js";
 import { literalOf, type RemoteGlob, remoteGlob } from "./remote-glob.js";
@@ -110,7 +110,7 @@ export async function* findRemote(
     if (glob && !glob.matches(file.path)) continue;
     hasFiles = true;
     const relative = file.path.slice(base.length);
-    if (!filter || filter.accepts(relative)) yield { name: file.name, relative, size: file.size };
+    if (!filter || filter.accepts(relative)) yield { name: file.name, relative, size: plaintextSizeOf(file) };
   }
   if (!hasFiles) throw noFilesFound(argument, glob !== undefined);
 }

@@ -92,7 +92,7 @@ test("a bucket's default encrypts writes through S3, refuses other plaintext, an
   await s3.putBucketEncryption({ Bucket, ...defaultOf("aws:kms", "arn:aws:kms:other") });
   expect(await s3.putObject({ Bucket, Key: "a", Body: "hidden" })).toMatchObject({ ...kms, SSEKMSKeyId: "other" });
   expect(await s3.putObject({ Bucket, Key: "b", Body: "b", ...kms })).toMatchObject({ SSEKMSKeyId: "other" });
-  expect(await s3.getBucketEncryption({ Bucket })).toMatchObject(defaultOf("aws:kms", "other"));
+  expect(await s3.getBucketEncryption({ Bucket })).toMatchObject(defaultOf("aws:kms", "arn:aws:kms:other"));
 
   for (const content of ["small", randomBytes(200_000)])
     await expect(fs.put("secret/native", content)).rejects.toThrow("takes only encrypted content");

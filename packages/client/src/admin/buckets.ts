@@ -124,9 +124,9 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
       checkBucketName(name);
       if (change.leadingSlash) await requireNoLeadingSlash(deps.files, name, options);
       if (change.snapshotSchedule) await requireStoreFormat(control, { format: 9, feature: "snapshots" }, options);
-      const { ifRevision, actsFor } = options;
+      const { ifRevision, actsFor, encryptionForm } = options;
       const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
-      const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor };
+      const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor, encryptionForm };
       const call = { title: `bucket set ${name}`, ...toCallOptions(options) };
       const { settings } = await control
         .commandWithId(AdminServiceService.setBucketSettings, request, call)

@@ -94,6 +94,8 @@ export interface BucketSettingsInfo {
   readonly settings: BucketSettings;
   /** Set if every door enforces its policy. One that an earlier release has saved counts only for S3. */
   readonly isPolicyEnforced?: true;
+  /** How an S3 client has written the default encryption, so that gateways can return it in that form. */
+  readonly encryptionForm?: { readonly hasKeyPrefix: boolean; readonly blocksNone: boolean };
   /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
   readonly notificationCursors?: Readonly<Record<string, string>>;
 }
@@ -105,6 +107,7 @@ export function toBucketSettingsInfo(stored: StoredBucketSettings): BucketSettin
     revision,
     settings: JSON.parse(documents) as BucketSettings,
     ...(stored.policyEnforced && { isPolicyEnforced: true as const }),
+    ...(stored.encryptionForm && { encryptionForm: stored.encryptionForm }),
   };
   return cursors.size === 0 ? info : { ...info, notificationCursors: Object.fromEntries(cursors) };
 }

@@ -1,7 +1,9 @@
 import type { FileInfo, VoteInfo } from "@quorumfs/client";
+import { withPlaintextSize } from "@quorumfs/core";
 import type { FileView, LockView, VoteView } from "../api/index.js";
 
-export function fileView({ path, version, size, etag, modifiedAt }: FileInfo): FileView {
+export function fileView(file: FileInfo): FileView {
+  const { path, version, size, etag, modifiedAt } = withPlaintextSize(file);
   return { path, version, size, etag, modifiedAtMs: modifiedAt.getTime() };
 }
 

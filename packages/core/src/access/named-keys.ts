@@ -58,8 +58,10 @@ export function isKmsKeyName(text: string): boolean {
 }
 
 /** MinIO takes a key's name with or without this prefix. */
+export const kmsKeyPrefix = "arn:aws:kms:";
+
 export function withoutKeyPrefix(keyId: string): string {
-  return keyId.replace(/^arn:aws:kms:/, "");
+  return keyId.startsWith(kmsKeyPrefix) ? keyId.slice(kmsKeyPrefix.length) : keyId;
 }
 
 /** Takes a name, also with MinIO's prefix. @throws QuorumError `invalid_argument` */

@@ -1,6 +1,7 @@
 /**
  * Lifecycle rules, and what they decide about a file's versions and about unfinished uploads. The semantics are S3's.
  */
+import { plaintextSizeOf } from "../content/envelope.js";
 import { parsePosixMode } from "../file/posix-mode.js";
 import { checkRules, checkTags, ensure } from "../access/document-checks.js";
 import { parseS3Tags, s3TagsAttribute } from "../content/s3-facts.js";
@@ -211,15 +212,18 @@ export class LifecyclePolicy {
  * Whether the file is the marker of a mounted directory that has an owner or a mode of its own. Without the marker, the
  * directory would have the mode 755. Even an empty one may be in use, since a new file is stored only at its close.
  */
-function guardsDirectory({ path, size, attributes }: LifecycleSubject): boolean {
-  const mode = path.endsWith("/") && size === 0 ? parsePosixMode(attributes["mode"], "directory") : undefined;
+function guardsDirectory(subject: LifecycleSubject): boolean {
+  const { path, attributes } = subject;
+  const mode =
+    path.endsWith("/") && plaintextSizeOf(subject) === 0 ? parsePosixMode(attributes["mode"], "directory") : undefined;
   return mode !== undefined && (mode !== 0o755 || "uid" in attributes || "gid" in attributes);
 }
 
 function matches({ prefix = "", tags, largerThan, smallerThan }: LifecycleRule, subject: LifecycleSubject): boolean {
-  const { path, size, attributes, isDeleteMarker } = subject;
+  const { path, attributes, isDeleteMarker } = subject;
   if (!path.startsWith(prefix)) return false;
   if (isDeleteMarker) return [tags, largerThan, smallerThan].every((filter) => filter === undefined);
+  const size = plaintextSizeOf(subject);
   if (size <= (largerThan ?? -1) || size >= (smallerThan ?? Infinity)) return false;
   if (!tags) return true;
   const fileTags = parseS3Tags(attributes[s3TagsAttribute] ?? "");

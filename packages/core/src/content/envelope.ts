@@ -78,6 +78,11 @@ export function plaintextSizeOf(file: HasAttributes & { readonly size: number })
   return typeof size === "number" && Number.isSafeInteger(size) && size >= 0 ? size : file.size;
 }
 
+/** A file as users see it. The result must not be used to read or copy the stored bytes. */
+export function withPlaintextSize<File extends HasAttributes & { readonly size: number }>(file: File): File {
+  return hasEnvelope(file) ? { ...file, size: plaintextSizeOf(file) } : file;
+}
+
 /**
  * New attributes for content that stays as it is: it keeps its envelope, or its lack of one.
  *
@@ -103,7 +108,7 @@ export function keyNeededError(name: string, envelope: string | undefined): Quor
   const message =
     jsonFieldsOf(envelope)["kind"] === "customer"
       ? `${name} is encrypted with a customer's key (SSE-C); use an S3 client and that key`
-      : `${name} is encrypted with a named key (SSE-KMS or SSE-S3); use an S3 gateway that has that key`;
+      : `${name} is encrypted with a named key (SSE-KMS or SSE-S3); use an S3 gateway that has that key, as in: mc cp ALIAS/${name} FILE`;
   return new QuorumError({ code: "permission_denied", message });
 }
 

@@ -1,13 +1,13 @@
 import { QuorumError } from "@quorumfs/core";
 import type { BucketView, ClusterView } from "./cluster-view.js";
 
-/** Only gateways have named keys. @returns the error for new content without an envelope, if the bucket needs one */
+/** DataNodes have no named keys. @returns the error for new content without an envelope, if the bucket needs one */
 export function plaintextRefusal({ name, encryption }: BucketView, view: ClusterView): QuorumError | undefined {
   if (encryption === undefined || (encryption === "AES256" && view.areStoresEncrypted)) return undefined;
   return new QuorumError({
     code: "permission_denied",
     message:
       `bucket ${name} takes only encrypted content; start the upload through an S3 gateway that has the key, ` +
-      `or run: quorumfs bucket set ${name} --encryption none`,
+      `as in: mc cp FILE ALIAS/${name}/`,
   });
 }

@@ -6,6 +6,7 @@ import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 import { basicTimeOf, isoTimeOf } from "./adapters/time-text.js";
 import { canonicalRequest, type UrlForm, urlForms } from "./canonical-request.js";
+import { hoistedHeaders } from "./hoisted-headers.js";
 import type { Credentials } from "./identity.js";
 import { expired, missingDate, unknownAccessKey, wrongSignature } from "./refusals.js";
 import { checkSkew, parseBasicTime, parseTime, skewMsMax } from "./request-time.js";
@@ -60,6 +61,8 @@ const signatureParameters = [
 // of a presigned URL do more than intended; `x-amz-copy-source`, for example, turns an upload into a copy.
 const harmlessHeaders =
   /^x-amz-(content-sha256|date|user-agent|checksum-.*|sdk-checksum-algorithm|trailer|decoded-content-length)$/;
+const customerAlgorithmHeader = "x-amz-server-side-encryption-customer-algorithm";
+const customerKeyHeaders = /^x-amz-server-side-encryption-customer-(algorithm|key|key-md5)$/;
 
 export interface VerifyOptions {
   readonly credentials: Credentials;
@@ -188,16 +191,23 @@ function sha256OfLatin1(text: string): string {
 }
 
 /** @throws S3Error `AccessDenied` */
-function checkSignedHeaders({ headers }: RequestHead, signedHeaders: readonly string[]): void {
+function checkSignedHeaders(head: RequestHead, signedHeaders: readonly string[]): void {
   const unsigned = signedHeaders.includes("host") ? [] : ["host"];
-  for (const name in headers) {
+  for (const name in head.headers) {
     const isInstruction = name.startsWith("x-amz-") || name.startsWith("x-minio-");
-    if (isInstruction && !signedHeaders.includes(name) && !harmlessHeaders.test(name)) unsigned.push(name);
+    if (!isInstruction || signedHeaders.includes(name) || harmlessHeaders.test(name)) continue;
+    if (!isKeyLeftToHolder(name, head, signedHeaders)) unsigned.push(name);
   }
   if (unsigned.length === 0) return;
   throw new S3Error("AccessDenied", "There were headers present in the request which were not signed", {
     elements: { HeadersNotSigned: unsigned.join(", ") },
   });
+}
+
+/** A link that signs the algorithm of SSE-C asks for a customer's key, which its signer need not know. */
+function isKeyLeftToHolder(name: string, head: RequestHead, signedHeaders: readonly string[]): boolean {
+  if (!isPresignedV4(head) || !customerKeyHeaders.test(name)) return false;
+  return signedHeaders.includes(customerAlgorithmHeader) || customerAlgorithmHeader in hoistedHeaders(head);
 }
 
 /** What the client may have sent before a proxy changed its headers, beginning with no change at all. */

@@ -26,6 +26,10 @@ export interface CachedSettings extends BucketSettingsInfo, ReturnType<typeof bu
   readonly lifecycle: LifecyclePolicy;
 }
 
+export interface ChangeOptions extends Pick<BucketSettingsInfo, "encryptionForm"> {
+  readonly ifRevision?: number;
+}
+
 export interface SettingsCacheOptions {
   readonly fs: Pick<QuorumFs, "buckets">;
   /** Whether ACLs are honored in buckets that have no public access block. */
@@ -118,7 +122,7 @@ export class SettingsCache {
   async change(
     bucket: BucketInfo,
     change: BucketSettingsChange,
-    options: { readonly actsFor: string; readonly ifRevision?: number },
+    options: ChangeOptions & { readonly actsFor: string },
   ): Promise<void> {
     this.#store(bucket, await this.#options.fs.buckets.setSettings(bucket.name, change, options));
   }
@@ -187,10 +191,10 @@ export class SettingsCache {
     const names = new Map(fs.buckets.known().map((bucket) => [cacheKeyOf(bucket), bucket.name]));
     for (const cacheKey of this.#cached.keys()) if (!names.has(cacheKey)) this.#cached.delete(cacheKey);
     const content = JSON.stringify(
-      [...this.#cached].map(([cacheKey, { id, revision, settings, isPolicyEnforced }]) => [
+      [...this.#cached].map(([cacheKey, { id, revision, settings, isPolicyEnforced, encryptionForm }]) => [
         names.get(cacheKey),
         cacheKey,
-        { id, revision, settings, isPolicyEnforced },
+        { id, revision, settings, isPolicyEnforced, encryptionForm },
       ]),
     );
     await file?.write(`${crc32(content)}\n${content}\n`).catch((thrown: unknown) => {

@@ -20,11 +20,14 @@ import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import { tagsOfXml, tagsToXml } from "../objects/tags.js";
 import type { Call } from "../operations/call.js";
 import { S3Error, type S3ErrorCode } from "../s3-error.js";
+import type { ChangeOptions } from "./settings-cache.js";
 
 export const documentBytesMax = 64 * 1024;
 
 interface Translation<Document> {
   readonly parse: (body: Uint8Array, call: Call) => Document | Promise<Document>;
+  /** What is stored beside the document, from a body that `parse` has accepted. */
+  readonly optionsOf?: (body: Uint8Array) => ChangeOptions;
   readonly answer: (document: Document, call: Call) => Answer;
   /** The error for a document that the cluster does not accept. */
   readonly invalid: S3ErrorCode;
@@ -37,7 +40,7 @@ interface Translation<Document> {
 /** Builds the GET, PUT and DELETE operations for one kind of bucket setting. */
 export function operationsFor<Kind extends keyof BucketSettings>(
   kind: Kind,
-  { parse, answer, invalid, missing, putStatus }: Translation<NonNullable<BucketSettings[Kind]>>,
+  { parse, optionsOf, answer, invalid, missing, putStatus }: Translation<NonNullable<BucketSettings[Kind]>>,
 ) {
   return {
     get: async (call: Call): Promise<Answer> => {
@@ -50,9 +53,10 @@ export function operationsFor<Kind extends keyof BucketSettings>(
     },
     put: async (call: Call): Promise<Answer> => {
       await call.bucketInfo();
-      const change = { [kind]: await parse(await call.readDocument({ bytesMax: documentBytesMax }), call) };
+      const body = await call.readDocument({ bytesMax: documentBytesMax });
+      const change = { [kind]: await parse(body, call) };
       checkChange(call, change, invalid);
-      await changeSettings(call, change);
+      await changeSettings(call, change, optionsOf?.(body));
       return { status: putStatus };
     },
     delete: async (call: Call): Promise<Answer> => {
@@ -79,7 +83,7 @@ export async function settingsOf(call: Call): Promise<BucketSettings> {
 export async function changeSettings(
   call: Call,
   change: BucketSettingsChange,
-  condition: { readonly ifRevision?: number } = {},
+  options: ChangeOptions = {},
 ): Promise<void> {
   const { fs, context, identity } = call;
   const bucket = await call.bucketInfo();
@@ -89,7 +93,7 @@ export async function changeSettings(
     const isRemoval = Object.values(change).every((document) => document === null);
     if (isRemoval && (await fs.buckets.info(bucket.name)).settingsRevision === undefined) return;
     await checkMayChange(call, change);
-    await context.settings.change(bucket, change, { actsFor: auditNameOf(identity), ...condition });
+    await context.settings.change(bucket, change, { actsFor: auditNameOf(identity), ...options });
   } catch (thrown) {
     const code = thrown instanceof QuorumError && s3CodeOf[thrown.code];
     throw code ? new S3Error(code, messageAsSentence(thrown), { cause: thrown }) : thrown;

@@ -120,7 +120,7 @@ function documentsOf(bucket: Bucket, { state, log }: SettingsSource): StoredBuck
 }
 
 export async function setSettings(
-  { name, documents, ifRevision, feedCursor, actsFor, requestId }: SetBucketSettingsRequest,
+  { name, documents, ifRevision, feedCursor, encryptionForm: givenForm, actsFor, requestId }: SetBucketSettingsRequest,
   principal: Principal | undefined,
   options: SettingsOptions,
 ): Promise<StoredBucketSettings> {
@@ -145,7 +145,9 @@ export async function setSettings(
     const after = changeSettings(before, change, name);
     hadPolicy = bucket.policy !== undefined;
     const hasPolicy = after.policy !== undefined && (isEnforcedByAll?.() ?? hadPolicy);
-    if (isDeepStrictEqual(before, after) && hasPolicy === hadPolicy) return stored;
+    const encryptionForm = change.encryption === undefined ? stored.encryptionForm : givenForm;
+    const isSame = isDeepStrictEqual(before, after) && isDeepStrictEqual(stored.encryptionForm, encryptionForm);
+    if (isSame && hasPolicy === hadPolicy) return stored;
     // Neither can be undone, so the bucket could never be like its source again.
     if ((change.versioning ?? change.objectLock) && isReadOnlyHere(bucket) && principal?.kind !== "supernode")
       throw refused(`bucket ${name} gets its versioning and Object Lock from site ${bucket.site?.peer}`);
@@ -162,7 +164,11 @@ export async function setSettings(
     const changed = { ...next.buckets[0], policy: !hasPolicy ? undefined : isPolicySame ? bucket.policy : newPolicy() };
     await policies.store({ bucket: changed, settings: after, by: principal }, () =>
       requests.apply(
-        { buckets: [changed], settings: { ...next.settings, notificationCursors }, ...(format && { format }) },
+        {
+          buckets: [changed],
+          settings: { ...next.settings, notificationCursors, encryptionForm },
+          ...(format && { format }),
+        },
         requestId,
       ),
     );
