@@ -1287,8 +1287,8 @@ interface BucketSettings {
   /** 1 to 100 rules, of which the first match applies. If absent, the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
   /**
-   * For writes through a gateway that ask for none. Other clients cannot encrypt, so their writes are refused, except
-   * with `AES256` if all DataNodes encrypt.
+   * For writes through a gateway or the console that ask for none. Other clients cannot encrypt, so their writes are
+   * refused, except with `AES256` if all DataNodes encrypt.
    */
   readonly encryption?: BucketEncryption;
   /** At most 50; keys have 1 to 128 characters, and values up to 256. */
@@ -3640,6 +3640,11 @@ interface BucketSettingsInfo {
   readonly settings: BucketSettings;
   /** Set if every door enforces its policy. One that an earlier release has saved counts only for S3. */
   readonly isPolicyEnforced?: true;
+  /** How an S3 client has written the default encryption, so that gateways can return it in that form. */
+  readonly encryptionForm?: {
+    readonly hasKeyPrefix: boolean;
+    readonly blocksNone: boolean;
+  };
   /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
   readonly notificationCursors?: Readonly<Record<string, string>>;
 }
@@ -4683,7 +4688,8 @@ interface Buckets {
     name: string,
     change: BucketSettingsChange,
     options?: OperationOptions &
-      Pick<CreateBucketOptions, "actsFor"> & {
+      Pick<CreateBucketOptions, "actsFor"> &
+      Pick<BucketSettingsInfo, "encryptionForm"> & {
         readonly ifRevision?: number;
       },
   ): Promise<BucketSettingsInfo>;

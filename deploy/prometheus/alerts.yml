@@ -82,6 +82,15 @@ groups:
           summary: "{{ $value }} partitions have been missing a replica for 20 minutes"
           description: One of their DataNodes is down or lost, and no other one has taken over.
           runbook_url: docs/ALERTS.md#quorumfsunderreplicated
+      - alert: QuorumFSNamedKeyMissing
+        expr: quorumfs_supernode_gateways_lacking_keys > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A gateway lacks a named key
+          description: Objects need a key that a running gateway does not hold.
+          runbook_url: docs/ALERTS.md#quorumfsnamedkeymissing
       - alert: QuorumFSSiteBehind
         expr: quorumfs_supernode_site_lag_seconds > 300 or quorumfs_supernode_site_buckets_failing > 0
         for: 10m

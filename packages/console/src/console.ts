@@ -1,9 +1,10 @@
 import { signOn } from "@quorumfs/client";
-import type { Clock, Log, Network, Random, TlsSource } from "@quorumfs/core";
+import type { Clock, KeyService, Log, Network, Random, TlsSource } from "@quorumfs/core";
 import { consolePageDirectory } from "@quorumfs/platform";
 import { allowsPlaintextDefault, serveHttp } from "@quorumfs/service/http";
 import type { Metrics } from "@quorumfs/service/metrics";
 import { Connection } from "./connection.js";
+import { NamedKeys } from "./files/named-keys.js";
 import { accessRoutes } from "./routes/access.js";
 import { accountRoutes } from "./routes/account.js";
 import { auditRoutes } from "./routes/audit.js";
@@ -42,6 +43,8 @@ export interface ConsoleOptions {
   readonly security?: ConsoleSecurity | undefined;
   /** The certificate of the page. Default: plaintext only. */
   readonly tls?: TlsSource | undefined;
+  /** Opens the gateways' named keys. Without them, encrypted files can be neither uploaded nor downloaded. */
+  readonly openNamedKeys?: (() => Promise<KeyService>) | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -113,7 +116,9 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   const hasSecret = security?.hasSecret ?? false;
   const linkKey = security?.linkKey;
   const links = linkKey && ownLogin && linkRoutes({ linkKey, login: ownLogin, own: connection, random, log });
+  const namedKeys = new NamedKeys({ open: options.openNamedKeys, own: connection, clock, random, log });
   const handler = requestHandler({
+    namedKeys,
     authentication,
     page: new Page(options.pageDirectory ?? defaultPageDirectory),
     routes: {
@@ -162,6 +167,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   const close = async (): Promise<void> => {
     await authentication.close();
     await serving.close();
+    await namedKeys.close();
     await connection.close();
   };
   let closing: Promise<void> | undefined;

@@ -32,7 +32,8 @@ export function commandLine(role: Role, config: ServerConfig, context: LaunchCon
 
 /** The settings that others must not see in the list of processes. */
 export function roleEnvironment(role: Role, { gatewaySecrets }: ServerConfig): Readonly<Record<string, string>> {
-  const secrets = role === "s3" ? Object.entries(gatewaySecrets) : [];
+  // They are those of the named keys, which the console needs too.
+  const secrets = role === "datanode" ? [] : Object.entries(gatewaySecrets);
   return Object.fromEntries(secrets.map(([name, secret]) => [name, secret.reveal()]));
 }
 

@@ -29,14 +29,14 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
   const { secretFile } = directory;
   releaseBallastIfFull(config.dataDirectory);
   const args = commandLine(role, config, { isFounding: false, secretFile });
+  const environment = roleEnvironment(role, config);
   const patience = directory.isEnrolled(role) ? [pause(clock, enrolledWaitMs, signal)] : [];
   if (role !== "supernode") {
     // Scripts send their first request as soon as the gateway passes a health check.
     const mayServe = Promise.race([options.bootstrapped, ...patience]);
-    const environment = roleEnvironment(role, config);
     return { args, environment, join: joinWithToken(role, options, { stopping: signal, patience }), mayServe };
   }
-  const atOnce = (join: string) => ({ join: Promise.resolve(join), mayServe: Promise.resolve() });
+  const atOnce = (join: string) => ({ environment, join: Promise.resolve(join), mayServe: Promise.resolve() });
   // A single machine has nobody to join. With its authority, the SuperNode says how to rebuild a store that is gone.
   const hasStore = directory.hasSuperNodeStore || (config.peers.length === 1 && directory.isEnrolled(role));
   // The SuperNode joins nobody if it founds the cluster, rebuilds its store, or has a store to reopen.

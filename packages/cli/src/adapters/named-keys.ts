@@ -1,3 +1,5 @@
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { type KeyService, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { openKeyService } from "@quorumfs/security";
@@ -14,10 +16,18 @@ export async function openNamedKeys(values: KmsFlagValues, context: Context): Pr
   const merged = Object.keys({ ...kmsFlags, ...kmsSecretFlags }).map(
     (flag) => [flag, given.get(flag) ?? context.environment[environmentName(flag)]] as const,
   );
-  const settings = kmsSettingsOf(Object.fromEntries(merged));
+  const hasSource = merged.some(([flag, value]) => value && flag !== "kms-default-key");
+  const settings = kmsSettingsOf({ ...Object.fromEntries(merged), ...(!hasSource && minioKeysOf(context)) });
   if (!settings) return undefined;
   const ports = { clock: context.clock, random: systemRandom(), log: silentLog };
   const kms = await openKeyService(settings.kind === "vault" ? { ...settings, throttledMsMax } : settings, ports);
   context.signal.addEventListener("abort", () => kms.close(), { once: true });
   return kms;
+}
+
+/** In the server's container, a command has the server's variables. MinIO's images name a file that need not exist. */
+function minioKeysOf({ environment }: Context): KmsFlagValues {
+  const { MINIO_KMS_SECRET_KEY: keys, MINIO_KMS_SECRET_KEY_FILE: name } = environment;
+  if (keys || !name) return { "kms-secret-key": keys };
+  return { "kms-secret-key-file": [resolve("/run/secrets", name), name].find((file) => existsSync(file)) };
 }

@@ -151,7 +151,7 @@ export const set = command({
     if (access === "none") await cluster.keys.removeAnonymousRules(name, operationOptions(context));
     if (store) await cluster.buckets.setStore(name, store, operationOptions(context));
     if (change.encryption && !(change.encryption === "AES256" && cluster.buckets.areEncrypted()))
-      context.printer.note(`${name} now takes new content only through S3 gateways that have the key`);
+      context.printer.note(`${name} now takes new content only through S3 gateways and consoles that have the key`);
     await print(context, name, updatedInfo);
   },
 });

@@ -26,6 +26,7 @@ export const importCommand = command({
     },
     "skip-unreadable": { ...toggle, describe: "Go on with the newer versions of a key after one that cannot be read" },
     "accept-damaged": { ...toggle, describe: "Copy content that does not match the store's ETag or checksum" },
+    "allow-plaintext": { ...toggle, describe: "Without named keys, store encrypted objects as plaintext" },
     "accept-losses": {
       type: "number",
       default: 0,

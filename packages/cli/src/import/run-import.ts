@@ -20,6 +20,7 @@ type Arguments = Readonly<
       buckets: readonly string[];
       kms: KeyService | undefined;
       accounts: boolean | undefined;
+      "allow-plaintext": boolean;
       "accept-losses": number;
       "accept-source": string | undefined;
       "s3-region": string | undefined;
@@ -58,6 +59,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
     again: values.again,
     consent,
     kms: values.kms,
+    allowsPlaintext: values["allow-plaintext"],
     skipsUnreadable: values["skip-unreadable"],
     acceptsDamage: values["accept-damaged"],
     parallel: config.parallel,

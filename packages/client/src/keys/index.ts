@@ -1,5 +1,6 @@
 /** Named keys, for the servers and the command line. Not a part of the SDK's public interface. */
 export { AcceptedKeys } from "./accepted-keys.js";
+export { encryptContent, encryptionFor, type NamedEncryption } from "./encrypted-content.js";
 export {
   freshlyReportedKeys,
   gatewaysBehind,

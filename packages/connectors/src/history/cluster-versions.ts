@@ -1,5 +1,5 @@
 /** Lists and writes a bucket version by version, with ids, times and locks, for an import and for a second site. */
-import type { DeleteOptions, FileRetention, PutOptions, QuorumFs, VersionInfo } from "@quorumfs/client";
+import type { DeleteOptions, FileInfo, FileRetention, PutOptions, QuorumFs, VersionInfo } from "@quorumfs/client";
 import {
   plaintextSizeOf,
   type Random,
@@ -58,7 +58,7 @@ export class ClusterVersions<Options extends VersionsOptions = VersionsOptions> 
     { key, lock, storageClass }: Pick<Copy, "key" | "lock" | "storageClass">,
     content: Parameters<QuorumFs["put"]>[1],
     options: PutOptions,
-  ): Promise<Expected> {
+  ): Promise<FileInfo> {
     const { cluster, call, random } = this.options;
     const [retention, legalHold] = [lock.retention, lock.legalHold ?? false];
     const { file } = await cluster.put(this.nameOf({ key }), content, {
@@ -71,7 +71,7 @@ export class ClusterVersions<Options extends VersionsOptions = VersionsOptions> 
         requestId: Buffer.from(withStorageClass(random.bytes(16), storageClass)).toString("hex"),
       }),
     });
-    return { ifVersion: file.version };
+    return file;
   }
 
   protected async putMarker(marker: Pick<Copy, "key">, options: DeleteOptions): Promise<Expected> {

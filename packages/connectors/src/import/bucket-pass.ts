@@ -11,6 +11,8 @@ export interface BucketPass {
   readonly source: SourceBucket;
   readonly target: TargetBucket;
   /** Keys to work on at once. */
+  /** Whether what the source has encrypted needs a named key here: the disks are plain, and plaintext is not allowed. */
+  readonly needsNamedKey: boolean;
   readonly parallel: number;
   /** Once it is aborted, no further key is begun. */
   readonly stopping: AbortSignal;

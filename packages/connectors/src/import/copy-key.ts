@@ -1,6 +1,15 @@
 /** Makes the cluster's history of one key equal to the source's. */
 import { isDeepStrictEqual } from "node:util";
-import { inlineBytesMax, numberOfVersionId, QuorumError, reservedIdsMax, s3TagsAttribute } from "@quorumfs/core";
+import {
+  hasEnvelope,
+  inlineBytesMax,
+  invalidArgument,
+  numberOfVersionId,
+  QuorumError,
+  reservedIdsMax,
+  s3EncryptionAttribute,
+  s3TagsAttribute,
+} from "@quorumfs/core";
 import { type Expected, expectedOf } from "../history/cluster-versions.js";
 import { alignKey } from "../history/walk.js";
 import { isOutage } from "../replicate/retries.js";
@@ -8,7 +17,15 @@ import { S3Refusal } from "../s3/adapters/s3-connection.js";
 import type { BucketPass } from "./bucket-pass.js";
 import { ContentCheck } from "./content-check.js";
 import { fateOf, isLoss, type Losses } from "./losses.js";
-import { clientKeyMessage, conflictMessage, diskKeysRemark, passedMessage, unencryptedRemark } from "./messages.js";
+import {
+  clientKeyMessage,
+  conflictMessage,
+  diskKeysRemark,
+  passedMessage,
+  plaintextCopyMessage,
+  plaintextMessage,
+  unencryptedRemark,
+} from "./messages.js";
 import { needsClientKey, withObject } from "./source-object.js";
 import { type Addition, describedAttributes } from "./target-bucket.js";
 import {
@@ -96,6 +113,8 @@ async function align(pass: CopyPass, histories: Histories): Promise<void> {
 /** Follows what can change in a version. @returns whether it has changed the copy */
 async function update(pass: CopyPass, version: SourceVersion, copy: Copy): Promise<boolean> {
   const { extras, storageClass, isMarker } = version;
+  if (pass.needsNamedKey && s3EncryptionAttribute in copy.attributes && !hasEnvelope(copy))
+    await pass.fail(version, plaintextCopyMessage);
   const looksSame = extras
     ? extras.tags === sortedTags(copy.attributes[s3TagsAttribute]) && isSameLock(extras.lock, copy.lock)
     : !pass.isThorough;
@@ -199,6 +218,7 @@ function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
   const { version } = addition;
   return withObject(pass.source, version, "GET", async (description, content) => {
     const { attributes, lock, losses, encryption } = description;
+    if (encryption && pass.needsNamedKey && !pass.hasNamedKeys) throw invalidArgument(plaintextMessage);
     const check = new ContentCheck(version, description);
     // The SDK reports what its callbacks throw only as a cause, so the original is kept here.
     let failure: { readonly thrown: unknown } | undefined;

@@ -1,29 +1,10 @@
-/** The source decrypts what it sends. With the gateways' named keys, an import encrypts it again, as a gateway would. */
-import { attributeOfEnvelope, type KeyService, parseKeyName, type Random } from "@quorumfs/core";
-import {
-  attributeOfFacts,
-  ciphertextSizeOf,
-  type ContentFacts,
-  objectKeyBytes,
-  PartEncryption,
-  partsKeyOf,
-  sealChecksums,
-  sealedAttributeOf,
-} from "@quorumfs/platform";
+/** The source decrypts what it sends. With the gateways' named keys, an import encrypts it again. */
+import { type AcceptedKeys, holdsVersion, type NamedEncryption, reportedKeys } from "@quorumfs/client/keys";
+import { keyVersionText, parseKeyName, QuorumError } from "@quorumfs/core";
 
-export interface WantedEncryption {
-  readonly kind: "kms" | "s3";
+export interface WantedEncryption extends Omit<NamedEncryption, "key"> {
   /** As the source writes it. Default: the default key. */
   readonly keyId?: string | undefined;
-  readonly context?: string | undefined;
-}
-
-/** Content as the cluster gets it. */
-export interface Stored {
-  readonly bytes: Uint8Array | AsyncIterable<Uint8Array>;
-  readonly size: number;
-  /** @param hash the cluster's ETag */
-  readonly attributesOf: (hash: string, facts: ContentFacts) => Readonly<Record<string, string>>;
 }
 
 /** Of an ARN of AWS, the key's id or alias becomes the name. @throws QuorumError `invalid_argument` */
@@ -31,31 +12,16 @@ export function keyNameOfSource(keyId: string): string {
   return parseKeyName(keyId.slice(keyId.lastIndexOf("/") + 1));
 }
 
-/** @throws QuorumError as `KeyService` does */
-export async function encrypted(
-  { bytes, size }: Stored,
-  { kind, keyId, context }: WantedEncryption,
-  { kms, random }: { readonly kms: KeyService; readonly random: Random },
-): Promise<Stored> {
-  const [key, dataKey] = [keyId ? keyNameOfSource(keyId) : kms.defaultKeyName, random.bytes(objectKeyBytes)];
-  const wrapped = await kms.wrap(dataKey, { keyName: key, context: context ?? "" });
-  const part = { number: 0, size };
-  const encryption = new PartEncryption(dataKey, part, random);
-  async function* stream(plaintext: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const piece of plaintext) yield* encryption.push(piece);
-    yield* encryption.end();
-  }
-  return {
-    bytes:
-      Symbol.asyncIterator in bytes ? stream(bytes) : Buffer.concat([...encryption.push(bytes), ...encryption.end()]),
-    size: ciphertextSizeOf(size),
-    attributesOf: (hash, { etag, parts, checksum, partSums }) => {
-      const sums = checksum && sealChecksums(JSON.stringify({ checksum, partSums }), dataKey, random);
-      return {
-        ...attributeOfEnvelope({ kind, key, context, wrapped }),
-        ...attributeOfFacts(hash, { etag, parts }),
-        ...sealedAttributeOf(partsKeyOf(dataKey), { parts: [part], sums }),
-      };
-    },
-  };
+/**
+ * A new cluster accepts the first key that wraps something, so a mistyped one would lock the gateways out.
+ *
+ * @throws QuorumError `precondition_failed` if gateways have named keys, and none has this default key
+ */
+export async function requireKeyOfGateways(keys: AcceptedKeys): Promise<void> {
+  const { cluster, call } = keys.record.options;
+  const wanted = { key: keys.defaultKeyName, version: await keys.currentVersion(keys.defaultKeyName) };
+  const gateways = (await reportedKeys(cluster, call))?.filter((one) => one.isUp && one.keys?.source !== "none") ?? [];
+  if (gateways.length === 0 || gateways.some((one) => holdsVersion(one, wanted) !== false)) return;
+  const message = `no S3 gateway has ${keyVersionText(wanted)}; give the import the same keys as the gateways`;
+  throw new QuorumError({ code: "precondition_failed", message });
 }

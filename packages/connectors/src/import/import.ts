@@ -1,6 +1,7 @@
 /** Moves the buckets of an S3 store into the cluster. See docs/FROM-MINIO.md. */
 import { setMaxListeners } from "node:events";
 import type { QuorumFs } from "@quorumfs/client";
+import { AcceptedKeys, KeyRecord } from "@quorumfs/client/keys";
 import {
   assert,
   type Clock,
@@ -19,8 +20,9 @@ import { unlessMissing } from "../unless-missing.js";
 import { type BucketPass, forEachKey } from "./bucket-pass.js";
 import type { Consent } from "./continuity.js";
 import { type CopyCounts, copyKey } from "./copy-key.js";
+import { requireKeyOfGateways } from "./encryption.js";
 import { Losses } from "./losses.js";
-import { hiddenKeysMessage } from "./messages.js";
+import { hiddenKeysMessage, plaintextMessage } from "./messages.js";
 import { type Remark, SettingsImport, type SettingsPlan } from "./settings.js";
 import { type BucketFacts, SourceBucket } from "./source-bucket.js";
 import { listBuckets, type ListedBucket } from "./source-listing.js";
@@ -51,6 +53,8 @@ export interface ImportOptions {
   readonly consent: Consent;
   /** The gateways' named keys. Without them, objects have only the encryption of the DataNodes. */
   readonly kms?: KeyService | undefined;
+  /** Whether to store what the source has encrypted even if neither named keys nor the DataNodes encrypt it. */
+  readonly allowsPlaintext?: boolean;
   readonly skipsUnreadable: boolean;
   readonly acceptsDamage: boolean;
   readonly parallel: number;
@@ -80,10 +84,14 @@ export class Import {
   readonly #options: ImportOptions;
   readonly #retries: Retries;
   readonly #turns: Turns;
+  readonly #keys: AcceptedKeys | undefined;
+  /** The buckets in which the plan has found something that would lose its encryption. */
+  readonly #unencrypted = new Set<string>();
   /** By bucket: what the plan, or the beginning of this pass, has found. */
   readonly #surveyed = new Map<string, Surveyed>();
 
   constructor(options: ImportOptions) {
+    this.#keys = options.kms && new AcceptedKeys(options.kms, new KeyRecord(options));
     this.#turns = new Turns(options, options.random);
     const stopping = AbortSignal.any([options.stopping, this.#turns.lost]);
     this.#options = { ...options, stopping, source: { ...options.source, isReadOnly: true } };
@@ -105,10 +113,13 @@ export class Import {
       const message = `an import must keep the times and ids of versions, but ${obstacle}`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
+    if (this.#keys) await requireKeyOfGateways(this.#keys);
     const selection = await this.#select(this.#settings(accounts));
+    for (const name of selection.plan.unencrypted) this.#unencrypted.add(name);
     let isMinio = false;
     await this.#forEachBucket(selection, async (pass, bucket) => {
-      const survey = await this.#survey(pass);
+      const { survey, losesEncryption } = await this.#survey(pass);
+      if (losesEncryption) this.#unencrypted.add(bucket.name);
       await onEvent({ event: "bucket", ...bucket, ...survey });
       await this.#reportUploads(pass);
       isMinio ||= pass.source.isMinio;
@@ -123,6 +134,7 @@ export class Import {
 
   /** Follows {@link plan}, and writes nothing. @throws QuorumError `precondition_failed` if {@link copy} would stop */
   async check(): Promise<void> {
+    this.#refusePlaintext([...this.#unencrypted]);
     await this.#settings(this.#options.accounts).check([...this.#surveyed.keys()]);
   }
 
@@ -131,7 +143,8 @@ export class Import {
    *
    * @param pass `first` and `last` include the accounts. `last` also looks for changes that the listing does not show,
    *   and then turns on the settings that would have disturbed the import, such as lifecycle rules.
-   * @throws QuorumError `precondition_failed`, before it changes anything, if the source may have had an accident
+   * @throws QuorumError `precondition_failed`, before it changes anything, if the source may have had an accident, or
+   *   a bucket would lose its encryption
    */
   async copy(pass: "first" | "later" | "last"): Promise<void> {
     try {
@@ -146,6 +159,7 @@ export class Import {
     const settings = this.#settings(accounts && pass !== "later");
     const selection = await this.#select(settings);
     const names = selection.plan.buckets.map(({ name }) => name);
+    this.#refusePlaintext([...this.#unencrypted, ...selection.plan.unencrypted]);
     await this.#turns.take(names, { again });
     // The copy reports the same findings.
     const silent = { fail: async () => {}, remark: noop };
@@ -192,7 +206,17 @@ export class Import {
     if (isMinio) await this.#report("remark", [{ subject: "MinIO", message: hiddenKeysMessage }]);
     if (this.#options.buckets.length === 0)
       await this.#report("problem", await settings.bucketsBeyond(selection.names));
+    const unencrypted = this.#options.allowsPlaintext ? [] : selection.plan.unencrypted;
+    await this.#report(
+      "problem",
+      unencrypted.map((name) => ({ subject: `bucket ${name}`, message: plaintextMessage })),
+    );
     await this.#report("problem", await settings.verify(selection.names));
+  }
+
+  #refusePlaintext([bucket]: readonly string[]): void {
+    if (bucket === undefined || this.#options.allowsPlaintext) return;
+    throw new QuorumError({ code: "precondition_failed", message: `bucket ${bucket}: ${plaintextMessage}` });
   }
 
   #canEncrypt(): boolean {
@@ -208,7 +232,7 @@ export class Import {
     return new SettingsImport({ source, cluster, call, accounts, consent, versions, kms });
   }
 
-  async #survey(pass: BucketPass): Promise<Survey> {
+  async #survey(pass: BucketPass): ReturnType<typeof surveyBucket> {
     const { facts } = pass.source;
     const losses = new Losses(facts.name);
     const survey = await surveyBucket(pass, { isEncrypted: this.#canEncrypt(), losses });
@@ -267,11 +291,12 @@ export class Import {
     walk: (pass: BucketPass, bucket: PlannedBucket) => Promise<void>,
   ): Promise<void> {
     const { source: store, cluster, random, call, parallel, stopping, onEvent } = this.#options;
+    const needsNamedKey = !this.#options.allowsPlaintext && !cluster.buckets.areEncrypted();
     for (const bucket of plan.buckets) {
       const { name, versioning, objectLock: hasObjectLock } = bucket;
       const info = await unlessMissing(cluster.buckets.info(name, call));
       const state = info ? (info.versioning ? "versioned" : "unversioned") : "absent";
-      const keys = { kms: this.#options.kms, encryption: info?.encryption };
+      const keys = { kms: this.#keys, encryption: info?.encryption };
       const target = new TargetBucket({
         ...keys,
         cluster,
@@ -289,7 +314,7 @@ export class Import {
       const fail: BucketPass["fail"] = ({ key, id = "null" }, message) =>
         onEvent({ event: "problem", subject: `${name}/${key}`, ...(id !== "null" && { versionId: id }), message });
       try {
-        await walk({ source, target, parallel, stopping, fail, remark }, bucket);
+        await walk({ source, target, needsNamedKey, parallel, stopping, fail, remark }, bucket);
       } finally {
         source.close();
         for (const [text, count] of remarks)

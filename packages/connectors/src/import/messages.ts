@@ -10,13 +10,18 @@ export const hiddenKeysMessage =
 export const passedMessage =
   "it cannot be added, because the cluster has newer versions; " +
   "to import the key again, remove it with quorumfs rm --all-versions";
+export const plaintextMessage =
+  "it is encrypted in the source, and would be plaintext here; give the import the gateways' keys " +
+  "(--kms-key-file, QUORUMFS_KMS_SECRET_KEY or --kms-vault), or add --allow-plaintext";
+export const plaintextCopyMessage =
+  "it is encrypted in the source, but was imported as plaintext; remove it with quorumfs rm --all-versions, " +
+  "and import --again with the gateways' keys, or add --allow-plaintext";
 
 // Remarks follow a number of versions.
 export const newIdRemark = "with a new id, because the cluster cannot keep the source's";
 export const longRetentionRemark =
   "retained for 100 years from the import, which is the most here, and longer in the source";
-export const unencryptedRemark =
-  "encrypted in the source, but not in this cluster, whose DataNodes lack --encrypt-with; to encrypt them, import with --kms-key-file or --kms-vault";
+export const unencryptedRemark = "encrypted in the source, but not in this cluster";
 
 export const diskKeysRemark =
   "encrypted with the keys of the DataNodes and not with a named key, for lack of --kms-key-file or --kms-vault";

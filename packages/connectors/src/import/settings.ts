@@ -66,6 +66,8 @@ export interface SettingsPlan {
     /** The names of its other settings, for people. */
     readonly settings: readonly string[];
   }[];
+  /** The buckets that lose their default encryption. */
+  readonly unencrypted: readonly string[];
   /** Undefined if none are imported. */
   readonly accounts: AccountChanges["counts"] | undefined;
   /** All that is not carried over, is changed, or stays as the cluster has it. */
@@ -76,6 +78,7 @@ interface Reading {
   readonly store: SettingsStore;
   readonly ledger: Ledger;
   readonly buckets: readonly SourceBucket[];
+  readonly unencrypted: readonly string[];
   readonly remarks: Remark[];
 }
 
@@ -113,7 +116,7 @@ export class SettingsImport {
       remarks.push({ subject: "site replication", message: "it is not carried over; see `quorumfs replicate`" });
     }
     this.#unsaid(remarks);
-    return { buckets, accounts: accounts?.counts, remarks };
+    return { buckets, unencrypted: reading.unencrypted, accounts: accounts?.counts, remarks };
   }
 
   /** Writes nothing. @throws QuorumError as {@link prepare} */
@@ -233,6 +236,7 @@ export class SettingsImport {
     const ownKey = (await cluster.status(call)).key?.name;
     const hasNamedKeys = this.#options.kms !== undefined;
     const isEncrypted = cluster.buckets.areEncrypted();
+    const unencrypted: string[] = [];
     const slots = names.map((name) => ({ name, remarks: new Array<Remark>(), read: new Array<SourceBucket>() }));
     await inParallel(slots, { parallel, call }, async ({ name: bucket, remarks, read }) => {
       const say = sayTo(remarks, `bucket ${bucket}`);
@@ -242,13 +246,15 @@ export class SettingsImport {
         return say(`it is not carried over: ${reasonOf(thrown)}`);
       }
       if (isInternalBucket(bucket)) return say("it is not carried over: names that begin with a dot are the cluster's");
-      const final = await readSourceSettings({ store, bucket, say, ownKey, isEncrypted, hasNamedKeys });
+      const onPlaintext = () => void unencrypted.push(bucket);
+      const final = await readSourceSettings({ store, bucket, say, ownKey, isEncrypted, hasNamedKeys, onPlaintext });
       if (!final) return say("the source has no such bucket");
       read.push({ name: bucket, final, interim: interimSettings(final, { bucket, ownKey, isMinio: store.isMinio }) });
     });
     return {
       store,
       ledger,
+      unencrypted,
       buckets: slots.flatMap(({ read }) => read),
       remarks: slots.flatMap(({ remarks }) => remarks),
     };

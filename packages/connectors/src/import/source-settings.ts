@@ -38,6 +38,8 @@ export interface BucketReading {
   /** Whether all DataNodes encrypt. */
   readonly isEncrypted: boolean;
   readonly hasNamedKeys?: boolean;
+  /** Called if its default encryption cannot be carried over. */
+  readonly onPlaintext?: () => void;
 }
 
 interface Translation<Setting> {
@@ -194,6 +196,7 @@ function encryptionOf({ document }: StoredDocument, reading: BucketReading): Buc
   if (!isEncrypted && !hasNamedKeys) {
     // With the setting, the gateways would refuse every write.
     say("it is encrypted in the source and will not be here, without --kms-key-file or encrypted DataNodes");
+    reading.onPlaintext?.();
     return undefined;
   }
   if (algorithm !== "AES256") say("it is encrypted with the DataNodes' keys, not with its key in a KMS");

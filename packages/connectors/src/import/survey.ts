@@ -1,4 +1,5 @@
 /** Tells from the listings alone what an import would do with a bucket's objects. */
+import { hasEnvelope } from "@quorumfs/core";
 import { type BucketPass, forEachKey } from "./bucket-pass.js";
 import type { Losses } from "./losses.js";
 import {
@@ -7,6 +8,7 @@ import {
   longRetentionRemark,
   newIdRemark,
   passedMessage,
+  plaintextCopyMessage,
   unencryptedRemark,
 } from "./messages.js";
 import { hasForeignVersions, isRetainedTooLong, keepsId, matchesOf } from "../history/version.js";
@@ -28,6 +30,7 @@ export async function surveyBucket(
   { isEncrypted, losses }: { readonly isEncrypted: boolean; readonly losses: Losses },
 ) {
   const survey: Survey = { versions: 0, markers: 0, bytes: 0, missing: 0, missingBytes: 0, gone: 0 };
+  let losesEncryption = false;
   await forEachKey(pass, async (histories) => {
     const isForeign = await hasForeignVersions(histories);
     for await (const match of matchesOf(histories)) {
@@ -39,7 +42,12 @@ export async function surveyBucket(
       const { version } = match;
       survey[version.isMarker ? "markers" : "versions"] += 1;
       survey.bytes += version.size;
-      if (match.kind === "both") continue;
+      const isEncryptedThere = version.extras?.encryption === "by the store";
+      if (match.kind === "both") {
+        if (isEncryptedThere && pass.needsNamedKey && !hasEnvelope(match.copy))
+          await pass.fail(version, plaintextCopyMessage);
+        continue;
+      }
       if (version.extras?.encryption === "by the client's key") await pass.fail(version, clientKeyMessage);
       else if (isForeign) await pass.fail(version, conflictMessage);
       else if (match.kind === "passed") await pass.fail(version, passedMessage);
@@ -50,8 +58,10 @@ export async function surveyBucket(
       survey.missingBytes += version.size;
       if (!keepsId(version)) pass.remark(newIdRemark);
       if (version.extras && isRetainedTooLong(version.extras.lock)) pass.remark(longRetentionRemark);
-      if (version.extras?.encryption === "by the store" && !isEncrypted) pass.remark(unencryptedRemark);
+      if (!isEncryptedThere || isEncrypted) continue;
+      pass.remark(unencryptedRemark);
+      losesEncryption = true;
     }
   });
-  return survey;
+  return { survey, losesEncryption };
 }

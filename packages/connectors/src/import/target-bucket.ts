@@ -7,14 +7,13 @@
  */
 import { createHash } from "node:crypto";
 import type { VersionInfo } from "@quorumfs/client";
+import { type AcceptedKeys, encryptContent, encryptionFor, type NamedEncryption } from "@quorumfs/client/keys";
 import {
   type BucketEncryption,
   hasEnvelope,
   invalidArgument,
-  keyNameOfDefault,
-  type KeyService,
-  s3FactsAttribute,
   s3EnvelopeAttribute,
+  s3FactsAttribute,
   s3SealedAttribute,
   type VersionLock,
 } from "@quorumfs/core";
@@ -27,7 +26,7 @@ import {
   unwrapWithNamedKey,
 } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
-import { encrypted, type Stored, type WantedEncryption } from "./encryption.js";
+import { keyNameOfSource, type WantedEncryption } from "./encryption.js";
 import { ClusterVersions, type Expected, type VersionsOptions } from "../history/cluster-versions.js";
 import { type Copy, hasNewId, keepsId, type SourceVersion } from "../history/version.js";
 
@@ -36,7 +35,7 @@ const markAttribute = "s3:import";
 interface TargetOptions extends VersionsOptions {
   readonly sourceUrl: string;
   readonly encryption?: BucketEncryption | undefined;
-  readonly kms?: KeyService | undefined;
+  readonly kms?: AcceptedKeys | undefined;
 }
 
 export interface Addition {
@@ -82,33 +81,39 @@ export class TargetBucket extends ClusterVersions<TargetOptions> {
     return unwrapWithNamedKey(copy, kms);
   }
 
-  async #storedOf(content: Content, size: number): Promise<Stored> {
-    const { cluster, encryption, kms, random } = this.options;
-    const plain = { bytes: content.bytes, size, attributesOf: attributeOfFacts };
-    const byDefault =
-      encryption && ({ kind: encryption === "AES256" ? "s3" : "kms", keyId: keyNameOfDefault(encryption) } as const);
-    const wanted = content.encryption ?? byDefault;
-    // As in a gateway, encrypted disks provide SSE-S3.
-    const disksSuffice = wanted?.kind === "s3" && byDefault?.kind !== "kms" && cluster.buckets.areEncrypted();
-    return kms && wanted && !disksSuffice ? encrypted(plain, wanted, { kms, random }) : plain;
+  #encryptionOf({ encryption: ofSource }: Content): NamedEncryption | undefined {
+    const { cluster, encryption } = this.options;
+    const requested = ofSource && { ...ofSource, key: ofSource.keyId && keyNameOfSource(ofSource.keyId) };
+    return encryptionFor({ encryption, areDisksEncrypted: cluster.buckets.areEncrypted() }, requested);
   }
 
   /** @returns what the next write has to expect */
   async addVersion(addition: Addition, content: Content): Promise<Expected> {
     const { version, expected } = addition;
-    const { attributes, lock, facts } = content;
-    const { bytes, size, attributesOf } = await this.#storedOf(content, version.size);
-    return this.put({ ...version, lock }, bytes, {
+    const { bytes, attributes, lock, facts } = content;
+    const { kms: keys, random } = this.options;
+    const { size } = version;
+    const wanted = keys && this.#encryptionOf(content);
+    const encrypted = wanted && (await encryptContent({ bytes, size }, wanted, { keys, random }));
+    const attributesOfContent = (hash: string) => {
+      if (!encrypted) return attributeOfFacts(hash, facts());
+      const { etag, parts, checksum, partSums } = facts();
+      const checksums = checksum && JSON.stringify({ checksum, partSums });
+      return { ...attributeOfFacts(hash, { etag, parts }), ...encrypted.attributes(checksums) };
+    };
+    const file = await this.put({ ...version, lock }, encrypted?.bytes ?? bytes, {
       ...expected,
       size,
-      ciphertext: bytes !== content.bytes,
+      ...encrypted?.putOptions,
       origin: this.#originOf(addition),
       attributes: ({ etag }) => ({
         [markAttribute]: this.#markOf(version),
         ...attributes,
-        ...attributesOf(etag, facts()),
+        ...attributesOfContent(etag),
       }),
     });
+    await encrypted?.confirm(file);
+    return { ifVersion: file.version };
   }
 
   addMarker(addition: Addition): Promise<Expected> {

@@ -1,10 +1,10 @@
 /** Compares the two histories of a key. Whatever cannot be compared is reported as a difference. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { QuorumError } from "@quorumfs/core";
+import { hasEnvelope, QuorumError } from "@quorumfs/core";
 import type { BucketPass } from "./bucket-pass.js";
 import { ContentCheck } from "./content-check.js";
-import { newIdRemark } from "./messages.js";
+import { newIdRemark, plaintextCopyMessage } from "./messages.js";
 import { withObject } from "./source-object.js";
 import { describedAttributes } from "./target-bucket.js";
 import { type Copy, type Histories, isSameRetention, matchesOf, type SourceVersion } from "../history/version.js";
@@ -48,6 +48,8 @@ function differencesOf(pass: VerifyPass, version: SourceVersion, copy: Copy): Pr
   return withObject(pass.source, version, pass.readsContent ? "GET" : "HEAD", async (description, content) => {
     const { attributes, lock, losses } = description;
     for (const loss of losses) pass.remark(loss);
+    if (description.encryption && pass.needsNamedKey && !hasEnvelope(copy))
+      await pass.fail(version, plaintextCopyMessage);
     const stored = describedAttributes(copy);
     const differences = Object.keys({ ...attributes, ...stored })
       .filter((name) => attributes[name] !== stored[name])

@@ -94,9 +94,10 @@ export class SiteBucket extends ClusterVersions {
     const id = isKept ? version.id : version.id + renumbered;
     const origin = { modifiedAt: dateOf(version.modifiedMs), ...(this.isVersioned && { versionId: id, reservedIds }) };
     if (!content) return this.putMarker(version, { ...expected, origin });
-    return this.#notingKey(version, () =>
+    const file = await this.#notingKey(version, () =>
       this.put(version, content.body, { ...expected, ...storedAs(version), origin }),
     );
+    return { ifVersion: file.version };
   }
 
   /** Sets what an arriving snapshot shows at a path: nothing, or a file, `from` another snapshot or from its bytes. */

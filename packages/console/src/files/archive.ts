@@ -1,8 +1,14 @@
 /** Files and folders as one ZIP file, streamed. Nothing is compressed, since that would cost the SuperNode CPU time. */
 import { Readable } from "node:stream";
 import type { FileInfo, QuorumFs } from "@quorumfs/client";
-import { hasEnvelope, keyNeededError, QuorumError, s3EnvelopeAttribute } from "@quorumfs/core";
+import { envelopeOf, hasEnvelope, keyVersionOf, plaintextSizeOf, QuorumError } from "@quorumfs/core";
 import type { ArchiveRequest } from "../api/index.js";
+import type { NamedKeys } from "./named-keys.js";
+
+interface Reading {
+  readonly namedKeys: NamedKeys;
+  readonly signal: AbortSignal;
+}
 
 /** ZIP counts entries in 16 bits, and the library only switches to ZIP64 for size. */
 export const archiveFilesMax = 65_000;
@@ -15,27 +21,43 @@ const readAhead = { files: 16, bytesMax: 128 * 1024 };
 /**
  * Checks in advance for errors that would make the download fail, because by then a browser could not show the reason.
  *
- * @throws QuorumError `not_found`, `permission_denied`, `resource_exhausted`
+ * @throws QuorumError `not_found`, `permission_denied`, `resource_exhausted`, `unavailable`
  */
-export async function checkArchive(client: QuorumFs, request: ArchiveRequest, signal: AbortSignal): Promise<void> {
+export async function checkArchive(
+  client: QuorumFs,
+  request: ArchiveRequest,
+  { namedKeys, signal }: Reading,
+): Promise<void> {
+  const fileByKey = new Map<string, FileInfo>();
   let lastFile: FileInfo | undefined;
   for await (const file of selectedFiles(client, request, signal)) {
-    if (hasEnvelope(file)) throw keyNeededError(file.name, file.attributes[s3EnvelopeAttribute]);
+    if (hasEnvelope(file)) fileByKey.set(keyOf(file), file);
     lastFile = file;
   }
   if (!lastFile) throw new QuorumError({ code: "not_found", message: "the selected files no longer exist" });
   // Listing does not need the right to read, so try that right on one file.
   await client.stat(lastFile.name, { signal });
+  for (const file of fileByKey.values()) await namedKeys.dataKeyOf(file);
+}
+
+/** The same for all files under one version of a named key. */
+function keyOf(file: FileInfo): string {
+  const envelope = envelopeOf(file);
+  return envelope?.key === undefined ? "" : `${envelope.key} ${keyVersionOf(envelope.wrapped)}`;
 }
 
 /** Fails instead of leaving out a file that cannot be read. */
-export async function openArchive(client: QuorumFs, request: ArchiveRequest, signal: AbortSignal): Promise<Readable> {
+export async function openArchive(
+  client: QuorumFs,
+  request: ArchiveRequest,
+  { namedKeys, signal }: Reading,
+): Promise<Readable> {
   const { makeZip } = await import("client-zip");
   const open = async ({ name, path }: FileInfo) => {
-    const { file, content, body } = await client.read(name, { signal });
+    const { file, content, body } = await client.read(name, { dataKey: namedKeys.dataKeyOf, signal });
     const relative = path.slice(request.prefix.length);
     const lastModified = file.modifiedAt;
-    const isFolderMarker = relative.endsWith("/") && file.size === 0;
+    const isFolderMarker = relative.endsWith("/") && plaintextSizeOf(file) === 0;
     return isFolderMarker
       ? { name: entryName(relative.slice(0, -1)), lastModified }
       : { name: entryName(relative), lastModified, input: content ?? body };

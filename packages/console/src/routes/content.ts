@@ -9,8 +9,8 @@
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import type { QuorumFs, ReadResult } from "@quorumfs/client";
-import { invalidArgument, QuorumError, Shares } from "@quorumfs/core";
+import type { GetOptions, QuorumFs, ReadResult } from "@quorumfs/client";
+import { invalidArgument, plaintextSizeOf, QuorumError, Shares } from "@quorumfs/core";
 import { contentTypeOfName } from "@quorumfs/platform";
 import { piecesOf, Refusal } from "@quorumfs/service/http";
 import type { DeletedFile, StoredFile } from "../api/index.js";
@@ -52,7 +52,8 @@ export async function download(context: RequestContext, { isPreview = false } = 
   const { request, response, signal } = context;
   const name = fileNameOf(context);
   const client = await context.client();
-  const result = await readRange(client, name, request, { versionId: context.query.text("versionId"), signal });
+  const call = { versionId: context.query.text("versionId"), dataKey: context.namedKeys.dataKeyOf, signal };
+  const result = await readRange(client, name, request, call);
   const { file, offset, length, body } = result;
   // Any other file stays an attachment.
   const previewType = isPreview ? previewTypeOf(file) : undefined;
@@ -70,7 +71,7 @@ export async function download(context: RequestContext, { isPreview = false } = 
     response.setHeader("Last-Modified", file.modifiedAt.toUTCString());
     if (result.isPartial) {
       response.statusCode = 206;
-      response.setHeader("Content-Range", `bytes ${offset}-${offset + length - 1}/${file.size}`);
+      response.setHeader("Content-Range", `bytes ${offset}-${offset + length - 1}/${plaintextSizeOf(file)}`);
     }
     if (request.method === "HEAD") {
       await body.cancel();
@@ -90,7 +91,7 @@ export async function readRange(
   client: QuorumFs,
   name: string,
   { headers }: IncomingMessage,
-  call: { readonly versionId: string | undefined; readonly signal: AbortSignal },
+  call: Pick<GetOptions, "versionId" | "dataKey" | "signal">,
 ): Promise<ReadResult & { readonly isPartial: boolean }> {
   const range = parseByteRange(headers.range);
   const readWhole = async () => ({ ...(await client.read(name, call)), isPartial: false });
@@ -99,13 +100,14 @@ export async function readRange(
   // The file has changed since the download began, so send all of it.
   const ifRange = headers["if-range"];
   if (ifRange !== undefined && ifRange !== versionTag(file.version)) return readWhole();
-  const offset = "suffixBytes" in range ? Math.max(0, file.size - range.suffixBytes) : range.from;
-  const length = "suffixBytes" in range ? file.size - offset : range.length;
-  if (offset >= file.size || length === 0) {
+  const size = plaintextSizeOf(file);
+  const offset = "suffixBytes" in range ? Math.max(0, size - range.suffixBytes) : range.from;
+  const length = "suffixBytes" in range ? size - offset : range.length;
+  if (offset >= size || length === 0) {
     throw new Refusal(
       416,
       "invalid_argument",
-      `the range starts at byte ${offset}, past the end of the file (${file.size} bytes)`,
+      `the range starts at byte ${offset}, past the end of the file (${size} bytes)`,
     );
   }
   const part = await client.read(name, { offset, ...(length !== undefined && { length }), ...call });
@@ -124,7 +126,7 @@ export async function upload(context: RequestContext): Promise<StoredFile> {
   const client = await context.client();
   if (condition.kind !== "none" && (size ?? Infinity) > precheckBytes) await precheck(client, name, condition, signal);
   const type = contentTypeOf(name, request);
-  const stored = await client.put(name, bytesOf(request), {
+  const stored = await context.namedKeys.put(client, name, bytesOf(request), {
     ...(type !== undefined && { attributes: { "content-type": type } }),
     ...(size !== undefined && { size }),
     ...(condition.kind === "absent" && { ifAbsent: true }),

@@ -4,15 +4,19 @@
  * the link, for the visitor's address, so the cluster decides as if that key had logged in from there.
  */
 import type { IncomingMessage } from "node:http";
-import type { Login } from "@quorumfs/client";
+import type { FileInfo, Login } from "@quorumfs/client";
 import {
+  envelopeOf,
+  hasEnvelope,
   invalidArgument,
   ipAddressIn,
   isLocalAddress,
   isLoopback,
+  keyNeededError,
   type Log,
   QuorumError,
   type Random,
+  s3EnvelopeAttribute,
 } from "@quorumfs/core";
 import { claimedAddressesIn, isEncrypted, Query, Refusal } from "@quorumfs/service/http";
 import type { ShareView } from "../api/index.js";
@@ -46,6 +50,9 @@ export function shareRoutes(options: {
       const validMs = required(fields.whole("validMs", validMsMax), "validMs");
       const call = { validMs, upload: fields.flag("upload") ?? false, signal };
       const cluster = await context.client();
+      const encrypted = call.upload ? undefined : await encryptedFileOf(context);
+      if (encrypted && envelopeOf(encrypted)?.key === undefined)
+        throw keyNeededError(encrypted.name, encrypted.attributes[s3EnvelopeAttribute]);
       const pair = linkKey && linkPairOf(context);
       const reachable = (await runningGateways(context)).flatMap(({ url, isReachable }) => (isReachable ? url : []));
       // Without one, the SuperNode chooses.
@@ -60,12 +67,26 @@ export function shareRoutes(options: {
       const origin = originOf(request);
       const signed = { ...call, validMs: Math.min(validMs, gatewayValidMsMax), gatewayUrl: origin };
       const { key, method } = await cluster.share(fileNameOf(context), signed);
+      // Without the key, the link would be dead.
+      if (encrypted) await context.namedKeys.dataKeyOf(encrypted);
+      if (call.upload) await context.namedKeys.requireKeyFor(cluster, fileNameOf(context));
       const [bucket, path, expiresAtMs] = [query.required("bucket"), query.required("path"), clock.wallMs() + validMs];
       log.info("console.link-created", { bucket, path, method, key, expiresAtMs });
       const link = sealLink({ ...pair, key, bucket, path, method, expiresAtMs }, linkKey, random);
       return { url: `${origin}${linkPath}?link=${link}`, expiresAtMs, key };
     },
   };
+}
+
+/** A link may name a file that does not exist yet, or that a policy opens only to links. */
+async function encryptedFileOf(context: RequestContext): Promise<FileInfo | undefined> {
+  try {
+    const { file } = await (await context.client()).stat(fileNameOf(context), { signal: context.signal });
+    return hasEnvelope(file) ? file : undefined;
+  } catch (thrown) {
+    if (!["not_found", "permission_denied"].includes(QuorumError.from(thrown).code)) throw thrown;
+    return undefined;
+  }
 }
 
 export interface LinkRoutesOptions {

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { QuorumFs } from "@quorumfs/client";
 import type { Clock, Sharer } from "@quorumfs/core";
 import type { Query } from "@quorumfs/service/http";
+import type { NamedKeys } from "../files/named-keys.js";
 import type { Viewer } from "../viewer.js";
 
 /** One API request, with everything that its handler needs. */
@@ -12,6 +13,7 @@ export interface RequestContext {
   readonly clock: Clock;
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
+  readonly namedKeys: NamedKeys;
   readonly sharer: Sharer;
   /** The logged-in user. @throws Refusal 401 if nobody is logged in */
   readonly viewer: () => Viewer;

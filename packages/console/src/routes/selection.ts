@@ -34,7 +34,7 @@ export function selectionRoutes(random: Random): Routes {
     "POST /api/files/archive": (context) =>
       archives.run(context.sharer, async (): Promise<ArchiveTicket> => {
         const selection = await readArchiveRequest(context);
-        await checkArchive(await context.client(), selection, context.signal);
+        await checkArchive(await context.client(), selection, context);
         const id = Buffer.from(random.bytes(16)).toString("base64url");
         tickets.set(context.viewer(), [...ticketsOf(context), { id, selection }].slice(-ticketsMax));
         context.response.statusCode = 201;
@@ -42,7 +42,7 @@ export function selectionRoutes(random: Random): Routes {
       }),
     "GET /api/files/archive": (context) =>
       archives.run(context.sharer, async () => {
-        const { request, response, query, signal } = context;
+        const { request, response, query } = context;
         const ticket = ticketsOf(context).find(({ id }) => id === query.text("id"));
         if (!ticket) throw new Refusal(404, "not_found", "this download has expired; select the files again");
         response.setHeader("Content-Type", "application/zip");
@@ -52,7 +52,7 @@ export function selectionRoutes(random: Random): Routes {
           context.viewer(),
           ticketsOf(context).filter((other) => other !== ticket),
         );
-        await pipeline(await openArchive(await context.client(), ticket.selection, signal), response);
+        await pipeline(await openArchive(await context.client(), ticket.selection, context), response);
       }),
   };
 }

@@ -5,6 +5,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, type Log, QuorumError, type Sharer, Shares, strangerAt } from "@quorumfs/core";
 import { type HttpHandler, Query, Refusal, sendError } from "@quorumfs/service/http";
+import type { NamedKeys } from "../files/named-keys.js";
 import type { RequestContext, Route, Routes } from "../routes/route.js";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
@@ -28,6 +29,7 @@ export interface RequestHandlerOptions {
   readonly openRoutes: ReadonlySet<string>;
   /** Public routes outside `/api/`, such as `GET /metrics`. */
   readonly publicRoutes: Routes;
+  readonly namedKeys: NamedKeys;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -63,7 +65,7 @@ interface IncomingRequest extends RequestHandlerOptions {
 }
 
 async function dispatch(incoming: IncomingRequest): Promise<void> {
-  const { authentication, page, clock, request, response, url, sharer, signal } = incoming;
+  const { authentication, page, namedKeys, clock, request, response, url, sharer, signal } = incoming;
   const method = request.method ?? "";
   const { pathname } = url;
   const isApi = pathname.startsWith("/api/");
@@ -80,7 +82,8 @@ async function dispatch(incoming: IncomingRequest): Promise<void> {
     throw loginRequiredError(authentication);
   };
   const client = async () => viewer().connection.client();
-  const context: RequestContext = { request, response, query: new Query(url), clock, signal, sharer, viewer, client };
+  const query = new Query(url);
+  const context: RequestContext = { request, response, query, namedKeys, clock, signal, sharer, viewer, client };
   const body = await (session
     ? withinSession(session, { isOpen, response }, () => match.route(context))
     : match.route(context));

@@ -69,6 +69,7 @@ test("refuses to download, preview or pack an encrypted object, and says why", a
     await askJson(url, "/api/files/content?bucket=files&path=sealed/a.txt", "GET"),
     await askJson(url, "/api/files/preview?bucket=files&path=sealed/a.txt", "GET"),
     await askJson(url, "/api/files/archive", "POST", { bucket: "files", names: ["sealed/"] }),
+    await askJson(url, "/api/files/share?bucket=files&path=sealed/a.txt", "POST", { validMs: 60_000 }),
   ])
     expect([status, JSON.stringify(json)]).toEqual([403, expect.stringContaining("SSE-C")]);
 });

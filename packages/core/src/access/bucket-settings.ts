@@ -74,8 +74,8 @@ export interface BucketSettings {
   /** 1 to 100 rules, of which the first match applies. If absent, the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
   /**
-   * For writes through a gateway that ask for none. Other clients cannot encrypt, so their writes are refused, except
-   * with `AES256` if all DataNodes encrypt.
+   * For writes through a gateway or the console that ask for none. Other clients cannot encrypt, so their writes are
+   * refused, except with `AES256` if all DataNodes encrypt.
    */
   readonly encryption?: BucketEncryption;
   /** At most 50; keys have 1 to 128 characters, and values up to 256. */

@@ -1,16 +1,19 @@
 /** Server-side encryption with other people's programs: S3 clients, Vault, and MinIO as the source of an import. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { randomBytes } from "node:crypto";
+import { hash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Agent, request } from "node:https";
 import { text } from "node:stream/consumers";
+import { GetObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
+import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { envelopeOf } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { binary, buildTimeoutMs, clone, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { askRaw } from "@quorumfs/test-support/console-requests";
 import { describeProgram, S3Program, send, startOtherStore } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(120_000);
@@ -100,6 +103,33 @@ s3.download_file("files", "${name}", "${at(name)}", key, Config=parts)`;
   return new S3Program(cluster, "python@boto3").run("-c", script);
 });
 
+test("a presigned link takes a customer's key from its holder only if it signs the algorithm", async () => {
+  const prefix = "x-amz-server-side-encryption-customer";
+  const headers = {
+    [`${prefix}-algorithm`]: "AES256",
+    [`${prefix}-key`]: customerKey.toString("base64"),
+    [`${prefix}-key-md5`]: hash("md5", customerKey, "base64"),
+  };
+  const use = async (command, how = {}, signing = {}) => {
+    const link = new URL(await getSignedUrl(cluster.s3Client({ endpoint: secureUrl() }), command, signing));
+    return askRaw(link.origin, link.pathname + link.search, {
+      headers,
+      ca: readFileSync(at("cert.pem"), "utf8"),
+      ...how,
+    });
+  };
+  const [object, upload] = [
+    { Bucket: "files", Key: "linked" },
+    { method: "PUT", body: "hidden" },
+  ];
+  const signed = { ...object, SSECustomerAlgorithm: "AES256" };
+  expect(await use(new PutObjectCommand(object), upload)).toMatchObject({ status: 403 });
+  expect(await use(new PutObjectCommand(signed), upload)).toMatchObject({ status: 200 });
+  for (const signing of [{}, { hoistableHeaders: new Set([`${prefix}-algorithm`]) }])
+    expect(await use(new GetObjectCommand(signed), {}, signing)).toMatchObject({ status: 200, text: "hidden" });
+  expect(envelopeOf((await cluster.admin.stat("files/linked")).file)).toMatchObject({ kind: "customer" });
+});
+
 describeProgram("minio")("an import from MinIO", () => {
   test("encrypts again what was encrypted, keeps the bucket's default, and verifies", async () => {
     await using minio = await startOtherStore("minio", { MINIO_KMS_SECRET_KEY: keyLine });
@@ -122,8 +152,12 @@ describeProgram("minio")("an import from MinIO", () => {
     await send(minio.s3, "PutBucketEncryption", { Bucket, ServerSideEncryptionConfiguration: { Rules } });
 
     const run = (...flags: string[]) => quorumfs(["import", minio.url, Bucket, ...flags], minio.environment);
-    expect(await run("--dry-run")).toContain("import with --kms-key-file");
-    await run("--kms-key-file", at("keys"));
+    await expect(run()).rejects.toThrow("--allow-plaintext");
+    const withKey = (line: string) =>
+      quorumfs(["import", minio.url, Bucket], { ...minio.environment, MINIO_KMS_SECRET_KEY: line });
+    await expect(withKey(`main:${randomBytes(32).toString("base64")}`)).rejects.toThrow("no S3 gateway has");
+    await expect(cluster.admin.buckets.info(Bucket)).rejects.toMatchObject({ code: "not_found" });
+    await withKey(keyLine);
     await run("--kms-key-file", at("keys"), "--verify");
     expect(await cluster.admin.buckets.info(Bucket)).toMatchObject({ encryption: "aws:kms:main" });
     const s3 = cluster.s3Client({ endpoint: url });
@@ -133,6 +167,23 @@ describeProgram("minio")("an import from MinIO", () => {
       expect(copy.ServerSideEncryption).toBe(ServerSideEncryption);
     }
     expect(await (await send(s3, "GetObject", { ...inParts, PartNumber: 2 })).Body.transformToString()).toBe("last");
+  });
+
+  test("stores plaintext only if that is allowed, and its advice encrypts such a copy", async () => {
+    await using minio = await startOtherStore("minio", { MINIO_KMS_SECRET_KEY: keyLine });
+    const object = { Bucket: "no-default", Key: "a" };
+    await send(minio.s3, "CreateBucket", object);
+    await send(minio.s3, "PutObject", { ...object, Body: "hidden", ...kms });
+    const run = (...flags: string[]) => quorumfs(["import", minio.url, object.Bucket, ...flags], minio.environment);
+    const keyFlag = `--kms-key-file=${at("keys")}`;
+    await expect(run("--dry-run")).rejects.toThrow("would be plaintext");
+    await run("--allow-plaintext");
+    await run("--verify", "--allow-plaintext");
+    await expect(run("--verify")).rejects.toThrow("imported as plaintext");
+    await expect(run("--again", keyFlag)).rejects.toThrow("rm --all-versions");
+    await quorumfs(["rm", "--all-versions", "--yes", "no-default/a"]);
+    await run("--again", keyFlag);
+    expect(envelopeOf((await cluster.admin.stat("no-default/a")).file)).toMatchObject({ key: "main" });
   });
 });
 

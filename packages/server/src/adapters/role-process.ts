@@ -10,7 +10,7 @@ export const stopGraceMs = 16_000;
 export interface Launch {
   readonly args: readonly string[];
   /** Only a gateway has any. */
-  readonly environment?: Readonly<Record<string, string>>;
+  readonly environment?: Readonly<Record<string, string>> | undefined;
   /** The value of `--join`, which may contain a token. Empty: none. Never rejects. */
   readonly join: Promise<string>;
   /** A gateway opens its port only after this. Never rejects. */

@@ -37,7 +37,7 @@ if (parentPort) {
 function obey(command: Command): void {
   switch (command.kind) {
     case "start":
-      return start(command.role, command.args);
+      return start(command);
     case "join":
       return roles.get(command.role)?.setJoin(command.join);
     case "stop":
@@ -47,10 +47,11 @@ function obey(command: Command): void {
   }
 }
 
-function start(role: Role, args: readonly string[]): void {
+function start({ role, args, environment }: Command & { readonly kind: "start" }): void {
   let setJoin: (join: string) => void = noop;
   const join = new Promise<string>((resolve) => (setJoin = resolve));
-  const running = startRole(role, thisProcess, () => Promise.resolve({ args, join, mayServe: Promise.resolve() }));
+  const launch = { args, environment, join, mayServe: Promise.resolve() };
+  const running = startRole(role, thisProcess, () => Promise.resolve(launch));
   roles.set(role, { ...running, setJoin });
   running.ready.then(() => report({ role, kind: "ready" }), noop);
   void running.exited.then((exit) =>

@@ -1,3 +1,5 @@
+import { kmsFlags, kmsSecretFlags } from "@quorumfs/service/flags";
+
 /** Separate from console-settings.ts, so that `quorumfs-server` can offer these flags without loading the console. */
 export const consoleFlags = {
   "console-port": {
@@ -47,4 +49,6 @@ export const consoleFlags = {
     describe: "File with the private key of --console-cert",
     defaultDescription: "none",
   },
+  ...kmsFlags,
+  ...kmsSecretFlags,
 } as const;

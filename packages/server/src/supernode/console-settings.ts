@@ -1,6 +1,6 @@
 import { checkConsoleConfig, type ConsoleConfig } from "@quorumfs/console";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
-import type { FlagValues } from "@quorumfs/service/flags";
+import { invalidArgument, type KmsSettings, QuorumError } from "@quorumfs/core";
+import { type FlagValues, kmsSettingsOf } from "@quorumfs/service/flags";
 import { readTextFile, Secret } from "@quorumfs/service/settings";
 import type { consoleFlags } from "./console-flags.js";
 
@@ -14,6 +14,7 @@ export interface ConsoleSettings {
   readonly login: ConsoleConfig["login"];
   /** Undefined: use the SuperNode's own certificate, if the cluster has TLS. */
   readonly certificate: CertificateSettings | undefined;
+  readonly kms?: KmsSettings | undefined;
 }
 
 export interface CertificateSettings {
@@ -68,7 +69,7 @@ export function consoleSettings(flags: ConsoleFlags): ConsoleSettings | undefine
 
 /** {@link consoleSettings} from the command line. Reads the token file. */
 export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): ConsoleSettings | undefined {
-  return consoleSettings({
+  const settings = consoleSettings({
     host: values["console-host"],
     port: values["console-port"],
     token: values["console-token"],
@@ -79,6 +80,7 @@ export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): Cons
     certificate: values["console-cert"],
     key: values["console-key"],
   });
+  return settings && { ...settings, kms: kmsSettingsOf(values) };
 }
 
 function readToken(path: string): string {

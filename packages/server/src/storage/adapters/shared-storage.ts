@@ -28,7 +28,7 @@ class SharedStorage {
     return this.#running.size > 0 && !this.#listeners.has(role);
   }
 
-  start(role: Role, { args, join }: Launch): Supervised {
+  start(role: Role, { args, environment, join }: Launch): Supervised {
     let onReady: (role: Role) => void = noop;
     const reportedReady = new Promise<string>((resolve) => (onReady = resolve));
     const reportedExit = new Promise<"left" | QuorumError>((resolve) => {
@@ -42,7 +42,7 @@ class SharedStorage {
       return exit;
     });
     this.#running.add(role);
-    this.#host.send({ role, kind: "start", args });
+    this.#host.send({ role, kind: "start", args, environment });
     void join.then((value) => this.#host.send({ role, kind: "join", join: value }));
     return {
       ready: Promise.race([reportedReady, exited.then((exit) => Promise.reject(QuorumError.from(exit)))]),

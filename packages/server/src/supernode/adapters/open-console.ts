@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { checkConsoleConfig, type Console, type ConsoleOptions, startConsole } from "@quorumfs/console";
 import { addressOf, type Clock, type Log } from "@quorumfs/core";
 import { type CertificateFromFiles, certificateFromFiles } from "@quorumfs/platform";
-import type { ClusterSecret } from "@quorumfs/security";
+import { type ClusterSecret, openKeyService } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
 import { type Metrics, processMetrics } from "@quorumfs/service/metrics";
 import type { DemandedTls } from "@quorumfs/supernode/process";
@@ -48,6 +48,7 @@ export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" |
 export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts): Promise<Console | undefined> {
   const { address, clusterId, security, secret, certificate, metrics, print, ...rest } = ports;
   processMetrics(metrics, { process: "quorumfs-supernode", version: rest.version });
+  const { kms } = settings;
   const options = {
     ...rest,
     config: consoleConfig(settings),
@@ -60,6 +61,7 @@ export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts
       authority: () => security.tls.authority,
     },
     tls: certificate ?? security?.tls,
+    openNamedKeys: kms && (() => openKeyService(kms, rest)),
     metrics: () => [metrics],
   };
   try {

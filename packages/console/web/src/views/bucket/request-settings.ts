@@ -91,7 +91,7 @@ function changeEncryption(bucket: EditedBucket): Promise<void> {
   const [kind, key] = [signal(before[0]), signal(before[1])];
   const withKey = () => (key().trim() === "" ? ("aws:kms" as const) : (`aws:kms:${key().trim()}` as const));
   const warning =
-    "Only S3 gateways that have the key can then write and read new files; the console cannot. " +
+    "Only S3 gateways and consoles that have the key can then write and read new files. " +
     "SSE-S3 needs no key if all DataNodes encrypt their disks.";
   return settingsDialog(bucket, {
     title: "Encryption",

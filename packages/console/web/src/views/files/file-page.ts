@@ -24,8 +24,11 @@ import { previewPanel } from "./preview.js";
 import { shareFile } from "./share.js";
 import { breadcrumbs } from "./breadcrumbs.js";
 
-/** The etag of a multipart upload is not a SHA-256. */
-const isMultipartEtag = (etag: string): boolean => etag.startsWith("0".repeat(16));
+/** The etag of a multipart upload or an encrypted file is not the SHA-256 of a download. */
+function etagLabel({ file, attributes }: FileStat): string {
+  if (file.etag.startsWith("0".repeat(16))) return "Etag of its parts";
+  return "s3:envelope" in attributes ? "Etag of its ciphertext" : "SHA-256";
+}
 
 export function filePage(file: FileName): HTMLElement {
   const versioning = versioningOf(file.bucket);
@@ -129,7 +132,7 @@ function facts(stat: FileStat, versioning: () => Versioning, reload: () => void)
       fact("Size", `${formatBytes(file.size)}${file.size >= 1024 ? ` (${formatCount(file.size)} bytes)` : ""}`),
       fact("Version", formatCount(file.version)),
       fact("Modified", formatTime(file.modifiedAtMs)),
-      fact(isMultipartEtag(file.etag) ? "Etag of its parts" : "SHA-256", h("code", {}, file.etag)),
+      fact(etagLabel(stat), h("code", {}, file.etag)),
       fact("Held by", `${holders}, ${medium}`),
       retention && fact("Retained", `until ${formatTime(retention.untilMs)}, in ${retention.mode} mode`),
       legalHold && fact("Legal hold", "on"),

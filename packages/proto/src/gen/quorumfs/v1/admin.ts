@@ -266,12 +266,24 @@ export interface StoredBucketSettings {
   /** For each notification target with rules: the change feed's cursor at the time when its first rule was added. */
   notificationCursors: Map<string, string>;
   /** Only in responses: Bucket.policy is set, so every door enforces the policy, in the whole language. */
-  policyEnforced?: boolean | undefined;
+  policyEnforced?:
+    | boolean
+    | undefined;
+  /** Kept until the default encryption is set again. */
+  encryptionForm?: EncryptionForm | undefined;
 }
 
 export interface StoredBucketSettings_NotificationCursorsEntry {
   key: string;
   value: string;
+}
+
+/** How an S3 client has written a bucket's default encryption. It has no effect, and is only returned. */
+export interface EncryptionForm {
+  /** The key's name came with the prefix `arn:aws:kms:`. */
+  hasKeyPrefix: boolean;
+  /** BlockedEncryptionTypes was given, as NONE. */
+  blocksNone: boolean;
 }
 
 export interface GetBucketSettingsRequest {
@@ -293,6 +305,10 @@ export interface SetBucketSettingsRequest {
   /** A current cursor of the bucket's change feed. Needed for the first notification rule of a target. */
   feedCursor?:
     | string
+    | undefined;
+  /** Only with a default encryption in `documents`. */
+  encryptionForm?:
+    | EncryptionForm
     | undefined;
   /** See CreateBucketRequest. */
   actsFor?:
@@ -2833,7 +2849,14 @@ export const SchemeUse: MessageFns<SchemeUse> = {
 };
 
 function createBaseStoredBucketSettings(): StoredBucketSettings {
-  return { bucketId: 0, revision: 0, documents: "", notificationCursors: new Map(), policyEnforced: undefined };
+  return {
+    bucketId: 0,
+    revision: 0,
+    documents: "",
+    notificationCursors: new Map(),
+    policyEnforced: undefined,
+    encryptionForm: undefined,
+  };
 }
 
 export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
@@ -2852,6 +2875,9 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
     });
     if (message.policyEnforced !== undefined) {
       writer.uint32(40).bool(message.policyEnforced);
+    }
+    if (message.encryptionForm !== undefined) {
+      EncryptionForm.encode(message.encryptionForm, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -2912,6 +2938,14 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
             message.policyEnforced = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.encryptionForm = EncryptionForm.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2942,6 +2976,9 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
       return m;
     })();
     message.policyEnforced = object.policyEnforced ?? undefined;
+    message.encryptionForm = (object.encryptionForm !== undefined && object.encryptionForm !== null)
+      ? EncryptionForm.fromPartial(object.encryptionForm)
+      : undefined;
     return message;
   },
 };
@@ -3020,6 +3057,73 @@ export const StoredBucketSettings_NotificationCursorsEntry: MessageFns<StoredBuc
       return message;
     },
   };
+
+function createBaseEncryptionForm(): EncryptionForm {
+  return { hasKeyPrefix: false, blocksNone: false };
+}
+
+export const EncryptionForm: MessageFns<EncryptionForm> = {
+  encode(message: EncryptionForm, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.hasKeyPrefix !== false) {
+      writer.uint32(8).bool(message.hasKeyPrefix);
+    }
+    if (message.blocksNone !== false) {
+      writer.uint32(16).bool(message.blocksNone);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EncryptionForm {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEncryptionForm();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.hasKeyPrefix = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.blocksNone = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<EncryptionForm>, I>>(base?: I): EncryptionForm {
+    return EncryptionForm.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EncryptionForm>, I>>(object: I): EncryptionForm {
+    const message = createBaseEncryptionForm();
+    message.hasKeyPrefix = object.hasKeyPrefix ?? false;
+    message.blocksNone = object.blocksNone ?? false;
+    return message;
+  },
+};
 
 function createBaseGetBucketSettingsRequest(): GetBucketSettingsRequest {
   return { name: "" };
@@ -3139,6 +3243,7 @@ function createBaseSetBucketSettingsRequest(): SetBucketSettingsRequest {
     documents: "",
     ifRevision: undefined,
     feedCursor: undefined,
+    encryptionForm: undefined,
     actsFor: undefined,
     requestId: undefined,
   };
@@ -3157,6 +3262,9 @@ export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
     }
     if (message.feedCursor !== undefined) {
       writer.uint32(34).string(message.feedCursor);
+    }
+    if (message.encryptionForm !== undefined) {
+      EncryptionForm.encode(message.encryptionForm, writer.uint32(42).fork()).join();
     }
     if (message.actsFor !== undefined) {
       writer.uint32(114).string(message.actsFor);
@@ -3212,6 +3320,14 @@ export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
             message.feedCursor = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.encryptionForm = EncryptionForm.decode(reader, reader.uint32());
+            continue;
+          }
           case 14: {
             if (tag !== 114) {
               break;
@@ -3249,6 +3365,9 @@ export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
     message.documents = object.documents ?? "";
     message.ifRevision = object.ifRevision ?? undefined;
     message.feedCursor = object.feedCursor ?? undefined;
+    message.encryptionForm = (object.encryptionForm !== undefined && object.encryptionForm !== null)
+      ? EncryptionForm.fromPartial(object.encryptionForm)
+      : undefined;
     message.actsFor = object.actsFor ?? undefined;
     message.requestId = object.requestId ?? undefined;
     return message;

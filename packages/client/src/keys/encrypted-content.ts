@@ -1,0 +1,83 @@
+/** Encrypts a file as a gateway does, for the console and the import, which hold the gateways' named keys. */
+import {
+  attributeOfEnvelope,
+  type BucketEncryption,
+  type Envelope,
+  keyNameOfDefault,
+  type Random,
+} from "@quorumfs/core";
+import {
+  ciphertextSizeOf,
+  objectKeyBytes,
+  PartEncryption,
+  partsKeyOf,
+  sealChecksums,
+  sealedAttributeOf,
+} from "@quorumfs/platform";
+import type { FileInfo } from "../model/file.js";
+import type { AcceptedKeys } from "./accepted-keys.js";
+
+export interface NamedEncryption {
+  readonly kind: "kms" | "s3";
+  /** Default: the default key. */
+  readonly key?: string | undefined;
+  readonly context?: string | undefined;
+}
+
+interface Content {
+  readonly bytes: Uint8Array | AsyncIterable<Uint8Array>;
+  readonly size?: number | undefined;
+}
+
+interface EncryptedContent {
+  readonly bytes: Content["bytes"];
+  readonly putOptions: { readonly ciphertext: true; readonly keepOnFailure: false; readonly size?: number };
+  /** Call it once all bytes have been read. @param checksums JSON, which is stored encrypted */
+  attributes(checksums?: string): Record<string, string>;
+  /** Call it before the put counts as done; see {@link AcceptedKeys.confirm}. */
+  confirm(file: FileInfo): Promise<void>;
+}
+
+/** @returns undefined if the file needs no key of its own */
+export function encryptionFor(
+  bucket: { readonly encryption: BucketEncryption | undefined; readonly areDisksEncrypted: boolean },
+  requested?: NamedEncryption,
+): NamedEncryption | undefined {
+  const { encryption, areDisksEncrypted } = bucket;
+  if (encryption && encryption !== "AES256") return requested ?? { kind: "kms", key: keyNameOfDefault(encryption) };
+  const wanted = requested ?? (encryption && { kind: "s3" });
+  return wanted?.kind === "s3" && areDisksEncrypted ? undefined : wanted;
+}
+
+/** @throws QuorumError as {@link AcceptedKeys.wrap} does */
+export async function encryptContent(
+  { bytes, size }: Content,
+  wanted: NamedEncryption,
+  { keys, random }: { readonly keys: AcceptedKeys; readonly random: Random },
+): Promise<EncryptedContent> {
+  const { kind, key = keys.defaultKeyName, context } = wanted;
+  const dataKey = random.bytes(objectKeyBytes);
+  const wrapped = await keys.wrap(dataKey, { keyName: key, context: context ?? "" });
+  let envelope: Envelope = { kind, key, context, wrapped };
+  const part = { number: 0, size: 0 };
+  const encryption = new PartEncryption(dataKey, { ...part, size }, random);
+  const encrypt = (piece: Uint8Array): Uint8Array[] => {
+    part.size += piece.length;
+    return encryption.push(piece);
+  };
+  async function* stream(plaintext: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const piece of plaintext) yield* encrypt(piece);
+    envelope = await keys.renew(envelope, dataKey);
+    yield* encryption.end();
+  }
+  return {
+    bytes: Symbol.asyncIterator in bytes ? stream(bytes) : Buffer.concat([...encrypt(bytes), ...encryption.end()]),
+    // Another attempt has another data key, so it could not continue this one.
+    putOptions: { ciphertext: true, keepOnFailure: false, ...(size !== undefined && { size: ciphertextSizeOf(size) }) },
+    attributes: (checksums) => {
+      const sums = checksums && sealChecksums(checksums, dataKey, random);
+      return { ...attributeOfEnvelope(envelope), ...sealedAttributeOf(partsKeyOf(dataKey), { parts: [part], sums }) };
+    },
+    confirm: (file) => keys.confirm(file, dataKey),
+  };
+}
