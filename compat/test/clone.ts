@@ -7,7 +7,7 @@ export const compatDirectory = fileURLToPath(new URL("..", import.meta.url));
 const clone = join(compatDirectory, "..");
 
 /** A test's timeout. It is generous, because the machine may be busy and the build alone may take a minute. */
-export const patienceMs = 300_000;
+export const patienceMs = 900_000;
 
 /** The package in which each binary first appeared. */
 const folders = {

@@ -95,7 +95,7 @@ export class Commands {
 }
 
 /** How a command line ended, and the shapes of its results and its error. */
-function outcomeOf({ code, stdout, stderr }: Ended): Shape {
+export function outcomeOf({ code, stdout, stderr }: Ended): Shape {
   const result = documentIn(stdout);
   const error = documentIn(stderr);
   return {

@@ -1,17 +1,27 @@
 import type { Request } from "../0.1.0/routes.js";
 import { type ObjectShape, type Shape, shapeOf } from "./shape.js";
 
-/** Sends a request to the console, and returns the shape of the answer. */
-export async function answerTo([route, headers, body]: Request, consoleUrl: string): Promise<Shape> {
+function send([route, headers, body]: Request, consoleUrl: string): Promise<Response> {
   const [method = "", path = ""] = route.split(" ");
   const isJson = typeof body === "object";
-  const response = await fetch(`${consoleUrl}${path}`, {
+  return fetch(`${consoleUrl}${path}`, {
     method,
     headers: { "X-QuorumFS-Console": "1", ...(isJson && { "Content-Type": "application/json" }), ...headers },
     ...(body !== undefined && { body: isJson ? JSON.stringify(body) : body }),
   });
+}
+
+/** Sends a request to the console, and returns the shape of the answer. */
+export async function answerTo(request: Request, consoleUrl: string): Promise<Shape> {
+  const response = await send(request, consoleUrl);
   const type = response.headers.get("content-type")?.replace(/;.*/, "") ?? "none";
   return { status: String(response.status), type, body: await bodyOf(response, type) };
+}
+
+/** Logs in to the console. @returns the headers for further requests */
+export async function sessionAt(consoleUrl: string, key: object): Promise<Readonly<Record<string, string>>> {
+  const { headers } = await send(["POST /api/login", {}, key], consoleUrl);
+  return { Cookie: headers.get("set-cookie").replace(/;.*/, "") };
 }
 
 async function bodyOf(response: Response, type: string): Promise<Shape> {
@@ -42,8 +52,8 @@ async function eventsOf(response: Response): Promise<Shape> {
 }
 
 /** The metrics of a page in Prometheus's form, each with its type. */
-export async function metricsAt(url: string): Promise<ObjectShape> {
-  const text = await (await fetch(`${url}/metrics`)).text();
+export async function metricsAt(url: string, path = "/metrics"): Promise<ObjectShape> {
+  const text = await (await fetch(url + path)).text();
   return Object.fromEntries(
     [...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name = "", type = ""]) => [name, type]),
   );

@@ -10,6 +10,7 @@ import * as third from "../0.2.0/commands.js";
 import { requests as thirdRequests } from "../0.2.0/routes.js";
 import * as fourth from "../0.3.0/commands.js";
 import { policy, requests as fourthRequests } from "../0.3.0/routes.js";
+import * as fifth from "../0.4.0/commands.js";
 import * as second from "../1d06c879/commands.js";
 import { requests as secondRequests } from "../1d06c879/routes.js";
 import { binaries, patienceMs, runNode } from "./clone.js";
@@ -24,7 +25,7 @@ import { untilInSync } from "./until.js";
 jest.setTimeout(patienceMs);
 
 const commands = [...first.commands, ...second.commands, ...third.commands, ...fourth.commands];
-const settings = [...first.settings, ...second.settings, ...third.settings, ...fourth.settings];
+const settings = [...first.settings, ...second.settings, ...third.settings, ...fourth.settings, ...fifth.settings];
 const requests = [...firstRequests, ...secondRequests, ...thirdRequests, ...fourthRequests];
 
 type FlagsByPage = Readonly<Record<string, Readonly<Record<string, Flag>>>>;
@@ -34,6 +35,9 @@ const otherNameOf: Readonly<Record<string, string>> = {
   ...{ upload: "put", download: "get", list: "ls", delete: "rm", "node ls": "node list", "node rm": "node remove" },
 };
 const otherNames = new RegExp(`(?<=^quorumfs )(${Object.keys(otherNameOf).join("|")})(?= )`);
+
+/** These are taken only from the environment. */
+const isSecret = (flag: string) => /^--kms-(secret-key|vault-token)=/.test(flag);
 
 let directory: string;
 
@@ -70,12 +74,13 @@ test("settings mean the same as flags and from the environment", async () => {
   const found = await each(settings, async (line) => {
     const [binary = "", ...flags] = line.split(" ");
     const environment = environmentOf(flags);
+    const secrets = environmentOf(flags.filter(isSecret));
     const [byFlag, byEnvironment] = await Promise.all([
-      run([binary, ...flags, "--print-config"], { directory }),
+      run([binary, ...flags.filter((flag) => !isSecret(flag)), "--print-config"], { directory, environment: secrets }),
       run([binary, "--print-config"], { directory, environment }),
     ]);
-    expect(byFlag).toMatchObject({ code: 0, stderr: "" });
-    expect(byEnvironment).toEqual(byFlag);
+    for (const ended of [byFlag, byEnvironment]) expect(ended).toMatchObject({ code: 0, stderr: "" });
+    expect(JSON.parse(byEnvironment.stdout)).toEqual(JSON.parse(byFlag.stdout));
     return [line, JSON.parse(byFlag.stdout.replaceAll(directory, "DIRECTORY"))] as const;
   });
   const now = Object.fromEntries(found);
@@ -94,7 +99,8 @@ function environmentOf(flags: readonly string[]): Readonly<Record<string, string
 }
 
 test("every flag occurs in a command line", () => {
-  const lines = [...commands.flat(), ...second.secureCommands.flat(), ...settings].map((line) =>
+  const elsewhere = [second.secureCommands, fifth.commands, fifth.siteCommands, fifth.salvageCommand].flat(2);
+  const lines = [...commands.flat(), ...elsewhere, ...settings].map((line) =>
     line.replace(otherNames, (name) => otherNameOf[name] ?? name),
   );
   const missing = recorded<FlagsByPage>("flags.json")

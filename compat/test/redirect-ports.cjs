@@ -17,6 +17,14 @@ function redirectPorts(basePort) {
   return () => void (Socket.prototype.connect = connect);
 }
 
-module.exports = { recordedPorts, redirectPorts };
+/** The variables that make another process do so. */
+function redirectingEnvironment(basePort) {
+  return {
+    COMPAT_BASE_PORT: String(basePort),
+    NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} --require=${JSON.stringify(module.filename)}`,
+  };
+}
+
+module.exports = { recordedPorts, redirectingEnvironment, redirectPorts };
 
 if (process.env.COMPAT_BASE_PORT) redirectPorts(Number(process.env.COMPAT_BASE_PORT));

@@ -8,9 +8,13 @@ import type { SecureCluster } from "./secure-cluster.js";
 import type { Shape } from "./shape.js";
 
 /** Sends a signed request to the gateway, over TLS and with a check of its certificate. */
-export async function askS3(cluster: SecureCluster, [route, given = {}, body = ""]: Request, key = cluster.login.key) {
+export async function askS3(
+  cluster: Pick<SecureCluster, "s3Address" | "login">,
+  [route, given = {}, body = ""]: Request,
+  key = cluster.login.key,
+) {
   const [method, path] = route.split(" ");
-  const [hostname, port] = cluster.servers.programs.get("s3").address.split(":");
+  const [hostname, port] = cluster.s3Address.split(":");
   const headers = {
     "Content-Type": "application/octet-stream",
     ...given,

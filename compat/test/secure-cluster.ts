@@ -2,8 +2,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
 import { type Cluster, localPorts, type Program, startCluster } from "@quorumfs/test-support";
-import { background, type BinaryName, binaryScript, compatDirectory } from "./clone.js";
-import { recordedPorts, redirectPorts } from "./redirect-ports.cjs";
+import { background, type BinaryName, binaryScript } from "./clone.js";
+import { recordedPorts, redirectingEnvironment, redirectPorts } from "./redirect-ports.cjs";
 import { until, untilInSync } from "./until.js";
 
 const ids = [1, 2, 3];
@@ -37,10 +37,7 @@ export class SecureCluster {
     this.servers = await startCluster({ kind: "manual", directory: this.#directory });
     this.#basePort = await localPorts(recordedPorts);
     this.#endRedirection = redirectPorts(this.#basePort);
-    this.environment = {
-      COMPAT_BASE_PORT: String(this.#basePort),
-      NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --require=${JSON.stringify(join(compatDirectory, "test/redirect-ports.cjs"))}`,
-    };
+    this.environment = redirectingEnvironment(this.#basePort);
     const loginFile = join(this.#directory, "supernode-1/admin-login.json");
     const isNew = !existsSync(loginFile);
     // On a busy machine, the first layout takes longer than the last DataNode waits for its answer, and under TLS that
@@ -77,6 +74,10 @@ export class SecureCluster {
   async leader(): Promise<Program> {
     const { address } = (await this.client.superNodes.list()).find(({ leader }) => leader);
     return this.servers.programs.get(`supernode-${this.endpoints.indexOf(address) + 1}`);
+  }
+
+  get s3Address(): string {
+    return this.servers.programs.get("s3").address;
   }
 
   metricsUrl(of: keyof typeof metricsPort): string {

@@ -24,12 +24,13 @@ import { until } from "./until.js";
 
 jest.setTimeout(patienceMs);
 
-if (recording && !existsSync(join(compatDirectory, recording, "secure/store.tar.gz"))) {
+const folders = ["1d06c879", "0.2.0/secure", "0.3.0/secure"];
+if (folders.includes(`${recording}/secure`) && !existsSync(join(compatDirectory, recording, "secure/store.tar.gz"))) {
   buildOnce();
   await makeSecureStore(`${recording}/secure`);
 }
 
-describe.each(["1d06c879", "0.2.0/secure", "0.3.0/secure"])("the store in %s", (release) => {
+describe.each(folders)("the store in %s", (release) => {
   const old = readExpected(release);
   const directory = unpackStore(release);
   const cluster = new SecureCluster(directory);

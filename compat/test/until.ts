@@ -2,7 +2,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { waitUpTo } from "@quorumfs/test-support";
 
 // Generous, since the machine may be busy.
-export const until = waitUpTo(150_000);
+export const until = waitUpTo(400_000);
 
 export function untilInSync(client: QuorumFs): Promise<void> {
   return until("every node is up and in sync", async () => {

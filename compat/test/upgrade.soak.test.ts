@@ -119,7 +119,7 @@ test(
       await untilInSync(newClient);
     }
   },
-  3 * patienceMs,
+  patienceMs,
 );
 
 async function builtRelease() {

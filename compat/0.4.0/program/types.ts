@@ -1,0 +1,23 @@
+/** The types that this release has added to its public interface. */
+export type {
+  BucketEncryption,
+  BucketSite,
+  CreateSnapshotOptions,
+  DiffSnapshotOptions,
+  ListSnapshotsOptions,
+  NodeHealth,
+  QuorumHealth,
+  ReplicateOptions,
+  RestoreSnapshotOptions,
+  SiteBucketStatus,
+  SiteInfo,
+  Sites,
+  SitesStatus,
+  SnapshotDifference,
+  SnapshotInfo,
+  SnapshotRestore,
+  SnapshotSchedule,
+  Snapshots,
+  WebsiteRedirect,
+  WebsiteSettings,
+} from "@quorumfs/client";

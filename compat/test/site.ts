@@ -1,0 +1,74 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect, formatLogin, logIn, type Login, type QuorumFs } from "@quorumfs/client";
+import { localPorts, Program } from "@quorumfs/test-support";
+import { background, binaryScript } from "./clone.js";
+import { run } from "./command-line.js";
+import { root } from "./make-machine-store.js";
+import { redirectingEnvironment } from "./redirect-ports.cjs";
+
+/** Each site has stored this address for the other. */
+export const peerEndpoint = "127.0.0.1:1";
+const s3PortOffset = 181;
+const portsPerSite = s3PortOffset + 1;
+
+/** One of two single machines with TLS. Both have the named keys in `kms.keys`, and `backup` encrypts its disk. */
+export class Site {
+  readonly name: "main" | "backup";
+  readonly s3Address: string;
+  readonly loginFile: string;
+  server: Program;
+  login: Login;
+  client: QuorumFs;
+  readonly #directory: string;
+  readonly #port: number;
+  readonly #peerPort: number;
+
+  private constructor(name: Site["name"], { directory, port, peerPort }) {
+    this.name = name;
+    this.s3Address = `127.0.0.1:${port + s3PortOffset}`;
+    this.loginFile = join(directory, `${name}-login.json`);
+    this.#directory = directory;
+    this.#port = port;
+    this.#peerPort = peerPort;
+  }
+
+  /** Starts neither of them. */
+  static async pairIn(directory: string): Promise<readonly [Site, Site]> {
+    const first = await localPorts(2 * portsPerSite);
+    const second = first + portsPerSite;
+    return [
+      new Site("main", { directory, port: first, peerPort: second }),
+      new Site("backup", { directory, port: second, peerPort: first }),
+    ];
+  }
+
+  async start(): Promise<void> {
+    const args = ["server", join(this.#directory, this.name), `--address=${this.s3Address}`, `--port=${this.#port}`];
+    args.push("--kms-key-file=kms.keys", "--minio-metrics=public");
+    if (this.name === "backup") args.push("--encrypt-with=node.key");
+    const environment = {
+      ...background,
+      ...redirectingEnvironment(this.#peerPort - 1),
+      MINIO_ROOT_USER: root.accessKey,
+      MINIO_ROOT_PASSWORD: root.secretKey,
+    };
+    this.server = new Program(binaryScript("quorumfs-server"), args, environment, this.#directory);
+    await this.server.said(/^ready .*\n/m);
+    this.login = await logIn(this.server.address, root);
+    writeFileSync(this.loginFile, formatLogin(this.login), { mode: 0o600 });
+    this.client = await connect({ endpoints: this.login.endpoints, login: this.login, timeoutMs: 60_000 });
+  }
+
+  /** Runs a command that must succeed. */
+  async quorumfs(line: string): Promise<void> {
+    const environment = { QUORUMFS_ENDPOINT: this.server.address, QUORUMFS_LOGIN: this.loginFile };
+    const { code, stderr } = await run(["quorumfs", ...line.split(" ")], { directory: this.#directory, environment });
+    if (code !== 0) throw new Error(`${line} ended with code ${code}: ${stderr}`);
+  }
+
+  async stop(): Promise<void> {
+    await this.client?.close();
+    await this.server?.stop();
+  }
+}
