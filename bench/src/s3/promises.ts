@@ -61,19 +61,23 @@ export async function benchPromises(args: readonly string[]): Promise<void> {
   const about = { benchmark: "promises", startedAt: new Date().toISOString(), machine: describeMachine() };
   await using cluster = await startCluster({ nodes: 3, superNode: { partitions: 8 }, timeoutMs: 120_000 });
   const credentials = new AccessKeys();
-  credentials.install({ credentials: [], anonymousRules: [parseAccessRule("all:*")] });
+  credentials.install({ clusterId: "", revision: 0, credentials: [], anonymousRules: [parseAccessRule("all:*")] });
   const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
   const fs = await cluster.client();
-  await using gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs, credentials, ...ports });
+  const gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs, credentials, ...ports });
   const agent = new Agent({ keepAlive: true });
   const rows = [];
-  for (const { method, kib, budget } of budgets) {
-    const size = kib > 1024 ? { clients: 2, requests: 6 } : { clients: 16, requests: 96 };
-    const url = `http://${gateway.address}/files/${method}-${kib}`;
-    const promises = await fewestPerRequest({ ...size, method, url, agent, body: randomBytes(kib * 1024) }, rounds);
-    rows.push({ method, kib, promises, budget, isWithinBudget: promises <= budget });
+  try {
+    for (const { method, kib, budget } of budgets) {
+      const size = kib > 1024 ? { clients: 2, requests: 6 } : { clients: 16, requests: 96 };
+      const url = `http://${gateway.address}/files/${method}-${kib}`;
+      const promises = await fewestPerRequest({ ...size, method, url, agent, body: randomBytes(kib * 1024) }, rounds);
+      rows.push({ method, kib, promises, budget, isWithinBudget: promises <= budget });
+    }
+  } finally {
+    agent.destroy();
+    await gateway.close();
   }
-  agent.destroy();
   console.table(rows);
   await writeResults(values.name, { ...about, rows });
 }
