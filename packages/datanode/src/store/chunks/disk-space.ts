@@ -23,7 +23,10 @@ const workingBytesMax = 256 * 1024 ** 2;
 
 const retryAfterMs = 1000;
 
-/** Retired content gives way until a tenth of the volume, up to this much, is left, so that writes rarely wait. */
+/**
+ * Retired content gives way until a fifth of the volume, up to this much, is left. So writes rarely wait, and even a
+ * small volume has the room that its ballast needs to be written again.
+ */
 const headroomBytesMax = 4 * 1024 ** 3;
 
 /** Stores, logs and repairs need only a few files, however large the volume is. */
@@ -112,7 +115,7 @@ export class DiskSpace {
   /** How much retired content should give way; zero or less if none. */
   get shortfall(): Amount {
     this.#sample();
-    const headroomBytes = Math.min(headroomBytesMax, this.#totalBytes / 10);
+    const headroomBytes = Math.min(headroomBytesMax, this.#totalBytes / 5);
     return {
       bytes: chunkFileBytesMax + headroomBytes + this.#reservedBytes - this.#spareBytes,
       inodes: 1 + this.#reserveInodes + this.#reservedInodes - this.#spareInodes,
