@@ -23,6 +23,7 @@ import { selectionRoutes } from "./routes/selection.js";
 import { openRoutes, sessionRoutes } from "./routes/session.js";
 import { signOnRoutes } from "./routes/sign-on.js";
 import { snapshotRoutes } from "./routes/snapshots.js";
+import { spaceRoutes } from "./routes/space.js";
 import { streamRoutes } from "./routes/stream.js";
 import { workloadRoutes } from "./routes/workload.js";
 import type { Authentication } from "./server/authentication.js";
@@ -139,6 +140,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...shareRoutes({ linkKey, random, log }),
       ...selectionRoutes(random),
       ...jobRoutes,
+      ...spaceRoutes,
       ...maintenanceRoutes({ ...options, hasSecret }),
       ...workloadRoutes,
     },

@@ -27,5 +27,6 @@ export type * from "./keys.js";
 export type * from "./layout.js";
 export type * from "./session.js";
 export type * from "./snapshots.js";
+export type * from "./space.js";
 export type * from "./stream.js";
 export type * from "./workload.js";

@@ -580,6 +580,8 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await look("snapshot-file");
     await follow(name);
     await see("11 B", row("monday"));
+    await see(/^Snapshots11 Bfreed by quorumfs snapshot delete$/, panel("Space on disk"));
+    await look("bucket-space");
     await press("Compare monday");
     await see("0 added, 1 changed, 0 deleted");
     await look("snapshot-changes");
@@ -601,6 +603,11 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await row("undo1-monday").waitFor({ state: "detached" });
     await see("by schedule");
     await look("snapshots");
+
+    await open("nodes");
+    await see(/^Records[\d.]+ [KM]iBfreed by deleting files/, panel("Space on disk"));
+    await see(name, panel("Space on disk"));
+    await look("cluster-space");
   });
 
   test("turns Object Lock on only after a confirmation, and shows the retention of new files", async () => {

@@ -31,6 +31,7 @@ import type {
   FolderSizes,
   GroupView,
   JobsView,
+  SpaceView,
   JoinView,
   KeyList,
   KeyLoginRequest,
@@ -215,6 +216,7 @@ export const api = {
   stopLayoutChange: () => send<undefined>("DELETE", "layout/change"),
   join: () => send<JoinView>("POST", "join"),
   jobs: (signal: AbortSignal) => get<JobsView>("jobs", {}, signal),
+  space: (bucket: string | undefined, signal: AbortSignal) => get<SpaceView>("space", { bucket }, signal),
   setJobRate: (bytesPerSecond: number | undefined) => send<undefined>("PUT", "jobs/rate", {}, { bytesPerSecond }),
   doctor: (disks: boolean) => send<DoctorReport>("POST", "doctor", {}, { disks }),
   events: (query: { before?: number; kinds?: string; severity?: string; limit?: number }, signal?: AbortSignal) =>

@@ -1,7 +1,7 @@
 import { type Child, h } from "./h.js";
 
 /** A large figure, for a `dl` with the class `figures`. */
-export function figure(name: string, value: Child, note?: Child): HTMLElement {
+export function figure(name: Child, value: Child, note?: Child): HTMLElement {
   return h(
     "div",
     { class: "figure" },

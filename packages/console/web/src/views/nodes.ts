@@ -19,6 +19,7 @@ import { servicePanels } from "./nodes/services.js";
 import { nodeTable } from "./nodes/table.js";
 import { conditionList } from "./overview/conditions.js";
 import { watchStored } from "./overview/stored.js";
+import { volumeSpacePanel } from "./space.js";
 
 /** The time span that the charts show. */
 const seconds = signal(300);
@@ -53,6 +54,7 @@ function allNodes(): HTMLElement {
     nodeTable(seconds, actions),
     servicePanels(),
     repairPanel(),
+    onlyIfAllowed("activity", () => volumeSpacePanel()),
     onlyIfAllowed("activity", () => jobsPanel()),
     onlyIfAllowed("activity", doctorPanel),
   );

@@ -1,6 +1,6 @@
 /** The page of one bucket: how large it is, who can reach it, and all its settings. */
 import { api } from "../../api.js";
-import { homeFolder, may } from "../../rights.js";
+import { homeFolder, may, mayInCluster } from "../../rights.js";
 import { linkTo } from "../../router.js";
 import { reportOutcome } from "../../ui/report-outcome.js";
 import { button } from "../../ui/button.js";
@@ -13,6 +13,7 @@ import { loadable } from "../../ui/loadable.js";
 import { protectionTags } from "../buckets/list.js";
 import { outageNote } from "../buckets/outage.js";
 import { deleteEntries } from "../files/delete.js";
+import { bucketSpacePanel } from "../space.js";
 import { accessPanel } from "./access.js";
 import { corsPanel } from "./cors.js";
 import type { EditedBucket } from "./edited-bucket.js";
@@ -76,6 +77,7 @@ function panels(bucket: EditedBucket): HTMLElement {
     "div",
     { class: "stack page" },
     usagePanels(bucket),
+    mayInCluster("observe") && bucketSpacePanel(bucket.name),
     bucket.details().bucket.durability === "fsync" && snapshotPanel(bucket),
     h(
       "div",

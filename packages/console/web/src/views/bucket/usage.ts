@@ -92,9 +92,9 @@ function figures(latest: () => UsageView | undefined, details: EditedBucket["det
       ),
     ),
     figure(
-      "Older versions",
-      fromLatest(({ olderBytes }) => (details().bucket.versioning ? formatBytes(olderBytes) : noValue)),
-      fromLatest(({ olderVersions }) => (details().bucket.versioning ? plural(olderVersions, "version") : "not kept")),
+      () => (details().bucket.versioning ? "Versions and snapshots" : "Kept for snapshots"),
+      fromLatest(({ olderBytes }) => formatBytes(olderBytes)),
+      fromLatest(({ olderVersions }) => plural(olderVersions, details().bucket.versioning ? "version" : "file")),
     ),
     figure(
       "Quota used",

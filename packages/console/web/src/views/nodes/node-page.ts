@@ -25,6 +25,7 @@ import { type Computed, type Signal, untracked } from "../../ui/scope.js";
 import { nodeStateStyle, note, stateBadge } from "../../ui/state.js";
 import { activeChangePanel } from "../layout/change.js";
 import { newestEvents } from "../overview/newest-events.js";
+import { volumeSpacePanel } from "../space.js";
 import { capacityPanel } from "./capacity.js";
 import { diskPanel, disksOf } from "./disks.js";
 import { jobsPanel } from "./jobs.js";
@@ -95,6 +96,7 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
     ),
     // If the access key may not see these, a note replaces the charts, and the events are left out.
     unlessHidden("activity", () => charts(machine, seconds)),
+    onlyIfAllowed("activity", () => volumeSpacePanel(() => machine().members)),
     onlyIfAllowed("activity", () => jobsPanel(() => machine().members)),
     onlyIfAllowed("events", () => newestEvents(() => machine().members)),
   );
