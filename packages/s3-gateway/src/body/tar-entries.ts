@@ -1,11 +1,26 @@
-/** Reads a tar archive, plain or compressed with gzip, as a stream of entries. */
-import { pipeline, Readable } from "node:stream";
+/**
+ * Reads a tar archive, plain or compressed with gzip, as a stream of entries. A library would decode extended headers
+ * before we could check their limits, and would hide that a name is not UTF-8.
+ */
+import { isUtf8 } from "node:buffer";
+import { pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
-import { isRecord, noop, QuorumError } from "@quorumfs/core";
+import { noop, QuorumError } from "@quorumfs/core";
 import { S3Error } from "../s3-error.js";
+import {
+  blockBytes,
+  damagedArchive,
+  parseDecimal,
+  parseHeader,
+  parseRecords,
+  type TarHeader,
+  untilNul,
+} from "./tar-headers.js";
 
 export interface TarEntry {
   readonly name: string;
+  /** If not, `name` has replacement characters, and may equal that of another file. */
+  readonly isNameUtf8: boolean;
   /** `special` has no content, such as a symbolic link. `unreadable` is a hard link, a sparse file, or unknown. */
   readonly kind: "file" | "directory" | "special" | "unreadable";
   readonly size: number;
@@ -15,8 +30,9 @@ export interface TarEntry {
   readonly content: AsyncIterable<Uint8Array>;
 }
 
-/** The parser copies an archive's global headers into each entry, so a small archive could keep it busy for hours. */
-const recordsMax = 256;
+/** The limit of Go's tar reader, and so MinIO's. */
+const extendedBytesMax = 1024 * 1024;
+const emptyBlock = Buffer.alloc(blockBytes);
 
 /** The first bytes of each format, in hex. */
 const gzipStart = "1f8b08";
@@ -28,41 +44,113 @@ const otherStarts = {
   xz: "fd377a585a",
 };
 
+/** By type flag. The special ones are symbolic links, devices and pipes. */
 const kinds: Readonly<Record<string, TarEntry["kind"]>> = {
-  file: "file",
-  "contiguous-file": "file",
-  directory: "directory",
-  symlink: "special",
-  fifo: "special",
-  "block-device": "special",
-  "character-device": "special",
+  "\0": "file",
+  "0": "file",
+  "2": "special",
+  "3": "special",
+  "4": "special",
+  "5": "directory",
+  "6": "special",
+  "7": "file",
 };
 
 /** @throws S3Error `InvalidArgument`, `NotImplemented`, `EntityTooLarge` if it unpacks to more than `bytesMax` */
 export async function* tarEntries(archive: AsyncIterable<Uint8Array>, bytesMax: number): AsyncGenerator<TarEntry> {
-  const { extract } = await import("tar-stream");
-  const parser = extract();
-  const source = Readable.from(limited(unpacked(archive), bytesMax), { objectMode: false });
-  source.on("data", (bytes) => parser.write(bytes) || source.pause());
-  source.on("end", () => parser.end(undefined)).on("error", (error) => parser.destroy(error));
-  parser.on("drain", () => source.resume());
+  const pieces = limited(unpacked(archive), bytesMax);
+  const input = new Input(pieces);
+  let extension: Extension = {};
   try {
-    for await (const entry of parser) {
-      const { name, type, size, pax } = entry.header;
-      const records = new Map(Object.entries(isRecord(pax) ? pax : {}).map(([key, value]) => [key, String(value)]));
-      if (records.size > recordsMax) throw new S3Error("InvalidArgument", "A file has too many extended headers.");
-      const isSparse = [...records.keys()].some((key) => key.startsWith("GNU.sparse."));
-      const pieces = (entry as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
-      // Without `return`, a reader that stops early does not end the whole archive.
-      const next = () => pieces.next().catch((cause: unknown) => Promise.reject(refusalOf(cause)));
-      const content = { [Symbol.asyncIterator]: () => ({ next }) };
-      yield { name, kind: (!isSparse && kinds[type]) || "unreadable", size, records, content };
-      while (!(await next()).done);
+    while (await input.hasMore()) {
+      const block = await input.read(blockBytes);
+      if (block.equals(emptyBlock)) continue;
+      const header = parseHeader(block);
+      const start = input.position;
+      let { size } = header;
+      switch (header.type) {
+        case "x":
+          extension = { ...extension, records: parseRecords(await input.read(size)) };
+          break;
+        case "L":
+          extension = { ...extension, longName: untilNul(await input.read(size)) };
+          break;
+        // The target of a link is not needed. Global headers apply to no file, as in MinIO.
+        case "K":
+        case "g":
+          break;
+        default: {
+          const entry = entryOf(header, extension);
+          ({ size } = entry);
+          if (start + size > bytesMax) throw tooLarge(bytesMax);
+          extension = {};
+          yield { ...entry, content: input.until(start + size) };
+        }
+      }
+      for await (const _skipped of input.until(start + Math.ceil(size / blockBytes) * blockBytes));
     }
-  } catch (cause) {
-    throw refusalOf(cause);
+    if (extension.records ?? extension.longName) throw damagedArchive();
   } finally {
-    source.destroy();
+    await pieces.return(undefined);
+  }
+}
+
+/** What earlier headers say about the next entry. */
+interface Extension {
+  readonly records?: ReadonlyMap<string, Buffer>;
+  readonly longName?: Buffer;
+}
+
+function entryOf(header: TarHeader, { records = new Map(), longName }: Extension): Omit<TarEntry, "content"> {
+  // An empty record counts as absent.
+  const [path, sizeText] = [records.get("path"), records.get("size")].map((one) => (one?.length ? one : undefined));
+  const name = path ?? longName ?? header.name;
+  const size = sizeText ? parseDecimal(sizeText) : header.size;
+  const isSparse = [...records.keys()].some((key) => key.startsWith("GNU.sparse."));
+  const kind = (!isSparse && kinds[header.type]) || "unreadable";
+  if (name.includes(0)) throw damagedArchive();
+  if (kind === "directory" && size > 0) throw new S3Error("InvalidArgument", "A directory in the archive has a size.");
+  const texts = new Map([...records].map(([key, value]) => [key, value.toString()]));
+  return { name: name.toString(), isNameUtf8: isUtf8(name), kind, size, records: texts };
+}
+
+/** The unpacked archive, read from start to end. */
+class Input {
+  position = 0;
+  readonly #pieces: AsyncIterator<Uint8Array>;
+  #rest: Uint8Array = new Uint8Array(0);
+
+  constructor(pieces: AsyncIterator<Uint8Array>) {
+    this.#pieces = pieces;
+  }
+
+  async hasMore(): Promise<boolean> {
+    while (this.#rest.length === 0) {
+      const next = await this.#pieces.next().catch((cause: unknown) => {
+        throw cause instanceof S3Error || cause instanceof QuorumError ? cause : damagedArchive(cause);
+      });
+      if (next.done) return false;
+      this.#rest = next.value;
+    }
+    return true;
+  }
+
+  async *until(end: number): AsyncGenerator<Uint8Array> {
+    while (this.position < end) {
+      if (!(await this.hasMore())) throw damagedArchive();
+      const piece = this.#rest.subarray(0, end - this.position);
+      this.#rest = this.#rest.subarray(piece.length);
+      this.position += piece.length;
+      yield piece;
+    }
+  }
+
+  /** Reads a header into memory. */
+  async read(length: number): Promise<Buffer> {
+    if (length > extendedBytesMax) throw new S3Error("InvalidArgument", "An extended header is too long.");
+    const pieces: Uint8Array[] = [];
+    for await (const piece of this.until(this.position + length)) pieces.push(piece);
+    return Buffer.concat(pieces);
   }
 }
 
@@ -92,12 +180,11 @@ async function* limited(pieces: AsyncIterable<Uint8Array>, bytesMax: number): As
   let bytes = 0;
   for await (const piece of pieces) {
     bytes += piece.length;
-    if (bytes > bytesMax) throw new S3Error("EntityTooLarge", `An archive may unpack to ${bytesMax} bytes at most.`);
+    if (bytes > bytesMax) throw tooLarge(bytesMax);
     yield piece;
   }
 }
 
-function refusalOf(cause: unknown): Error {
-  if (cause instanceof S3Error || cause instanceof QuorumError) return cause;
-  return new S3Error("InvalidArgument", "The body is not a tar archive, or it is incomplete or damaged.", { cause });
+function tooLarge(bytesMax: number): S3Error {
+  return new S3Error("EntityTooLarge", `An archive may unpack to ${bytesMax} bytes at most.`);
 }

@@ -92,6 +92,7 @@ async function* allowedObjects(call: Call, entries: AsyncIterable<TarEntry>): As
     if (entry.kind === "special" || (entry.kind === "directory" && isOn(call, "ignore-dirs"))) continue;
     let object: ArchivedObject;
     try {
+      if (!entry.isNameUtf8) throw new S3Error("InvalidArgument", "Its name is not in UTF-8.");
       const name = cleaned(entry.name);
       if (name === "" && entry.kind === "directory") continue;
       const key = checkKey(prefix + checkPath(name) + (entry.kind === "directory" ? "/" : ""));
@@ -137,7 +138,7 @@ async function* writesOf(call: Call, objects: AsyncIterable<ArchivedObject>): As
   const queueByKey = new KeyedQueue();
   let steps = 0;
   for await (const { key, headers, entry } of objects) {
-    const size = entry.kind === "directory" ? 0 : entry.size;
+    const { size } = entry;
     const mutation = call.step((steps += 1));
     const store = (pieces: AsyncIterable<Uint8Array> | readonly Uint8Array[]) => {
       const openBody = () => bodyOfPieces(pieces, { size });
