@@ -1166,9 +1166,19 @@ declare const changeTypes: {
   readonly "s3:ObjectRemoved:*": "delete";
   readonly "s3:ObjectRemoved:Delete": "delete";
 };
+/**
+ * These are sent as `Put` or `Delete`. A rule may name one only beside an event that covers all changes of its type,
+ * since it would otherwise get more than it asked for.
+ */
+declare const narrowTypes: {
+  readonly "s3:ObjectCreated:Post": "put";
+  readonly "s3:ObjectCreated:Copy": "put";
+  readonly "s3:ObjectCreated:CompleteMultipartUpload": "put";
+  readonly "s3:ObjectRemoved:DeleteMarkerCreated": "delete";
+};
 /** Never sent. `mc event add` asks for it by default, so it is accepted beside all writes and all deletes. */
 declare const readEvents = "s3:ObjectAccessed:*";
-type NotificationEvent = keyof typeof changeTypes | typeof readEvents;
+type NotificationEvent = keyof typeof changeTypes | keyof typeof narrowTypes | typeof readEvents;
 interface NotificationRule {
   /** 1 to 255 characters, unique in the bucket. It is the `configurationId` in the S3 events that are sent. */
   readonly id: string;

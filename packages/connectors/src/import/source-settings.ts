@@ -233,7 +233,12 @@ function notificationsOf({ document }: StoredDocument, { bucket, say }: BucketRe
       return notificationRulesOfXml(Buffer.from(xml)).flatMap((rule) => {
         const events = rule.events.filter((event) => {
           try {
-            return checkSettingsChange({ notifications: [{ ...rule, events: [event] }] }, bucket);
+            // An event such as a copy is valid only beside one that covers it.
+            const broad = rule.events.filter((other) =>
+              /^s3:Object(Created:(\*|Put)|Removed:(\*|Delete))$/.test(other),
+            );
+            const beside = event.startsWith("s3:ObjectAccessed") ? [] : broad;
+            return checkSettingsChange({ notifications: [{ ...rule, events: [event, ...beside] }] }, bucket);
           } catch (thrown) {
             say(`${event} is not sent to ${target}: ${reasonOf(thrown)}`);
             return false;

@@ -442,8 +442,9 @@ describe("notifications", () => {
     expect((await fs.buckets.info(Bucket)).feedKeepMs).toBeUndefined();
     await serveUntil("the target is registered", async () => (await fs.notificationTargets.list()).length > 0);
 
-    await put(Bucket, queue);
-    expect((await s3("GetBucketNotificationConfiguration", { Bucket })).QueueConfigurations).toEqual([queue]);
+    const uploads = { ...queue, Events: ["s3:ObjectCreated:Put", "s3:ObjectCreated:CompleteMultipartUpload"] };
+    await put(Bucket, uploads);
+    expect((await s3("GetBucketNotificationConfiguration", { Bucket })).QueueConfigurations).toEqual([uploads]);
     for (const path of ["a.txt", "a.jpg"]) await fs.put(`${Bucket}/${path}`, "");
     for (const Key of ["a.jpg", "tagged.jpg"]) await s3("PutObjectTagging", { Bucket, Key, Tagging: { TagSet } });
     await cli(`notify add ${Bucket}/before hook --event delete --id gone`);
@@ -472,6 +473,7 @@ describe("notifications", () => {
 
   test.each([
     [{ Events: ["s3:ObjectAccessed:*"] }, "is never sent"],
+    [{ Events: ["s3:ObjectCreated:Copy", "s3:ObjectRemoved:*"] }, "is sent as s3:ObjectCreated:Put"],
     [{ QueueArn: "arn:minio:sqs::hook:kafka" }, "arn:minio:sqs::NAME:webhook"],
   ])("are refused for %j", async (change, reason) => {
     const refusal = { name: "InvalidArgument", message: expect.stringContaining(reason) };

@@ -12,10 +12,21 @@ const changeTypes = {
   "s3:ObjectRemoved:Delete": "delete",
 } as const;
 
+/**
+ * These are sent as `Put` or `Delete`. A rule may name one only beside an event that covers all changes of its type,
+ * since it would otherwise get more than it asked for.
+ */
+const narrowTypes = {
+  "s3:ObjectCreated:Post": "put",
+  "s3:ObjectCreated:Copy": "put",
+  "s3:ObjectCreated:CompleteMultipartUpload": "put",
+  "s3:ObjectRemoved:DeleteMarkerCreated": "delete",
+} as const;
+
 /** Never sent. `mc event add` asks for it by default, so it is accepted beside all writes and all deletes. */
 const readEvents = "s3:ObjectAccessed:*";
 
-export type NotificationEvent = keyof typeof changeTypes | typeof readEvents;
+export type NotificationEvent = keyof typeof changeTypes | keyof typeof narrowTypes | typeof readEvents;
 
 export interface NotificationRule {
   /** 1 to 255 characters, unique in the bucket. It is the `configurationId` in the S3 events that are sent. */
@@ -39,8 +50,12 @@ export function checkNotificationRules(rules: unknown): void {
     checkTargetName(target);
     ensure(isListOf(events, () => true) && events.length > 0, `${name} needs events`);
     const hasAllChanges = events.includes("s3:ObjectCreated:*") && events.includes("s3:ObjectRemoved:*");
+    for (const [event, type] of Object.entries(narrowTypes)) {
+      const sentAs = type === "put" ? "s3:ObjectCreated:Put" : "s3:ObjectRemoved:Delete";
+      ensure(!events.includes(event) || covers(events, type), `${name}: ${event} is sent as ${sentAs}; name that, too`);
+    }
     const unknownEvent = events.find(
-      (event) => !Object.hasOwn(changeTypes, event) && !(event === readEvents && hasAllChanges),
+      (event) => !Object.hasOwn({ ...changeTypes, ...narrowTypes }, event) && !(event === readEvents && hasAllChanges),
     );
     const validEvents = Object.keys(changeTypes).join(", ");
     ensure(
@@ -70,8 +85,12 @@ export function ruleForChange(
     ({ events, prefix = "", suffix = "" }) =>
       readingsOf(prefix).some((text) => path.startsWith(text)) &&
       readingsOf(suffix).some((text) => path.endsWith(text)) &&
-      events.some((event) => event !== readEvents && changeTypes[event] === type),
+      covers(events, type),
   );
+}
+
+function covers(events: readonly string[], type: "put" | "delete"): boolean {
+  return Object.entries(changeTypes).some(([event, itsType]) => itsType === type && events.includes(event));
 }
 
 /** S3 wants filters encoded like the keys in its events, and MinIO takes them literally. Rules for either work. */

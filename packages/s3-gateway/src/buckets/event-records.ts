@@ -1,6 +1,7 @@
 /** The events that webhooks and listeners get, in S3's form and in MinIO's. */
 import type { FileChange } from "@quorumfs/client";
 import { plaintextSizeOf, s3FactsOf } from "@quorumfs/core";
+import { contentTypeDefault } from "../objects/metadata.js";
 
 /** `configurationId` is the id of the bucket's rule that matched the change, if there is one. */
 export type Notification = FileChange & { readonly configurationId?: string };
@@ -9,14 +10,16 @@ export function s3Event(changes: readonly Notification[]): object {
   return { Records: changes.map(s3EventRecord) };
 }
 
-/** MinIO sends one record at a time, and repeats its name and its key at the top. */
-export function minioEvent(change: Notification, { omitsMetadata = false } = {}) {
+/** MinIO sends one record at a time, and repeats its name and its key at the top. It encodes keys only for webhooks. */
+export function minioEvent(change: Notification, { omitsMetadata = false, encodesKey = true } = {}) {
   const { s3, ...record } = s3EventRecord(change);
   const eventName = `s3:${record.eventName}`;
   const object = {
     ...s3.object,
-    key: s3.object.key.replaceAll("/", "%2F"),
-    ...(change.type === "put" && !omitsMetadata && minioMetadata(change.attributes)),
+    key: encodesKey ? s3.object.key.replaceAll("/", "%2F") : change.path,
+    ...(change.type === "put" &&
+      !omitsMetadata &&
+      minioMetadata({ "content-type": contentTypeDefault, ...change.attributes })),
   };
   const minioRecord = {
     ...record,

@@ -56,6 +56,6 @@ async function lineOf({ access, bucket }: Call, change: FileChange): Promise<str
   if (access.decideNow({ action: "s3:ListBucket", bucket, path }).outcome === "denied") return "";
   const isHidden =
     change.type === "put" && !(await access.allows(onFile({ action: "s3:GetObject", bucket, path }, change)));
-  const { Records } = minioEvent(change, { omitsMetadata: isHidden });
+  const { Records } = minioEvent(change, { omitsMetadata: isHidden, encodesKey: false });
   return `${JSON.stringify({ Records })}\n`;
 }

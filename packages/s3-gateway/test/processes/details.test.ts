@@ -217,6 +217,8 @@ describe("a Snowball upload", () => {
     mkdirSync(at("tree/deep"), { recursive: true });
     const files = { "tree/empty": "", "tree/deep/é +%": "small", "tree/large": large, one: "a" };
     for (const [name, content] of Object.entries(files)) writeFileSync(at(name), content);
+    mkdirSync(at("latin"));
+    writeFileSync(Buffer.concat([Buffer.from(at("latin")), Buffer.from("/bär", "latin1")]), "a");
     symlinkSync("empty", at("tree/link"));
     linkSync(at("one"), at("two"));
   });
@@ -249,6 +251,7 @@ describe("a Snowball upload", () => {
       ["InvalidArgument", Buffer.alloc(2000, "no archive")],
       ["InvalidArgument", await archiveOf(["a", "a"], ["../b", "b"])],
       ["InvalidArgument", await archiveOf(["a", "a", { ...Array(300).fill("header") }])],
+      ["InvalidArgument", tar("-c", "latin")],
       ["InvalidRequest", good, { ObjectLockLegalHoldStatus: "ON" }],
       ["NotImplemented", tar("-c", "one", "two")],
       ["NotImplemented", Buffer.from("28b52ffd00", "hex")],
@@ -538,12 +541,15 @@ describe("minio-js listens to a bucket", () => {
     }
     const others = () => listener.objects.filter((object) => !object.key.includes("first"));
     await waitUntil("both are heard", () => others().length >= 2);
-    expect(
-      Object.fromEntries(others().map((one) => [decodeURIComponent(one.key), one.userMetadata?.["X-Amz-Meta-Owner"]])),
-    ).toStrictEqual({
+    expect(Object.fromEntries(others().map((one) => [one.key, one.userMetadata?.["X-Amz-Meta-Owner"]]))).toStrictEqual({
       "heard/closed.jpg": undefined,
       "heard/open/a.jpg": "zoe",
     });
+    await cluster.admin.put(`${Bucket}/heard/open/my cat.jpg`, "without a type");
+    await waitUntil("the third is heard", () => others().length >= 3);
+    expect(others()).toContainEqual(
+      expect.objectContaining({ key: "heard/open/my cat.jpg", contentType: "binary/octet-stream" }),
+    );
 
     using outside = listen(key, "");
     using ofReads = listen(key, "heard/", ["s3:ObjectAccessed:*"]);
