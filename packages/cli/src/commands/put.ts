@@ -8,7 +8,7 @@ import { absentOption, conditionOptions, conditionsOf, requireOneFile } from "..
 import { filterOf, filterOptions } from "../options/filter-options.js";
 import { fileBlock, fileLine, printable } from "../output/wording.js";
 import { checkTarget, dryRunOption, requireBucket } from "../transfer/dry-run.js";
-import { preserveOption } from "../transfer/file-metadata.js";
+import { preserveOption, typeAttribute } from "../transfer/file-metadata.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { linksOption } from "../transfer/local-file.js";
 import { pipedInput } from "../transfer/piped-input.js";
@@ -16,7 +16,7 @@ import { splitRemote } from "../transfer/remote-files.js";
 import { uploadSalvaged } from "../transfer/salvaged-file.js";
 import type { FileMeter } from "../transfer/transfer-meter.js";
 import { isOneFile, type UploadItem, uploadsOf } from "../transfer/upload-plan.js";
-import { checkpointBytesMin, isResumable, upload } from "../transfer/upload.js";
+import { checkpointBytesMin, isResumable, upload, type Upload } from "../transfer/upload.js";
 
 interface UploadResult extends PutResult {
   readonly resumedBytes?: number;
@@ -188,7 +188,12 @@ async function printUploads(
  */
 async function fromStandardInput(
   context: Context,
-  { name, meter, options, canBeEmpty }: { name: string; meter: FileMeter; options: PutOptions; canBeEmpty: boolean },
+  {
+    name,
+    meter,
+    options,
+    canBeEmpty,
+  }: { name: string; meter: FileMeter; options: Upload["options"]; canBeEmpty: boolean },
 ): Promise<PutResult> {
   const cluster = await context.cluster();
   const input = await pipedInput(context, { name, canBeEmpty });
@@ -197,6 +202,7 @@ async function fromStandardInput(
     return await cluster.put(name, input, {
       ...operationOptions(context),
       ...options,
+      attributes: { ...typeAttribute(name), ...options.attributes },
       ...(options.requestId === undefined ? {} : { resume: true }),
       onProgress: (progress) => {
         durableBytes = progress.bytes;

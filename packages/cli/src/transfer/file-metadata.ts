@@ -3,6 +3,7 @@
  * (seconds since 1970). rclone uses the same names and formats on S3.
  */
 import { fileTypeBits, parsePosixMode } from "@quorumfs/core";
+import { contentTypeOfName } from "@quorumfs/platform";
 import type { Settings } from "@quorumfs/service/settings";
 
 export interface FileMetadata {
@@ -27,6 +28,12 @@ export function metadataAttributes({ mode, modifiedMs }: FileMetadata): Record<s
     ...(mode !== undefined && { mode: (fileTypeBits.file | (mode & permissionBits)).toString(8) }),
     ...(modifiedMs !== undefined && { mtime: (modifiedMs / 1000).toFixed(6) }),
   };
+}
+
+/** The content type of the first name whose extension is known. */
+export function typeAttribute(...names: readonly string[]): Record<string, string> {
+  const type = names.map(contentTypeOfName).find((one) => one !== undefined);
+  return type === undefined ? {} : { "content-type": type };
 }
 
 /** Ignores values in other formats: programs may use these names for their own purposes. */

@@ -6,7 +6,7 @@ import { type Context, operationOptions } from "../context.js";
 import type { FileMeter } from "./transfer-meter.js";
 import type { UploadCheckpoint, UploadKey } from "./upload-checkpoint.js";
 import { sizeText } from "../output/wording.js";
-import { metadataAttributes } from "./file-metadata.js";
+import { metadataAttributes, typeAttribute } from "./file-metadata.js";
 
 /** Smaller files get no checkpoint: sending them again is as quick as finding out what can be skipped. */
 export const checkpointBytesMin = 16 * 1024 * 1024;
@@ -58,7 +58,11 @@ export async function upload(
       result = await cluster.put(name, reader.bytes(), {
         ...operationOptions(context),
         ...options,
-        ...(preserve && { attributes: { ...metadataAttributes(reader), ...options.attributes } }),
+        attributes: {
+          ...typeAttribute(name, path),
+          ...(preserve && metadataAttributes(reader)),
+          ...options.attributes,
+        },
         ...(size === undefined ? {} : { size }),
         ...(checkpoint ? { requestId: checkpoint.requestId } : {}),
         ...(hasUserRequestId ? { resume: true } : {}),

@@ -41,3 +41,15 @@ it.each([
   await run(line);
   expect(Object.keys((await cluster.stat("files/a")).file.attributes)).toEqual(names);
 });
+
+it.each([
+  ["put ~/d/a.html files", "a.html", "text/html"],
+  ["sync ~/d files", "a.html", "text/html"],
+  ["put ~/d/a.html files/b.css", "b.css", "text/css"],
+  ["put ~/d/a.html files/about", "about", "text/html"],
+  ["put ~/d/a.html files --attribute content-type=text/plain", "a.html", "text/plain"],
+])("%s gives %s the content type %s", async (line, path, type) => {
+  await bench.write({ "d/a.html": "a" });
+  await run(line);
+  expect((await cluster.stat(`files/${path}`)).file.attributes["content-type"]).toBe(type);
+});
