@@ -1,6 +1,6 @@
 /** Keeps the session of a login from running out. */
 import { type CancelTimer, type Clock, type Log, type Network, QuorumError } from "@quorumfs/core";
-import { readSmallFile } from "@quorumfs/platform";
+import { decodeText, readSmallFile } from "@quorumfs/platform";
 import type { Login } from "@quorumfs/security";
 import { signOn } from "./sign-on.js";
 
@@ -93,7 +93,7 @@ export class RenewedLogin {
       if (!this.#isDue(login)) return login;
       const cluster = signOn({ ...login, network });
       const next = await (tokenFile
-        ? cluster.exchange(role, String(await readSmallFile(tokenFile)))
+        ? cluster.exchange(role, decodeText(await readSmallFile(tokenFile)))
         : cluster.finish({ role, ticket }));
       if (typeof next === "string" || !next.session)
         throw new QuorumError({ code: "unavailable", message: "the provider has not renewed the login" });

@@ -31,7 +31,13 @@ export { LocalSockets } from "./adapters/local-sockets.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { exposureWarning } from "./adapters/exposure.js";
 export { shareConnections } from "./adapters/share-connections.js";
-export { readSmallFile, readSmallFileSync, readSmallStream, smallFileBytesMax } from "./adapters/small-file.js";
+export {
+  decodeText,
+  readSmallFile,
+  readSmallFileSync,
+  readSmallStream,
+  smallFileBytesMax,
+} from "./adapters/small-file.js";
 export { processClock, systemClock } from "./adapters/system-clock.js";
 export { systemRandom } from "./adapters/system-random.js";
 export { checkCaller, provedBy, TlsContexts } from "./adapters/tls-contexts.js";

@@ -36,6 +36,8 @@ describe("key source", () => {
     ["hexadecimal text", `${hex}\n`],
     ["hexadecimal text in capitals", hex.toUpperCase()],
     ["base64 text", `${base64}\r\n`],
+    ["a byte-order mark and an empty line", `\uFEFF${hex} \n\n`],
+    ["UTF-16 text", Buffer.from(`\uFEFF${base64}\r\n`, "utf16le")],
     ["base64url text", key.toString("base64url")],
   ])("reads a key file with %s", async (_what, content) => {
     expect(Buffer.from(await readKey(await fileWith(content))).equals(key)).toBe(true);

@@ -189,6 +189,18 @@ test.each([
 });
 
 test.each([
+  ['"long # secret" # the "new" one', "long # secret", 0],
+  ["long#secret", "long#secret", 0],
+  ["long # secret", "long # secret", 1],
+])("an environment file may have comments, and its password %s is %j", async (text, password, warnings) => {
+  write("commented", `MINIO_ROOT_USER=ada # me\nMINIO_BROWSER=off\t# no console\nMINIO_ROOT_PASSWORD=${text}\n`);
+  const { minio, supernode } = await configOf("server ~/data", "CONFIG_ENV_FILE=~/commented");
+  expect([minio.root.accessKey, minio.root.secretKey.reveal()]).toEqual(["ada", password]);
+  expect(supernode).toContain("--console-port=off");
+  expect(minio.notices).toHaveLength(warnings);
+});
+
+test.each([
   ["server", user, "name a directory"],
   ["gateway nas ~/data", user, "no gateway"],
   ["server ~/old{1...2}", user, "quorumfs import URL"],

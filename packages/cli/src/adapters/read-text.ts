@@ -1,5 +1,5 @@
 import { invalidArgument } from "@quorumfs/core";
-import { localError, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
+import { decodeText, localError, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
 import { readTextFile } from "@quorumfs/service/settings";
 import type { Terminal } from "../terminal.js";
 
@@ -16,8 +16,7 @@ export async function readText(
   terminal: Pick<Terminal, "input">,
   bytesMax = smallFileBytesMax,
 ): Promise<string> {
-  if (path === "-")
-    return (await readSmallStream(terminal.input(), { name: "standard input", bytesMax })).toString("utf8");
+  if (path === "-") return decodeText(await readSmallStream(terminal.input(), { name: "standard input", bytesMax }));
   try {
     return readTextFile(path, bytesMax);
   } catch (error) {
@@ -26,13 +25,21 @@ export async function readText(
 }
 
 /**
- * Reads a one-line secret from a file, or from standard input for `-`, and strips the line ending.
+ * Reads a one-line secret from a file, or from standard input for `-`. Empty lines do not count. Blanks around the
+ * secret do, because a key or a webhook may have been set up with them.
  *
  * @throws QuorumError `invalid_argument`, or the error of reading the file
  */
-export async function readSecret(path: string, terminal: Pick<Terminal, "input">): Promise<string> {
+export async function readSecret(path: string, terminal: Pick<Terminal, "input" | "writeError">): Promise<string> {
+  const source = path === "-" ? "standard input" : path;
   const text = await readText(path, terminal, secretBytesMax);
-  const secret = text.replace(/\r?\n$/, "");
-  if (secret !== "" && !secret.includes("\n")) return secret;
-  throw invalidArgument(`${path === "-" ? "standard input" : path} must hold the secret key alone, on one line`);
+  const [secret, ...others] = text.split(/\r?\n/).filter((line) => line.trim() !== "");
+  if (secret === undefined || others.length > 0)
+    throw invalidArgument(`${source} must hold the secret key alone, on one line`);
+  if (secret !== secret.trim()) {
+    terminal.writeError(
+      `quorumfs: the secret in ${source} begins or ends with a blank, which counts as part of it; remove it unless you mean that`,
+    );
+  }
+  return secret;
 }

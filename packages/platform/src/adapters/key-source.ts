@@ -5,7 +5,7 @@
 import { execFile } from "node:child_process";
 import { open } from "node:fs/promises";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { readSmallFile } from "./small-file.js";
+import { decodeText, readSmallFile } from "./small-file.js";
 
 export const keyBytes = 32;
 
@@ -107,7 +107,7 @@ function lastLineOf(stderr: Buffer): string {
 
 function parseKey(content: Buffer, source: string): Uint8Array {
   const text = content.toString("latin1").trim();
-  const key = parseKeyText(text);
+  const key = parseKeyText(text) ?? parseKeyText(decodeText(content).trim());
   if (key) return key;
   const isText = /^[\x20-\x7e\s]*$/.test(text);
   if (content.length === keyBytes && !isText) return content;

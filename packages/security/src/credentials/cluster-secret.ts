@@ -4,7 +4,7 @@
  */
 import { createHmac } from "node:crypto";
 import { invalidArgument, type KeyPair, QuorumError, type Random } from "@quorumfs/core";
-import { readSmallFileSync } from "@quorumfs/platform";
+import { decodeText, readSmallFileSync } from "@quorumfs/platform";
 
 /** Anybody who can reach a machine can test guesses offline, so a human-chosen password would be too weak. */
 const charsMin = 32;
@@ -34,7 +34,9 @@ export class ClusterSecret {
   static read(path: string): ClusterSecret {
     let text: string;
     try {
-      text = Buffer.from(readSmallFileSync(path, fileBytesMax)).toString("utf8");
+      const bytes = readSmallFileSync(path, fileBytesMax);
+      // Whatever is one line as UTF-8 may be a cluster's secret already, even if it looks like UTF-16.
+      text = bytes.toString().trim().includes("\n") ? decodeText(bytes) : bytes.toString();
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new QuorumError({ code: "invalid_argument", message: `cannot read the secret: ${reason}`, cause });

@@ -110,6 +110,7 @@ export function translateMinio(
     ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
     ...(metricsAuth === "jwt" && consolePort !== "off" ? [ownMetricsNotice] : []),
     ...(encryptsByDefault ? [autoEncryptionNotice] : []),
+    ...variables.notices,
     ...drives.notices,
     ...certificates.notices,
     ...origins.flatMap((one) => (one.includes("?") ? `the CORS origin ${one} matches no page` : [])),

@@ -10,6 +10,8 @@ const prefix = "MINIO_";
 const secretsDirectory = "/run/secrets";
 /** MinIO's image sets its `_FILE` variables to these names, whether or not the files exist. */
 const optionalFiles = ["access_key", "secret_key", "kms_master_key", "config.env"];
+/** Secrets that may contain any character. */
+const freeSecret = /^MINIO_(ROOT_PASSWORD|SECRET_KEY|\w+_(AUTH_TOKEN|CLIENT_SECRET)(_\w+)?)$/;
 
 export function isOff(value: string | undefined): boolean {
   return /^(off|f|false|no|0|disabled)$/i.test(value ?? "");
@@ -17,6 +19,8 @@ export function isOff(value: string | undefined): boolean {
 
 /** All names are without `MINIO_`. An empty variable counts as not set. */
 export class Variables {
+  /** Warnings about the environment file. */
+  readonly notices: string[] = [];
   readonly #files: LocalFiles;
   readonly #values = new Map<string, string>();
   readonly #taken = new Set<string>();
@@ -26,10 +30,7 @@ export class Variables {
     this.#files = files;
     for (const [name, value = ""] of Object.entries(environment)) this.#set(name, value);
     // As in MinIO, this file overrides the environment.
-    for (const line of this.takeFile("CONFIG_ENV_FILE")?.split("\n") ?? []) {
-      const [, name = "", , value = ""] = /^(?:export\s+)?(\w+)\s*=\s*(["']?)(.*)\2$/.exec(line.trim()) ?? [];
-      this.#set(name, value);
-    }
+    for (const line of this.takeFile("CONFIG_ENV_FILE")?.split("\n") ?? []) this.#readLine(line.trim());
   }
 
   get names(): readonly string[] {
@@ -86,6 +87,18 @@ export class Variables {
       .filter((one) => rest.endsWith(one))
       .sort((a, b) => b.length - a.length);
     return isOff(this.peek(enable + id));
+  }
+
+  #readLine(line: string): void {
+    const [, name = "", text = ""] = /^(?:export\s+)?(\w+)\s*=(.*)$/.exec(line) ?? [];
+    const quoted = /^\s*(["'])(.*?)\1(?:\s+#.*)?$/.exec(text)?.[2];
+    if (quoted !== undefined) return this.#set(name, quoted);
+    const withoutComment = text.replace(/\s#.*/, "");
+    // MinIO takes the whole line, so clients may be using the secret with what looks like a comment.
+    const keepsComment = withoutComment !== text && freeSecret.test(name);
+    if (keepsComment)
+      this.notices.push(`the # in ${name} and what follows are part of the secret; put the secret in quotes`);
+    this.#set(name, (keepsComment ? text : withoutComment).trim());
   }
 
   #set(name: string, value: string): void {

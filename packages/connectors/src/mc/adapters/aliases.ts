@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { invalidArgument, isRecord } from "@quorumfs/core";
-import { privateFile } from "@quorumfs/platform";
+import { decodeText, privateFile } from "@quorumfs/platform";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -60,7 +60,7 @@ export class Aliases {
   #local(): Alias {
     const read = (name: string): string | undefined => {
       const file = this.#environment[`MINIO_${name}_FILE`];
-      return file && existsSync(file) ? readFileSync(file, "utf8").trim() : this.#environment[`MINIO_${name}`];
+      return file && existsSync(file) ? decodeText(readFileSync(file)).trim() : this.#environment[`MINIO_${name}`];
     };
     return {
       url: `${read("SCHEME") || "http"}://localhost:${read("API_PORT_NUMBER") || 9000}`,

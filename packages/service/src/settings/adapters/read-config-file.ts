@@ -1,5 +1,5 @@
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { readSmallFileSync } from "@quorumfs/platform";
+import { decodeText, readSmallFileSync } from "@quorumfs/platform";
 import json5 from "json5";
 import type { Settings } from "../settings.js";
 
@@ -57,13 +57,5 @@ function checkNesting(text: string): void {
  * @throws QuorumError `invalid_argument` if it is larger than `bytesMax`, by default 1 MiB
  */
 export function readTextFile(path: string, bytesMax?: number): string {
-  const bytes = readSmallFileSync(path, bytesMax);
-  return new TextDecoder(encodingOf(bytes)).decode(bytes);
-}
-
-/** Without a byte-order mark, a zero byte in the first character reveals UTF-16: all our files start with ASCII. */
-function encodingOf([first, second]: Uint8Array): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
-  return "utf-8";
+  return decodeText(readSmallFileSync(path, bytesMax));
 }
