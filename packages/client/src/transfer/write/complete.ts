@@ -13,6 +13,7 @@ import {
 } from "@quorumfs/core";
 import type { Mutation } from "@quorumfs/proto";
 import type { PutResult } from "../../model/file.js";
+import { toHex } from "../../model/hex.js";
 import type { UploadedPart } from "../../model/uploaded-part.js";
 import type { TransferContext } from "../context.js";
 import { repairChunks } from "./repair.js";
@@ -81,14 +82,30 @@ async function completeInline(
     content = await readParts(context, scope, parts);
   } catch (thrown) {
     if (QuorumError.from(thrown).code !== "invalid_argument") throw thrown;
-    // An earlier completion may have freed them. No content has this hash, so the put can only find that completion.
-    const condition = { test: { $case: "ifMatch", value: new Uint8Array(32) } } as const;
-    const probe = { ...call, mutation: { ...call.mutation, condition } };
-    return putBytes(context.calls, scope.name, new Uint8Array(0), probe).catch((refusal: unknown) => {
+    // An earlier completion may have freed them.
+    return findInlineCompletion(context, scope, parts, call).catch((refusal: unknown) => {
       throw QuorumError.from(refusal).code === "precondition_failed" ? thrown : refusal;
     });
   }
   return putBytes(context.calls, scope.name, content, { ...call, hasUnusedChunks: true });
+}
+
+/** @throws QuorumError `precondition_failed` if the upload has not been completed */
+async function findInlineCompletion(
+  { calls }: TransferContext,
+  { name }: UploadScope,
+  parts: readonly UploadedPart[],
+  call: CheckedPutOptions,
+): Promise<PutResult> {
+  const size = parts.reduce((sum, part) => sum + part.size, 0);
+  const etag = etagOfParts(parts);
+  const attributes = attributesToCommit(call, { size, etag });
+  // No content has this hash, so the put can only find that completion.
+  const condition = { test: { $case: "ifMatch", value: new Uint8Array(32) } } as const;
+  const body = { kind: "inline", bytes: new Uint8Array(0) } as const;
+  const result = await calls.put(name, { ...call, body, attributes, mutation: { ...call.mutation, condition } });
+  // If the file has been overwritten since, the answer describes the empty content of this request.
+  return result.file.size > 0 ? result : { ...result, file: { ...result.file, size, etag: toHex(etag) } };
 }
 
 function errorForLostChunk(

@@ -119,6 +119,9 @@ export const stories = {
       await disaster.world.sleep(3000);
       assert.equal(rowsIn(disaster, "chunks"), 0);
       assert.deepEqual((await fs.uploads.complete("box/a", { uploadId, parts })).file, file);
+      await fs.put("box/a", "other content");
+      const { version, size, etag } = (await fs.uploads.complete("box/a", { uploadId, parts })).file;
+      assert.deepEqual([version, size, etag], [file.version, file.size, file.etag]);
     }),
 
   "a second completion with fewer parts takes none from the first": () =>
