@@ -352,7 +352,11 @@ class ChunkService {
   async abortUpload({ owner, upload }: AbortUploadRequest, call: CallContext): Promise<AbortUploadResponse> {
     const file = ownerFromWire(owner);
     this.#requireAnyRight(call, file, ["abort"]);
-    return this.#options.chunks.abortUpload(file, uploadFromWire(upload), this.#options.withdraw);
+    const { chunks, owedFiles, withdraw } = this.#options;
+    const result = await chunks.abortUpload(file, uploadFromWire(upload), withdraw);
+    // A part that has arrived after the completion has no lease, and no KEEP will follow it.
+    if (chunks.isUploadKept(file, upload)) await owedFiles.owe([file], "check", { isRoutine: true });
+    return result;
   }
 
   #hasAnyRight(

@@ -518,6 +518,11 @@ export class ChunkStore {
     }
   }
 
+  /** Whether this node knows that the upload's mutation has taken effect. */
+  isUploadKept(owner: FileOwner, upload: Uint8Array): boolean {
+    return this.#index.tables.kept.get(uploadKeyBytes(owner, upload)) !== undefined;
+  }
+
   /** Whether this node has a chunk of the file, or knows that it should. */
   knowsOwner(owner: FileOwner): boolean {
     return this.#index.tables.owners.get(ownerKeyBytes(owner)) !== undefined;

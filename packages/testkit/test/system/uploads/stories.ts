@@ -166,6 +166,16 @@ export const stories = {
       await untilCopies(disaster, 6);
     }),
 
+  "an abort frees a part that has arrived after the completion": () =>
+    withBox({ nodes: 1 }, async (disaster, fs) => {
+      await fs.uploads.complete("box/a", { uploadId, parts: await sendParts(fs, "box/a", uploadId, [large("one")]) });
+      await disaster.world.sleep(1000);
+      await sendParts(fs, "box/a", uploadId, [large("late")]);
+      await fs.uploads.abort("box/a", { uploadId });
+      await untilCopies(disaster, 1, 30_000);
+      assert.equal(await disaster.read("box/a"), large("one").toString());
+    }),
+
   "a refused completion keeps its parts": () =>
     withBox({}, async (disaster, fs) => {
       await fs.put("box/a", "there already");
