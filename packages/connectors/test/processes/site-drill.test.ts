@@ -71,7 +71,11 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     const [askedMs, [copy]] = [Date.now(), (await b.sites.status()).buckets];
     return copy?.isComplete && askedMs - copy.lagMs > written[40]?.atMs;
   });
-  await a.snapshots.create("photos", { name: "nightly" });
+  // The SuperNode waits only seconds for a DataNode to confirm a snapshot, which may then exist or not.
+  await waitUntil("the snapshot can be read", async () => {
+    if ((await a.snapshots.list("photos")).length === 0) await a.snapshots.create("photos", { name: "nightly" });
+    return writer.stat("photos--nightly/0");
+  });
   const contentsOf = (client, bucket) =>
     Promise.all(
       Array.from({ length: 25 }, async (_, path) =>
@@ -97,14 +101,18 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   const promised = [...written.filter(({ atMs }) => atMs < untilMs), await write(survivor)];
   expect(promised.length).toBeGreaterThan(30);
   await expectAll(survivor, promised);
-  await type(goBack);
+  // A restore takes a snapshot too.
+  await waitUntil("the restore has succeeded", () => type(goBack));
   expect(await contentsOf(survivor, "photos")).toEqual(nightly);
 
   await using rebuilt = await startCluster({ kind: "machine" });
   await type("quorumfs context remove main");
   await operate("main", rebuilt);
   await type(rebuild);
-  await type(handBack);
+  const [demote, promote] = handBack.split("\n");
+  await type(demote);
+  // A promotion is refused unless the other site answers within seconds, and a new site has yet to connect to it.
+  await waitUntil("the rebuilt site takes over", () => type(promote));
   const home = await appAt(rebuilt);
   await expectAll(home, promised);
   expect(await contentsOf(home, "photos--nightly")).toEqual(nightly);
