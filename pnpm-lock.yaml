@@ -92,9 +92,6 @@ importers:
       string-width:
         specifier: 4.2.3
         version: 4.2.3
-      tar-stream:
-        specifier: 3.3.0
-        version: 3.3.0(bare-buffer@3.7.4)
       tinyglobby:
         specifier: 0.2.17
         version: 0.2.17
@@ -559,9 +556,6 @@ importers:
       hash-wasm:
         specifier: 4.13.0
         version: 4.13.0
-      tar-stream:
-        specifier: 3.3.0
-        version: 3.3.0(bare-buffer@3.7.4)
     devDependencies:
       '@aws-sdk/client-s3':
         specifier: 3.1194.0
@@ -575,6 +569,9 @@ importers:
       minio:
         specifier: 8.0.7
         version: 8.0.7
+      tar-stream:
+        specifier: 3.3.0
+        version: 3.3.0(bare-buffer@3.7.4)
 
   packages/security:
     dependencies:

@@ -34,7 +34,6 @@ export const unbundled = [
   "hash-wasm",
   "lmdb",
   "pg",
-  "tar-stream",
 ];
 
 /** `forks`: the modules that a command starts as processes, or instead of itself. It looks for them beside its own code. */

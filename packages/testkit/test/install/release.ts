@@ -94,7 +94,7 @@ export function describeRelease(): void {
         new (require("grpc-health-check").HealthImplementation)().addToServer({ addService() {} });`;
           const loaded = await run("libexec/node", join(home, "opt")).succeed(program);
           expect(loaded.split("\n")).toEqual(
-            expect.arrayContaining(["pg", "hash-wasm", "tar-stream", "@opentelemetry/exporter-trace-otlp-http"]),
+            expect.arrayContaining(["pg", "hash-wasm", "@opentelemetry/exporter-trace-otlp-http"]),
           );
         },
         timeoutMs,
