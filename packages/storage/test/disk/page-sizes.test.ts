@@ -1,4 +1,6 @@
 /** Up to 0.4.0, a store got the page size of the system that created it. */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
@@ -29,6 +31,21 @@ describe.each([4096, 16_384, 65_536])("a store with pages of %d bytes", (pageByt
     await tables.close();
     expect(rows.filter(({ key, value }) => rowOf(Buffer.from(key), 1, 1000).equals(value)).length).toBe(keys.length);
     expect(pageBytesIn(readStore(directory.path))).toBe(pageBytes);
+  });
+
+  test("is read and written after a copy with pages of 4 KiB has replaced it, as when it shrinks", async () => {
+    const copyPath = join(directory.path, "copy");
+    mkdirSync(copyPath);
+    const [tables, copy] = [new LmdbTables(directory.path), new LmdbTables(copyPath)];
+    const records = tables.table("records");
+    await copy.apply(keys.map((key) => ({ table: "records", key, value: records.get(key) })));
+    await copy.close();
+    await tables.replaceWith(copyPath);
+    await tables.apply([{ table: "records", key: keyOf(0), value: undefined }]);
+    const missing = keys.filter((key) => !rowOf(key, 1, 1000).equals(records.get(key) ?? Buffer.of()));
+    await tables.close();
+    expect(missing).toEqual([keyOf(0)]);
+    expect(pageBytesIn(readStore(directory.path))).toBe(4096);
   });
 
   test("keeps about 8 MiB of them in memory", () => {
