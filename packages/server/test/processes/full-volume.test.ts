@@ -1,7 +1,7 @@
 /** A server on a small volume that another program fills to the last byte. It needs the right to mount a tmpfs. */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { appendFileSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import {
@@ -105,6 +105,10 @@ testOnVolume("a server starts on a volume without a free byte, serves reads and 
     succeeds(() => put("new", content)),
   );
   await until("there is a ballast again", hasBallast);
+  await until(
+    "all deleted chunks have given way",
+    () => readdirSync(pathOf("data/datanode/chunks/000000")).length <= 5,
+  );
   expect(content.equals(await get("new"))).toBe(true);
 });
 
