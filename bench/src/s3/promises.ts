@@ -33,6 +33,9 @@ const budgets = [
   { method: "GET", kib: 8192, budget: 150 },
 ] as const;
 
+/** A busy machine answers SlowDown. A retry only adds to the count of its round. */
+const retriesPerRequest = 10;
+
 interface Load {
   readonly method: "PUT" | "GET";
   readonly body: Buffer;
@@ -107,12 +110,13 @@ async function countDuring(action: () => Promise<unknown>) {
 
 /** Makes no promises of its own per request. */
 async function send({ method, body, url, agent, clients, requests }: Load): Promise<void> {
-  let next = 0;
-  const sendNext = (resolve: () => void, reject: (error: Error) => void): void => {
-    if (next === requests) return resolve();
-    request(`${url}/${next++}`, { method, agent }, (response) => {
+  let [next, retriesLeft] = [0, retriesPerRequest * requests];
+  const sendNext = (resolve: () => void, reject: (error: Error) => void, number = next++): void => {
+    if (number >= requests) return resolve();
+    request(`${url}/${number}`, { method, agent }, (response) => {
       response.on("error", reject).resume();
       if (response.statusCode === 200) response.on("end", () => sendNext(resolve, reject));
+      else if (response.statusCode === 503 && retriesLeft-- > 0) sendNext(resolve, reject, number);
       else reject(new Error(`a ${method} got the status ${response.statusCode}`));
     })
       .on("error", reject)
