@@ -7,7 +7,10 @@ import { promisify } from "node:util";
 import { expect, test } from "@jest/globals";
 import { formatLogin } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
-import { binary, buildOnce, patienceMs, startCluster, waitUntil } from "@quorumfs/test-support";
+import { binary, buildOnce, patienceMs, startCluster, waitUpTo } from "@quorumfs/test-support";
+
+// Some of these waits span dozens of writes at both sites.
+const waitUntil = waitUpTo(3 * patienceMs);
 
 test("a site is destroyed under load, the other takes over, and hands back to the rebuilt one", async () => {
   const manual = await readFile(new URL("../../../../docs/SITES.md", import.meta.url), "utf8");
@@ -63,10 +66,14 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     }
   };
   const writer = await appAt(main);
-  // Ends when the writer is closed.
+  let isMainUp = true;
+  void main.server.ended.then(() => (isMainUp = false));
   const load = (async () => {
-    for (;;) await write(writer).then(() => sleep(100));
-  })().catch(noop);
+    while (isMainUp) {
+      await write(writer).catch(noop);
+      await sleep(100);
+    }
+  })();
   await waitUntil("some writes have arrived", async () => {
     const [askedMs, [copy]] = [Date.now(), (await b.sites.status()).buckets];
     return copy?.isComplete && askedMs - copy.lagMs > written[40]?.atMs;
