@@ -202,7 +202,7 @@ async function fromStandardInput(
     return await cluster.put(name, input, {
       ...operationOptions(context),
       ...options,
-      attributes: { ...typeAttribute(name), ...options.attributes },
+      attributes: { ...typeAttribute([name], options.attributes), ...options.attributes },
       ...(options.requestId === undefined ? {} : { resume: true }),
       onProgress: (progress) => {
         durableBytes = progress.bytes;

@@ -30,8 +30,12 @@ export function metadataAttributes({ mode, modifiedMs }: FileMetadata): Record<s
   };
 }
 
-/** The content type of the first name whose extension is known. */
-export function typeAttribute(...names: readonly string[]): Record<string, string> {
+/** The content type of the first name whose extension is known, unless the user has given one. */
+export function typeAttribute(
+  names: readonly string[],
+  given: Readonly<Record<string, string>> = {},
+): Record<string, string> {
+  if (Object.keys(given).some((attribute) => attribute.toLowerCase() === "content-type")) return {};
   const type = names.map(contentTypeOfName).find((one) => one !== undefined);
   return type === undefined ? {} : { "content-type": type };
 }

@@ -59,7 +59,7 @@ export async function upload(
         ...operationOptions(context),
         ...options,
         attributes: {
-          ...typeAttribute(name, path),
+          ...typeAttribute([name, path], options.attributes),
           ...(preserve && metadataAttributes(reader)),
           ...options.attributes,
         },

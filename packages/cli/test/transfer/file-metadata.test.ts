@@ -53,3 +53,9 @@ it.each([
   await run(line);
   expect((await cluster.stat(`files/${path}`)).file.attributes["content-type"]).toBe(type);
 });
+
+it("guesses no second content type beside one that is spelled with capitals", async () => {
+  await bench.write({ "a.html": "a" });
+  await run("put ~/a.html files --attribute Content-Type=text/plain");
+  expect((await cluster.stat("files/a.html")).file.attributes).toEqual({ "Content-Type": "text/plain" });
+});
