@@ -78,6 +78,9 @@ const entriesPerPage = 64;
 /** A file goes within this time of its row. If it takes longer, it passes through the quarantine. */
 const deletionMsMax = 10_000;
 
+/** An abort can overtake the bytes that its client has already sent. A sender that stalls must not hold it up for long. */
+const lateChunks = { waitMsMax: 3000, pollMs: 20 };
+
 export interface ChunkStoreOptions {
   readonly disk: Disk;
   readonly files: ContentFiles;
@@ -384,9 +387,12 @@ export class ChunkStore {
    * @throws QuorumError `unavailable`: the disk failed
    */
   async abortUpload(owner: FileOwner, upload: Uint8Array, withdraw?: Withdraw): Promise<AbortResult> {
-    // Wait for chunks that are being committed, or the abort would miss them.
+    const uploadKey = uploadKeyBytes(owner, upload);
+    // Wait for chunks that are being committed or still arriving, or the abort would miss them.
     await this.#writer.settled();
-    if (withdraw) await this.receipts.withdraw(uploadKeyBytes(owner, upload), withdraw);
+    for (let ms = 0; ms < lateChunks.waitMsMax && this.#writer.isWriting(uploadKey); ms += lateChunks.pollMs)
+      await pause(this.#options.clock, lateChunks.pollMs);
+    if (withdraw) await this.receipts.withdraw(uploadKey, withdraw);
     this.#checkOpen();
     const result = await this.#unfinishedUploads.abort(owner, upload);
     this.#diskSpace.onFilesDeleted();

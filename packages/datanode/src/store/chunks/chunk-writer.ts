@@ -70,7 +70,8 @@ export class ChunkWriter {
   readonly #options: ChunkWriterOptions;
   readonly #bufferSpace = new Semaphore({ unitsMax: incomingBytesMax, waitingMax, refusal });
   readonly #publishSlots = new Semaphore({ unitsMax: publishingMax, waitingMax, refusal });
-  readonly #activeWrites = new Set<ChunkFileWrite>();
+  /** With the key of each one's chunk. */
+  readonly #activeWrites = new Map<ChunkFileWrite, Buffer>();
 
   constructor(options: ChunkWriterOptions) {
     this.#options = options;
@@ -161,13 +162,18 @@ export class ChunkWriter {
 
   /** Resolves when every file published so far either has its row or never will. */
   async settled(): Promise<void> {
-    await Promise.all([...this.#activeWrites].map((write) => write.commitSettled()));
+    await Promise.all([...this.#activeWrites.keys()].map((write) => write.commitSettled()));
+  }
+
+  /** Whether a chunk of this upload is arriving or being committed. */
+  isWriting(uploadKey: Buffer): boolean {
+    return [...this.#activeWrites.values()].some((keyBytes) => uploadKey.equals(uploadPartOf(keyBytes)));
   }
 
   /** Discards incomplete writes, and waits for those being committed. */
   async close(reason: QuorumError): Promise<void> {
     this.refuse(reason);
-    await Promise.all([...this.#activeWrites].map((write) => write.discard()));
+    await Promise.all([...this.#activeWrites.keys()].map((write) => write.discard()));
     await this.settled();
   }
 
@@ -220,7 +226,7 @@ export class ChunkWriter {
         this.#activeWrites.delete(write);
       },
     });
-    this.#activeWrites.add(write);
+    this.#activeWrites.set(write, keyBytes);
     return write;
   }
 

@@ -83,6 +83,20 @@ describe("an abort", () => {
     expect(await abort()).toEqual({ freedBytes: 100, keptBytes: 0 });
   });
 
+  test("deletes a chunk whose bytes it has overtaken, and waits only briefly for one that stalls", async () => {
+    const begin = (index: number) =>
+      node.store.begin(keyOf(1, index), contentOf(bytes), new AbortController().signal, { fromClient: true });
+    const [late, stalled] = [await begin(0), await begin(1)];
+    if (late === "held" || stalled === "held") throw new Error("the chunks are new");
+    const aborting = abort();
+    await node.clock.advance(100);
+    await late.write(bytes);
+    await late.commit();
+    await node.clock.advance(3000);
+    expect(await aborting).toEqual({ freedBytes: 100, keptBytes: 0 });
+    await stalled.discard();
+  });
+
   test("keeps a chunk that came from another node", async () => {
     await node.put(keyOf(1, 0), bytes);
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 100 });
