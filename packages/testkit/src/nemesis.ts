@@ -4,61 +4,67 @@ import { systemRandom, installedVersion } from "@quorumfs/platform";
 import { runBinary, type Running } from "@quorumfs/service/process";
 import { thisMachine } from "./nemesis/adapters/machine.js";
 import { requireReportDir, writeReport } from "./nemesis/adapters/write-report.js";
+import { runDailyCommand } from "./nemesis/daily/command.js";
 import { type NemesisConfig, nemesisConfig, settings } from "./nemesis/options.js";
 import { reportAsTable } from "./nemesis/report/table.js";
 import { runNemesis } from "./nemesis/run.js";
 
 const version = installedVersion();
 
-await runBinary({
-  name: "nemesis",
-  description: [
-    "Runs a cluster of real processes on this machine under load, injects faults, and then checks",
-    "the guarantees: no acknowledged write is lost or damaged, no deleted file comes back, every",
-    "history is linearizable, and all replicas end up in sync. No health check may stay green for",
-    "15 s while requests fail, and no replica that is behind may be said to be in sync.",
-    "",
-    "Faults:",
-    "kill: sends SIGKILL to DataNodes and clients",
-    "pause: suspends processes with SIGSTOP",
-    "partition: splits the network",
-    "one-way: cuts one direction of a link",
-    "slow: adds latency or limits bandwidth",
-    "disk-full: fills a DataNode's volume (needs permission to mount)",
-    "bit-flip: flips bits in stored data",
-    "lose-disk: empties a disk, or rolls it back to an older copy",
-    "swap-disk: adds a machine with --disks, replaces one of its disks, and removes the machine",
-    "join, drain: adds and removes DataNodes",
-    "resize: changes the number of copies",
-    "scheme: changes the erasure coding scheme",
-    "supernode: kills or suspends the SuperNode; with several, the leader, which is also cut off",
-    "gateway: kills or suspends an S3 gateway",
-    "restore: sets all SuperNodes, and perhaps a DataNode, back to a snapshot; all boot in any order",
-    "lose-directory: removes a DataNode's records/ or chunks/",
-    "clock: boots a machine with a clock that is up to two years off (needs faketime)",
-    "power-loss: shuts a machine's file system down without a flush, kills it, and mounts it again",
-    "freeze: makes every write to a machine's disk wait for 30 s",
-    "no-volume: boots a machine once without its volume (these three need a loop device and perl)",
-    "clone: boots a copy of a machine at another address, and pauses the original",
-    "",
-    "If a guarantee is violated, the command exits with 1 and keeps the logs and data. The printed",
-    "seed repeats the same faults, though not their exact timing. Ctrl-C stops the run and reports",
-    "the results so far.",
-  ].join("\n"),
-  version,
-  settings,
-  examples: [
-    ["$0 --minutes 10 --report out", "The default faults for ten minutes, with a timeline in out/report.html"],
-    ["$0 --servers 1 --minutes 3", "A single quorumfs-server, with power loss and a frozen disk"],
-    ["$0 --faults kill,supernode --minutes 2", "Only process failures"],
-    ["$0 --faults partition,one-way,slow --nodes 3 --seed 7", "Only network faults, on three DataNodes, with seed 7"],
-    ["$0 --faults bit-flip,lose-disk,disk-full --ops-rate 30", "Only disk faults, under light load"],
-    ["$0 --supernodes 3 --faults supernode,join,drain --leader-kills 200", "Measure the time of 200 failovers"],
-    ["$0 --tls --encrypt --supernodes 3 --gateways 2", "With TLS, encryption at rest, three SuperNodes and S3"],
-  ],
-  configOf: (values) => nemesisConfig(values, Math.floor(systemRandom().fraction() * 2 ** 32)),
-  start: async (config) => start(config),
-});
+await (process.argv[2] === "daily" ? runDailyCommand() : runFaultsCommand());
+
+function runFaultsCommand(): Promise<void> {
+  return runBinary({
+    name: "nemesis",
+    description: [
+      "Runs a cluster of real processes on this machine under load, injects faults, and then checks",
+      "the guarantees: no acknowledged write is lost or damaged, no deleted file comes back, every",
+      "history is linearizable, and all replicas end up in sync. No health check may stay green for",
+      "15 s while requests fail, and no replica that is behind may be said to be in sync.",
+      "",
+      "Faults:",
+      "kill: sends SIGKILL to DataNodes and clients",
+      "pause: suspends processes with SIGSTOP",
+      "partition: splits the network",
+      "one-way: cuts one direction of a link",
+      "slow: adds latency or limits bandwidth",
+      "disk-full: fills a DataNode's volume (needs permission to mount)",
+      "bit-flip: flips bits in stored data",
+      "lose-disk: empties a disk, or rolls it back to an older copy",
+      "swap-disk: adds a machine with --disks, replaces one of its disks, and removes the machine",
+      "join, drain: adds and removes DataNodes",
+      "resize: changes the number of copies",
+      "scheme: changes the erasure coding scheme",
+      "supernode: kills or suspends the SuperNode; with several, the leader, which is also cut off",
+      "gateway: kills or suspends an S3 gateway",
+      "restore: sets all SuperNodes, and perhaps a DataNode, back to a snapshot; all boot in any order",
+      "lose-directory: removes a DataNode's records/ or chunks/",
+      "clock: boots a machine with a clock that is up to two years off (needs faketime)",
+      "power-loss: shuts a machine's file system down without a flush, kills it, and mounts it again",
+      "freeze: makes every write to a machine's disk wait for 30 s",
+      "no-volume: boots a machine once without its volume (these three need a loop device and perl)",
+      "clone: boots a copy of a machine at another address, and pauses the original",
+      "",
+      "If a guarantee is violated, the command exits with 1 and keeps the logs and data. The printed",
+      "seed repeats the same faults, though not their exact timing. Ctrl-C stops the run and reports",
+      "the results so far.",
+    ].join("\n"),
+    version,
+    settings,
+    examples: [
+      ["$0 --minutes 10 --report out", "The default faults for ten minutes, with a timeline in out/report.html"],
+      ["$0 --servers 1 --minutes 3", "A single quorumfs-server, with power loss and a frozen disk"],
+      ["$0 --faults kill,supernode --minutes 2", "Only process failures"],
+      ["$0 --faults partition,one-way,slow --nodes 3 --seed 7", "Only network faults, on three DataNodes, with seed 7"],
+      ["$0 --faults bit-flip,lose-disk,disk-full --ops-rate 30", "Only disk faults, under light load"],
+      ["$0 --supernodes 3 --faults supernode,join,drain --leader-kills 200", "Measure the time of 200 failovers"],
+      ["$0 --tls --encrypt --supernodes 3 --gateways 2", "With TLS, encryption at rest, three SuperNodes and S3"],
+      ["$0 daily --help", "Daily use instead: no faults, default settings and small volumes"],
+    ],
+    configOf: (values) => nemesisConfig(values, Math.floor(systemRandom().fraction() * 2 ** 32)),
+    start: async (config) => start(config),
+  });
+}
 
 function start(config: NemesisConfig): Running {
   const stop = new AbortController();

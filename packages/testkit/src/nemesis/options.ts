@@ -228,14 +228,18 @@ function parseFaults(text: string): readonly FaultName[] {
   return faults;
 }
 
-function parseList(text: string): readonly string[] {
+export function parseList(text: string): readonly string[] {
   return text
     .split(",")
     .map((part) => part.trim())
     .filter((part) => part !== "");
 }
 
-function requireInteger(flag: string, value: number, range: { readonly min: number; readonly max: number }): number {
+export function requireInteger(
+  flag: string,
+  value: number,
+  range: { readonly min: number; readonly max: number },
+): number {
   if (Number.isInteger(value) && value >= range.min && value <= range.max) return value;
   throw invalidArgument(`${flag} must be a whole number from ${range.min} to ${range.max}`);
 }

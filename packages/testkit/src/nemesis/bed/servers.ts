@@ -25,11 +25,11 @@ export async function serverPorts(count: number, random: Random): Promise<readon
 export class Servers {
   /** The first port of each machine. */
   readonly ports: readonly number[];
-  readonly #secretFile: string;
+  readonly secretFile: string;
 
   private constructor(ports: readonly number[], secretFile: string) {
     this.ports = ports;
-    this.#secretFile = secretFile;
+    this.secretFile = secretFile;
   }
 
   static async plan(count: number, { dataDir, random }: { dataDir: string; random: Random }): Promise<Servers> {
@@ -42,12 +42,12 @@ export class Servers {
   argsFor(port: number): readonly string[] {
     const peers = this.ports.map((first) => serverAddress(first, "supernode"));
     return [
-      ...["--secret-file", this.#secretFile, "--s3-port", String(port + offsets.s3)],
+      ...["--secret-file", this.secretFile, "--s3-port", String(port + offsets.s3)],
       ...(peers.length > 1 ? ["--peers", peers.join(",")] : []),
     ];
   }
 
   logIn(endpoint: string): Promise<Login> {
-    return logIn(endpoint, ClusterSecret.read(this.#secretFile).key);
+    return logIn(endpoint, ClusterSecret.read(this.secretFile).key);
   }
 }

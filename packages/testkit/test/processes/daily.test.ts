@@ -1,0 +1,33 @@
+import { beforeAll, expect, test } from "@jest/globals";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { operations } from "../../src/nemesis/daily/operations/operations.js";
+import { build, run, seed } from "../nemesis/program.js";
+
+beforeAll(build, 180_000);
+
+// CI runs each of the slow operations on one size only, and rests only at the end.
+const onlyOnOneMachine = [
+  ...["overwrite-often", "cancel-put", "fill-disks", "restart-one", "restart-all"],
+  ...["expire-files", "expire-versions", "quota", "encryption", "take-snapshot", "delete-snapshot"],
+];
+
+test.concurrent.each([
+  ["one machine", 1, ["rotate-keys", "rest"]],
+  ["three machines", 3, [...onlyOnOneMachine, "rest"]],
+])(
+  `in daily use of %s, answers match the model, df adds up, and doctor tells the truth (seed ${seed})`,
+  async (_, servers, leftOut) => {
+    const length = isSoak ? ["--minutes", "5"] : ["--brief", "--without", leftOut.join(",")];
+    const { code, stdout, stderr } = await run(["daily", "--servers", String(servers), "--seed", seed, ...length]);
+    if (stderr.includes("needs to mount volumes")) return console.warn(`SKIPPED: ${stderr}`);
+    if (code !== 0) throw new Error(`nemesis exited with ${code}:\n${stderr}`);
+    const expected = operations.map(({ name }) => name).filter((name) => isSoak || !leftOut.includes(name));
+    expect(Object.keys(JSON.parse(stdout).passed)).toEqual(expect.arrayContaining([...expected, "rest", "delete-all"]));
+  },
+  1_200_000,
+);
+
+test("an unknown operation is refused with one line that names the known ones", async () => {
+  const { code, stderr } = await run(["daily", "--without", "flood"]);
+  expect([code, stderr]).toEqual([2, expect.stringMatching(/unknown operation "flood"; the operations are put, /)]);
+});
