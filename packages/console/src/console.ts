@@ -46,6 +46,8 @@ export interface ConsoleOptions {
   readonly tls?: TlsSource | undefined;
   /** Opens the gateways' named keys. Without them, encrypted files can be neither uploaded nor downloaded. */
   readonly openNamedKeys?: (() => Promise<KeyService>) | undefined;
+  /** Whether uploads get the default named key if their bucket has no default encryption. */
+  readonly encryptsByDefault?: boolean | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -117,7 +119,8 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   const hasSecret = security?.hasSecret ?? false;
   const linkKey = security?.linkKey;
   const links = linkKey && ownLogin && linkRoutes({ linkKey, login: ownLogin, own: connection, random, log });
-  const namedKeys = new NamedKeys({ open: options.openNamedKeys, own: connection, clock, random, log });
+  const { openNamedKeys: open, encryptsByDefault } = options;
+  const namedKeys = new NamedKeys({ open, encryptsByDefault, own: connection, clock, random, log });
   const handler = requestHandler({
     namedKeys,
     authentication,

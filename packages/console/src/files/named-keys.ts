@@ -23,6 +23,7 @@ import type { Connection } from "../connection.js";
 interface NamedKeysOptions {
   /** Undefined if the console has none. */
   readonly open: (() => Promise<KeyService>) | undefined;
+  readonly encryptsByDefault: boolean | undefined;
   /** The SuperNode's own connection, for the cluster's record of keys. */
   readonly own: Connection;
   readonly clock: Clock;
@@ -50,12 +51,12 @@ export class NamedKeys {
     return unwrapWithNamedKey(file, service).catch(rethrowAsUnavailable);
   };
 
-  /** Like `client.put`, but encrypts the file if its bucket's default says so. */
+  /** Like `client.put`, but encrypts the file if its bucket's default or auto-encryption says so. */
   async put(client: QuorumFs, name: string, bytes: AsyncIterable<Uint8Array>, options: UploadOptions) {
     const { random, open } = this.#options;
     // A folder has no content to hide. Without keys, the DataNodes decide.
     const isFolder = name.endsWith("/") && options.size === 0;
-    const wanted = isFolder || !open ? undefined : defaultOf(client, name);
+    const wanted = isFolder || !open ? undefined : this.#defaultOf(client, name);
     if (!wanted) return client.put(name, bytes, options);
     return this.#withAcceptedKeys(async (keys) => {
       const plaintext = { bytes, size: options.size };
@@ -70,7 +71,7 @@ export class NamedKeys {
   /** @throws QuorumError if {@link put} could not encrypt the file */
   async requireKeyFor(client: QuorumFs, name: string): Promise<void> {
     const { random } = this.#options;
-    const wanted = defaultOf(client, name);
+    const wanted = this.#defaultOf(client, name);
     if (!wanted) return;
     const empty = { bytes: new Uint8Array(0), size: 0 };
     await this.#withAcceptedKeys((keys) => encryptContent(empty, wanted, { keys, random }).catch(rethrowAsUnavailable));
@@ -78,6 +79,13 @@ export class NamedKeys {
 
   async close(): Promise<void> {
     await this.#opened?.then((service) => service.close(), noop);
+  }
+
+  #defaultOf({ buckets }: QuorumFs, fileName: string): NamedEncryption | undefined {
+    const { bucket } = parseFileName(fileName);
+    const ofBucket = buckets.known().find(({ name }) => name === bucket)?.encryption;
+    const encryption = ofBucket ?? (this.#options.encryptsByDefault ? "aws:kms" : undefined);
+    return encryptionFor({ encryption, areDisksEncrypted: buckets.areEncrypted() });
   }
 
   /** A key file that cannot be read must not stop the SuperNode, so each use tries again. */
@@ -112,12 +120,6 @@ export class NamedKeys {
       release();
     }
   }
-}
-
-function defaultOf({ buckets }: QuorumFs, fileName: string): NamedEncryption | undefined {
-  const { bucket } = parseFileName(fileName);
-  const encryption = buckets.known().find(({ name }) => name === bucket)?.encryption;
-  return encryptionFor({ encryption, areDisksEncrypted: buckets.areEncrypted() });
 }
 
 /** The page would take the key service's codes for a missing file, a failed condition, or a lack of rights. */

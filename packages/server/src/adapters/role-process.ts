@@ -9,7 +9,7 @@ export const stopGraceMs = 16_000;
 
 export interface Launch {
   readonly args: readonly string[];
-  /** Only a gateway has any. */
+  /** The secrets of the named keys. */
   readonly environment?: Readonly<Record<string, string>> | undefined;
   /** The value of `--join`, which may contain a token. Empty: none. Never rejects. */
   readonly join: Promise<string>;

@@ -148,7 +148,7 @@ const ownMetricsNotice =
   "MINIO_PROMETHEUS_AUTH_TYPE protects only the S3 port; /metrics on the console's port needs no token";
 
 const autoEncryptionNotice =
-  "MINIO_KMS_AUTO_ENCRYPTION covers only writes through S3, not the console; see `quorumfs bucket set --encryption`";
+  "MINIO_KMS_AUTO_ENCRYPTION covers S3 and the console, but not the SDK, the command line or mounts; see `quorumfs bucket set --encryption`";
 
 function namedKeysOf(variables: Variables) {
   const [given, inFile] = [variables.take("KMS_SECRET_KEY"), variables.findFile("KMS_SECRET_KEY_FILE")];

@@ -1,4 +1,4 @@
-import { kmsFlags, kmsSecretFlags } from "@quorumfs/service/flags";
+import { gatewayKmsFlags } from "@quorumfs/service/flags";
 
 /** Separate from console-settings.ts, so that `quorumfs-server` can offer these flags without loading the console. */
 export const consoleFlags = {
@@ -49,6 +49,5 @@ export const consoleFlags = {
     describe: "File with the private key of --console-cert",
     defaultDescription: "none",
   },
-  ...kmsFlags,
-  ...kmsSecretFlags,
+  ...gatewayKmsFlags,
 } as const;

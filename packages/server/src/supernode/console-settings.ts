@@ -15,6 +15,7 @@ export interface ConsoleSettings {
   /** Undefined: use the SuperNode's own certificate, if the cluster has TLS. */
   readonly certificate: CertificateSettings | undefined;
   readonly kms?: KmsSettings | undefined;
+  readonly encryptsByDefault?: boolean;
 }
 
 export interface CertificateSettings {
@@ -80,7 +81,13 @@ export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): Cons
     certificate: values["console-cert"],
     key: values["console-key"],
   });
-  return settings && { ...settings, kms: kmsSettingsOf(values) };
+  return (
+    settings && {
+      ...settings,
+      kms: kmsSettingsOf(values),
+      ...(values["kms-auto-encryption"] && { encryptsByDefault: true }),
+    }
+  );
 }
 
 function readToken(path: string): string {

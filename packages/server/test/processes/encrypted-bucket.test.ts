@@ -16,7 +16,8 @@ const newKeyLine = () => `main:${randomBytes(32).toString("base64")}`;
 const environment = {
   QUORUMFS_ACCESS_KEY: key.accessKey,
   QUORUMFS_SECRET_KEY: key.secretKey,
-  QUORUMFS_BUCKETS: Bucket,
+  QUORUMFS_BUCKETS: `${Bucket},other`,
+  QUORUMFS_KMS_AUTO_ENCRYPTION: "true",
   QUORUMFS_KMS_SECRET_KEY: newKeyLine(),
 };
 /** Three segments. */
@@ -118,6 +119,12 @@ test("the console encrypts what it uploads, with or without a length, and keeps 
   }
   const again = await page.content("up.txt", { method: "PUT", body: "x", headers: { "If-None-Match": "*" } });
   expect(again.text).toContain("precondition_failed");
+});
+
+test("auto-encryption covers the console's uploads to a bucket without a default", async () => {
+  await page.api("/content?bucket=other&path=auto", { method: "PUT", body: "hidden" });
+  const { Body, SSEKMSKeyId } = await send(s3, "GetObject", { Bucket: "other", Key: "auto" });
+  expect([await Body.transformToString(), SSEKMSKeyId]).toEqual(["hidden", "main"]);
 });
 
 test("the console downloads files, ranges and archives", async () => {

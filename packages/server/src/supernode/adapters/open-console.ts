@@ -48,7 +48,7 @@ export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" |
 export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts): Promise<Console | undefined> {
   const { address, clusterId, security, secret, certificate, metrics, print, ...rest } = ports;
   processMetrics(metrics, { process: "quorumfs-supernode", version: rest.version });
-  const { kms } = settings;
+  const { kms, encryptsByDefault } = settings;
   const options = {
     ...rest,
     config: consoleConfig(settings),
@@ -62,6 +62,7 @@ export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts
     },
     tls: certificate ?? security?.tls,
     openNamedKeys: kms && (() => openKeyService(kms, rest)),
+    encryptsByDefault,
     metrics: () => [metrics],
   };
   try {
