@@ -29,5 +29,5 @@ export async function openNamedKeys(values: KmsFlagValues, context: Context): Pr
 function minioKeysOf({ environment }: Context): KmsFlagValues {
   const { MINIO_KMS_SECRET_KEY: keys, MINIO_KMS_SECRET_KEY_FILE: name } = environment;
   if (keys || !name) return { "kms-secret-key": keys };
-  return { "kms-secret-key-file": [resolve("/run/secrets", name), name].find((file) => existsSync(file)) };
+  return { "kms-secret-key-file": [name, resolve("/run/secrets", name)].find((file) => existsSync(file)) };
 }

@@ -1,6 +1,6 @@
 import type { KeyRecord } from "@quorumfs/client/keys";
 import type { KeyVersionUse } from "@quorumfs/connectors";
-import { invalidArgument, keyVersionText, QuorumError } from "@quorumfs/core";
+import { invalidArgument, type KeyVersion, keyVersionText, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { kmsFlags } from "@quorumfs/service/flags";
 import { command, group } from "../command.js";
@@ -82,23 +82,30 @@ const rewrap = command({
     const endProgress = printer.progress(() => `${progress.listed} listed, ${progress.rewrapped} rewrapped`);
     const onFailure = (error: QuorumError) => printer.problem(error);
     const work = { record, kms, buckets, dryRun, parallel: config.parallel, call, progress, onFailure };
-    const { left, keys, unneeded } = await rewrapObjects({ ...work, random: systemRandom() }).finally(() => {
-      endProgress();
-      kms.close();
-    });
+    const given = (await kms.versions?.()) ?? [];
+    const { left, keys, unneeded, needed, unused } = await rewrapObjects({ ...work, random: systemRandom() }).finally(
+      () => {
+        endProgress();
+        kms.close();
+      },
+    );
     const { rewrapped, failed } = progress;
-    const verdict =
-      left > 0
-        ? `${left} left that need an old or unknown key`
-        : failed > 0
-          ? `${failed} failed, which may need an old key`
-          : dryRun || buckets.length > 0
-            ? `nothing in ${buckets.join(", ") || "the cluster"} needs an old key now; keep it until a rewrap of all buckets calls it unneeded`
-            : "nothing in the cluster needs an old key any more, but earlier backups and replicas may";
+    const verdict = (): string => {
+      if (left > 0) return `${left} left that need an old or unknown key`;
+      if (failed > 0) return `${failed} failed, which may need an old key`;
+      if (dryRun || buckets.length > 0)
+        return `nothing in ${buckets.join(", ") || "the cluster"} needs an old key now; keep it until a rewrap of all buckets calls it unneeded`;
+      if (unused.length > 0) return "remove no version that is to be kept";
+      return "nothing in the cluster needs an old key any more, but earlier backups and replicas may";
+    };
     const lines = [
       ...(keys.length > 0 ? [keyTable(keys)] : []),
-      ...unneeded.map((one) => `${keyVersionText(one)} is unneeded`),
-      `${rewrapped} rewrapped; ${verdict}`,
+      ...unneeded.map((one) => `${placedText(one, given)} is unneeded`),
+      ...needed.map((one) => `keep ${placedText(one, given)}`),
+      ...unused.map(
+        (one) => `${placedText(one, given)} is unused; to rotate to it, put its line first, and repeat this`,
+      ),
+      `${rewrapped} rewrapped; ${verdict()}`,
     ];
     await printer.one({ rewrapped, failed, left, keys, unneeded }, lines.join("\n"));
     if (left + failed === 0 || dryRun) return;
@@ -114,6 +121,12 @@ async function openRecord(context: Context): Promise<KeyRecord> {
   // Only operators may. Anybody else may not see all buckets and uploads, and would be told that a key is not needed.
   await cluster.keys.list(call);
   return new KeyRecord({ cluster, call, clock: context.clock });
+}
+
+/** A file of keys does not show their fingerprints. */
+function placedText(one: KeyVersion, given: readonly KeyVersion[]): string {
+  const index = given.findIndex(({ key, version }) => key === one.key && version === one.version);
+  return keyVersionText(one) + (index < 0 ? "" : ` (number ${index + 1} of the given keys)`);
 }
 
 function keyTable(keys: readonly KeyVersionUse[]): string {

@@ -2,9 +2,17 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import type { ByteSource } from "@quorumfs/client";
-import { AccessKeys, attributeOfEnvelope, envelopeOf, silentLog, withAddedWrapping } from "@quorumfs/core";
+import { type ByteSource, connect } from "@quorumfs/client";
+import {
+  AccessKeys,
+  attributeOfEnvelope,
+  envelopeOf,
+  keyVersionOf,
+  silentLog,
+  withAddedWrapping,
+} from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
+import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { S3 } from "@aws-sdk/client-s3";
 import { startCluster } from "@quorumfs/test-support";
@@ -305,6 +313,54 @@ test("a rewrap goes neither back to an unneeded version, nor past a gateway that
   await fs.gateways.report({ ...report, stopping: false });
   expect((await run(`kms rewrap --kms-key-file ${keyFile(...held)}`)).err).toContain("the gateway at old:9000");
   await fs.gateways.report({ ...report, stopping: true });
+});
+
+test.each(["files", "locked"])("a copy in %s that outlasts a rewrap does without the unneeded key", async (Bucket) => {
+  const flag = await addVersion();
+  const Body = "x".repeat(300_000);
+  await s3.putObject({ Bucket, Key: "original", Body, ...kms });
+  let rewrap;
+  const network = grpcNetwork({ clock: systemClock(), random: systemRandom(), log: silentLog });
+  const connectDelayed = (options) => {
+    const channel = network.connect(options);
+    const unary = async (method, request, call) => {
+      if (method.path.endsWith("/CopyChunk")) await (rewrap ??= run(`kms rewrap ${flag}`));
+      return channel.unary(method, request, call);
+    };
+    return new Proxy(channel, { get: (_, name) => (name === "unary" ? unary : channel[name]?.bind(channel)) });
+  };
+  await using slow = await connect({ endpoints: cluster.endpoints, network: { connect: connectDelayed } });
+  await slow.copy(`${Bucket}/original`, `${Bucket}/copy`, { timeoutMs: 100_000 });
+  expect(await rewrap).toMatchObject({ code: 0 });
+  await useKeys([held.at(-1), other]);
+  expect(await read({ Bucket, Key: "copy" })).toBe(Body);
+});
+
+test("a rewrap that has missed the gateways' new version says to keep the present one", async () => {
+  const stale = keyFile(...held);
+  await addVersion();
+  const { out } = await run(`kms rewrap --kms-key-file ${stale}`);
+  expect(out).toMatch(/keep version \w+ of the key main \(number 1 of the given keys\)/);
+  expect(out).toContain("is unused; to rotate to it");
+  expect(out).not.toContain("nothing in the cluster needs an old key");
+  await useKeys(held.slice(0, -1));
+});
+
+test("a version that was declared lost and has turned up is rewrapped like any other", async () => {
+  const [found, next] = [held[0], lineOf("main")];
+  const version = keyVersionOf(envelopeOf((await fs.stat("files/late")).file).wrapped);
+  await useKeys([next, other]);
+  expect(await run(`kms forget main ${version} --yes`)).toMatchObject({ code: 0 });
+  await useKeys([next, found, other]);
+  const { out } = await run(`kms rewrap --kms-key-file ${keyFile(...held)}`);
+  expect(out).toContain(`${version} of the key main (number 2 of the given keys) is unneeded`);
+  await useKeys([next, other]);
+  expect(await read({ Bucket: "files", Key: "late" })).toBe("late");
+});
+
+test.each(["--dry-run", "files"])("kms rewrap %s has not checked enough to call a version unneeded", async (more) => {
+  const { out } = await run(`kms rewrap ${more} --kms-key-file ${keyFile(...held)} -o json`);
+  expect(JSON.parse(out).unneeded).toEqual([]);
 });
 
 test("recover cat asks for ciphertext only with --encrypted", async () => {

@@ -10,9 +10,9 @@ import type { Histories, SourceVersion } from "../history/version.js";
 export interface BucketPass {
   readonly source: SourceBucket;
   readonly target: TargetBucket;
-  /** Keys to work on at once. */
   /** Whether what the source has encrypted needs a named key here: the disks are plain, and plaintext is not allowed. */
   readonly needsNamedKey: boolean;
+  /** Keys to work on at once. */
   readonly parallel: number;
   /** Once it is aborted, no further key is begun. */
   readonly stopping: AbortSignal;

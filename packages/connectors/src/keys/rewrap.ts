@@ -12,6 +12,7 @@ import {
   type KeyRecord,
   type RecordedVersion,
   replaceWrapping,
+  reportedKeys,
   type WrappedObject,
   wrappedObjects,
 } from "@quorumfs/client/keys";
@@ -53,6 +54,9 @@ interface RewrapResult {
   readonly keys: readonly KeyVersionUse[];
   /** Nothing in the cluster needs these, and no gateway will use them again. */
   readonly unneeded: readonly KeyVersion[];
+  readonly needed: readonly KeyVersion[];
+  /** Other versions of the recorded keys that gateways hold. The operator may believe that the rewrap went to these. */
+  readonly unused: readonly KeyVersion[];
 }
 
 const batchSize = 1000;
@@ -65,7 +69,7 @@ export async function rewrapObjects(options: RewrapOptions): Promise<RewrapResul
   const run = Buffer.from(random.bytes(8)).toString("hex");
   const changeEach = (change: (one: RecordedVersion) => RecordedVersion) =>
     record.update((keys) => ({ ...keys, versions: keys.versions.map(change) }));
-  const retires = !dryRun && buckets.length === 0;
+  const retires = !dryRun && buckets.length === 0 && progress.failed === 0;
   if (retires) {
     await changeEach((one) => (one.state === "needed" ? { ...one, retiringBy: run } : one));
     await record.awaitReaders();
@@ -89,14 +93,27 @@ export async function rewrapObjects(options: RewrapOptions): Promise<RewrapResul
   return {
     left: old.reduce((sum, { neededBy }) => sum + neededBy, usedMeanwhile.length),
     keys: keys.sort((a, b) => a.key.localeCompare(b.key) || Number(b.isCurrent) - Number(a.isCurrent)),
-    unneeded: versions.flatMap(({ key, version, state }) => (state === "unneeded" ? { key, version } : [])),
+    unneeded: versions.flatMap(({ key, version, state }) => (retires && state === "unneeded" ? { key, version } : [])),
+    needed: versions.filter(isNeeded).map(({ key, version }) => ({ key, version })),
+    unused: await unusedVersions(record, versions),
   };
+}
+
+async function unusedVersions({ options }: KeyRecord, recorded: readonly KeyVersion[]): Promise<readonly KeyVersion[]> {
+  const gateways = (await reportedKeys(options.cluster, options.call)) ?? [];
+  const unused = gateways
+    .flatMap(({ isUp, keys }) => (isUp && keys ? keys.versions : []))
+    .filter((held) => recorded.some(({ key }) => key === held.key) && !findVersion(recorded, held));
+  return unused.filter((one) => findVersion(unused, one) === one).map(({ key, version }) => ({ key, version }));
 }
 
 /** Makes the versions that this command prefers the current ones, and waits until all writers know. */
 async function acceptTargets({ record, kms }: RewrapOptions): Promise<readonly KeyVersion[]> {
   const accepted = new AcceptedKeys(kms, record);
   await accepted.completeRecord();
+  // A gateway that holds a lost version records it as needed before it reports.
+  if ((await record.readNow()).versions.some(({ state }) => state === "lost"))
+    await freshlyReportedKeys(record.options);
   const needed = (await record.readNow()).versions.filter(isNeeded);
   const targets: KeyVersion[] = [];
   for (const key of new Set(needed.map((one) => one.key))) {

@@ -10,6 +10,7 @@ import {
   isNeeded,
   type KeyRecord,
   type RecordedVersion,
+  withVersion,
 } from "@quorumfs/client/keys";
 import { type Clock, type KeyService, keyVersionText, type Log, pause, QuorumError } from "@quorumfs/core";
 
@@ -70,12 +71,22 @@ export class KeyWatch {
       isVaultSilent = answer === undefined;
       const isHeld = answer ?? before?.isHeld;
       if (isHeld === undefined) continue;
+      if (answer && recorded.state === "lost") await this.#noteFound(recorded);
       versions.push({ key, version, isHeld, isNeeded: isNeeded(recorded) });
       if (isHeld || !isNeeded(recorded) || (before?.isNeeded && !before.isHeld)) continue;
       const advice = `objects need ${keyVersionText(recorded)}; give it to this gateway, or see quorumfs kms status`;
       log.error("kms.key-missing", { name: key, version, advice });
     }
     this.#last = { round, source: lines ? "file" : service ? "vault" : "none", versions };
+  }
+
+  /** Otherwise a rewrap would pass over its objects, and nobody would be told to keep it. */
+  async #noteFound(found: RecordedVersion): Promise<void> {
+    const { versions } = await this.#options.record.update((keys) => {
+      const known = findVersion(keys.versions, found);
+      return known?.state === "lost" ? withVersion(keys, { ...known, state: "needed" }) : keys;
+    });
+    this.#recorded = versions;
   }
 
   async #holds(recorded: RecordedVersion, ageMsMax: number): Promise<boolean | undefined> {
