@@ -363,6 +363,33 @@ test.each(["--dry-run", "files"])("kms rewrap %s has not checked enough to call 
   expect(JSON.parse(out).unneeded).toEqual([]);
 });
 
+test("a rewrap finds what is restored from a snapshot that is deleted during its listing", async () => {
+  const flag = await addVersion();
+  const { readAs } = await fs.snapshots.create("files", { name: "then" });
+  await fs.delete("files/late");
+  const client = await cluster.client();
+  const versions = client.versions.bind(client);
+  jest.spyOn(client, "versions").mockImplementation(async function* (bucket, options) {
+    if (bucket === readAs) {
+      const { undo } = await fs.snapshots.restore("files", "then");
+      for (const name of ["then", undo.name]) await fs.snapshots.delete("files", name);
+    } else yield* versions(bucket, options);
+  });
+  const line = ["kms", "rewrap", flag];
+  expect(await bench.run(line, { connectTo: async () => client, clock: systemClock() })).toMatchObject({
+    code: 4,
+    out: expect.stringContaining("left that need an old"),
+  });
+});
+
+test("kms status counts each snapshot once", async () => {
+  await s3.createBucket({ Bucket: "twice" });
+  await s3.putObject({ Bucket: "twice", Key: "a", Body: "a", ...kms });
+  for (const name of ["one", "two"]) await fs.snapshots.create("twice", { name });
+  const { keys } = JSON.parse((await run("kms status -o json")).out);
+  expect(keys).toContainEqual(expect.objectContaining({ inSnapshots: 2 }));
+});
+
 test("recover cat asks for ciphertext only with --encrypted", async () => {
   for (const flags of [[], ["--encrypted"]]) {
     const client = await cluster.client();

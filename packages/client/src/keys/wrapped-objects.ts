@@ -31,17 +31,18 @@ interface Access {
 interface Search {
   /** Default: all. */
   readonly buckets?: readonly string[];
-  readonly withSnapshots: boolean;
+  /** `first` also finds what is restored from a snapshot that is then deleted. New snapshots always come last. */
+  readonly snapshots: "first" | "last" | "none";
   readonly onListed?: () => void;
 }
 
 /** The rewrap of a file's current version can fail the condition for its null version once. */
 const nullVersionAttempts = 2;
 
-/** Open uploads come first and snapshots last, so that an object which moves on meanwhile is still found. */
+/** Open uploads come before objects, and new snapshots after them, so that what moves on is still found. */
 export async function* wrappedObjects(
   { cluster, call }: Access,
-  { buckets = [], withSnapshots, onListed }: Search,
+  { buckets = [], snapshots, onListed }: Search,
 ): AsyncGenerator<WrappedObject> {
   const named = await Promise.all(buckets.map((name) => cluster.buckets.info(name, call)));
   const list = () => cluster.buckets.list({ ...call, internal: true });
@@ -70,16 +71,25 @@ export async function* wrappedObjects(
       if (!isDeleted) throw thrown;
     }
   }
+  const seen = new Set<string>();
+  async function* inUnseenSnapshots(of: typeof all): AsyncGenerator<WrappedObject> {
+    for (const bucket of of) {
+      for (const { readAs, createdAt } of bucket.snapshots ?? []) {
+        const identity = `${readAs} ${createdAt.getTime()}`;
+        if (!seen.has(identity)) yield* objectsIn(bucket, readAs);
+        seen.add(identity);
+      }
+    }
+  }
+  if (snapshots === "first") yield* inUnseenSnapshots(chosen);
   for (const bucket of [...all.filter(isUploads), ...chosen]) yield* objectsIn(bucket);
-  if (!withSnapshots) return;
-  for (const bucket of (await list()).filter(isChosen))
-    for (const { readAs } of bucket.snapshots ?? []) yield* objectsIn(bucket, readAs);
+  if (snapshots !== "none") yield* inUnseenSnapshots((await list()).filter(isChosen));
 }
 
 /** Adds the versions that objects from before the record need. Ends early if another process has done that. */
 export async function completeRecord(record: KeyRecord): Promise<void> {
   if ((await record.read()).isComplete) return;
-  for await (const { envelope, siteBucket } of wrappedObjects(record.options, { withSnapshots: true })) {
+  for await (const { envelope, siteBucket } of wrappedObjects(record.options, { snapshots: "last" })) {
     if ((await record.read()).isComplete) return;
     await record.note(envelope, siteBucket);
   }

@@ -42,7 +42,7 @@ export async function countKeyUse(
     counts.set(`${key} ${version}`, count);
     return count;
   };
-  const objects = wrappedObjects(record.options, { ...options, withSnapshots: true });
+  const objects = wrappedObjects(record.options, { ...options, snapshots: "first" });
   for await (const { envelope, keyName, isInSnapshot, siteBucket } of objects) {
     const count = countOf(keyName, envelope.wrapped);
     count.neededBy += 1;

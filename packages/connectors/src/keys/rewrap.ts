@@ -155,7 +155,7 @@ async function rewrapAll(targets: readonly KeyVersion[], options: RewrapOptions)
   const versionsByKey = new Map(targets.map(({ key, version }) => [key, version]));
   const batch: (WrappedObject & { readonly target: string })[] = [];
   const flush = () => inParallel(batch.splice(0), options, (object) => rewrap(object, object.target, options));
-  const search = { buckets, withSnapshots: false, onListed: () => void (progress.listed += 1) };
+  const search = { buckets, snapshots: "none" as const, onListed: () => void (progress.listed += 1) };
   for await (const object of wrappedObjects(record.options, search)) {
     const [target, { wrapped, former }] = [versionsByKey.get(object.keyName), object.envelope];
     if (target !== undefined && (former || keyVersionOf(wrapped) !== target)) batch.push({ ...object, target });
