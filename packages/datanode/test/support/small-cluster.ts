@@ -142,6 +142,12 @@ export class SmallCluster {
     this.network.gate = (message) => message.from !== from || !message.path.endsWith("/Exchange");
   }
 
+  /** Closes one node. Lets time pass only while that waits for messages that the network holds back. */
+  async stop(index: number): Promise<void> {
+    const closed = this.nodes[index].close().then(() => true);
+    while (!(await Promise.race([closed, settle()]))) await this.clock.advance(100);
+  }
+
   async close(): Promise<void> {
     this.network.release();
     await Promise.all(this.nodes.map((node) => node.close()));

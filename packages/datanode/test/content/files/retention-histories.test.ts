@@ -141,7 +141,7 @@ class History {
       .then(({ file }) => file?.version)
       .catch(() => undefined);
     await settle();
-    await cluster.nodes[through]?.close();
+    await cluster.stop(through);
     cluster.network.gate = () => true;
     await restart(through);
     const version = await passing(putting);
@@ -213,7 +213,7 @@ class History {
 
 async function restart(index: number): Promise<void> {
   const disk = cluster.disks[index];
-  await cluster.nodes[index]?.close();
+  await cluster.stop(index);
   if (disk) await cluster.startNode(index, disk);
 }
 

@@ -136,7 +136,7 @@ describe("a retried large put whose first attempt may have run", () => {
       return !path.endsWith("/KeepChunks") || from !== "1";
     };
     await client.put("a", 1, { extents: [extent] }, { bytes });
-    await cluster.nodes[0]?.close();
+    await cluster.stop(0);
     await settle();
     kept.clear();
     await client.put("a", 1, { extents: [extent] }, { bytes, mayHaveRun: true, through: 1 });

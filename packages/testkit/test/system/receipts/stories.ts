@@ -148,19 +148,19 @@ export const stories = {
 
   "an abort frees nothing that a coordinator has relied on, now or later": () =>
     withKeys(async ({ user, sleep, reliedOn }) => {
-      const chunk = await reliedOn();
+      const [chunk, later] = [await reliedOn(), await reliedOn()];
       assert.equal(await user.abort(chunk), 0, deleted);
       await sleep(65_000);
-      assert.equal(await user.abort(chunk), 0, deleted);
+      assert.equal(await user.abort(later), 0, deleted);
     }),
 
   "an abort frees nothing while the coordinator is down, nor after its restart": () =>
     withKeys(async ({ disaster, user, reliedOn }) => {
-      const chunk = await reliedOn();
+      const [chunk, later] = [await reliedOn(), await reliedOn()];
       await disaster.kill(1);
       assert.equal(await user.abort(chunk, [2, 3]), 0, deleted);
       await disaster.restart(1);
-      assert.equal(await user.abort(chunk), 0, deleted);
+      assert.equal(await user.abort(later), 0, deleted);
     }),
 
   "an abort frees nothing after the holder's restart": () =>
