@@ -189,7 +189,8 @@ test.each([
 });
 
 test.each([
-  ['"long # secret" # the "new" one', "long # secret", 0],
+  ['"long # secret"', "long # secret", 0],
+  ['"long secret" # new', '"long secret" # new', 1],
   ["long#secret", "long#secret", 0],
   ["long # secret", "long # secret", 1],
 ])("an environment file may have comments, and its password %s is %j", async (text, password, warnings) => {

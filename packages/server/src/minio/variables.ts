@@ -91,14 +91,13 @@ export class Variables {
 
   #readLine(line: string): void {
     const [, name = "", text = ""] = /^(?:export\s+)?(\w+)\s*=(.*)$/.exec(line) ?? [];
-    const quoted = /^\s*(["'])(.*?)\1(?:\s+#.*)?$/.exec(text)?.[2];
-    if (quoted !== undefined) return this.#set(name, quoted);
-    const withoutComment = text.replace(/\s#.*/, "");
+    const whole = /^\s*(["']?)(.*)\1$/.exec(text)?.[2] ?? "";
+    const withoutComment = /^\s*(["'])(.*?)\1(?:\s+#.*)?$/.exec(text)?.[2] ?? text.replace(/\s#.*/, "").trim();
     // MinIO takes the whole line, so clients may be using the secret with what looks like a comment.
-    const keepsComment = withoutComment !== text && freeSecret.test(name);
+    const keepsComment = withoutComment !== whole && freeSecret.test(name);
     if (keepsComment)
-      this.notices.push(`the # in ${name} and what follows are part of the secret; put the secret in quotes`);
-    this.#set(name, (keepsComment ? text : withoutComment).trim());
+      this.notices.push(`the # in ${name} and what follows are part of the secret; give a comment a line of its own`);
+    this.#set(name, keepsComment ? whole : withoutComment);
   }
 
   #set(name: string, value: string): void {
