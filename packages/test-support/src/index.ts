@@ -1,3 +1,4 @@
+export { filesOfParts, soakFiles, soakParts } from "../../../scripts/soak-parts.mjs";
 export { debianRoot, imageNode, isInstalled, pathOf } from "../../../scripts/test-programs.mjs";
 export { seededRandom } from "../../local-cluster/src/cluster/seeded-random.js";
 export * from "./clusters/changes.js";

@@ -292,7 +292,7 @@ test.each(["current", "older", "deleted"])(
 test("a write whose vote comes after the old key was called unneeded is rewrapped before its answer", async () => {
   const flag = await addVersion();
   const put = fs.put.bind(fs);
-  let rewrap;
+  let rewrap: ReturnType<typeof run> | undefined;
   const delayed = jest.spyOn(fs, "put").mockImplementation(async (name, content: ByteSource, options) => {
     if (name !== "files/late") return put(name, content, options);
     const writeTo = async (sink) => {
@@ -319,7 +319,7 @@ test.each(["files", "locked"])("a copy in %s that outlasts a rewrap does without
   const flag = await addVersion();
   const Body = "x".repeat(300_000);
   await s3.putObject({ Bucket, Key: "original", Body, ...kms });
-  let rewrap;
+  let rewrap: ReturnType<typeof run> | undefined;
   const network = grpcNetwork({ clock: systemClock(), random: systemRandom(), log: silentLog });
   const connectDelayed = (options) => {
     const channel = network.connect(options);

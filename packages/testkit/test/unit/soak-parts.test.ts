@@ -1,8 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { relative } from "node:path";
 import { expect, test } from "@jest/globals";
-import { clone, ownEnvironment } from "@quorumfs/test-support";
-import { filesOfParts, soakFiles, soakParts } from "../../../../scripts/soak-parts.mjs";
+import { clone, filesOfParts, ownEnvironment, soakFiles, soakParts } from "@quorumfs/test-support";
 
 const node = (line: string) =>
   spawnSync(process.execPath, line.split(" "), { cwd: clone, env: ownEnvironment(), encoding: "utf8" });

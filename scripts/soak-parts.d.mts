@@ -1,0 +1,3 @@
+export const soakParts: Readonly<Record<string, readonly string[]>>;
+export function soakFiles(): string[];
+export function filesOfParts(names: readonly string[]): string[];
