@@ -4,7 +4,10 @@ import { partBytes, readAfterOverwrites, withRangeReader } from "./range-stories
 
 function manifestBytesIn(message): number {
   if (typeof message !== "object" || message === null || ArrayBuffer.isView(message)) return 0;
-  return Object.values(message).reduce<number>((sum, field) => sum + manifestBytesIn(field), message.manifest?.length ?? 0);
+  return Object.values(message).reduce<number>(
+    (sum, field) => sum + manifestBytesIn(field),
+    message.manifest?.length ?? 0,
+  );
 }
 
 test("only the first ranged read of a file, an older version or a snapshot's file fetches its manifest", () =>
