@@ -19,6 +19,7 @@ export const soakParts = {
   s3: packages("s3-gateway", "connectors"),
   access: packages("core", "security"),
   monitoring: [...packages("console"), "deploy/"],
+  daily: testkit("processes/daily"),
   nemesis: testkit("nemesis/"),
   "nemesis-secure": testkit("nemesis/secure"),
   "nemesis-machines": testkit("nemesis/machines"),
