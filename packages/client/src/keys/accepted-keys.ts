@@ -173,7 +173,7 @@ export class AcceptedKeys implements KeyService {
   }
 
   async #isHeldByAll(wanted: KeyVersion): Promise<boolean> {
-    // Whoever has one version of a key in Vault has the later ones too.
+    // A gateway that has one version of a key in Vault has the later ones too.
     if (keySourceOf(wanted.version) === "vault") return true;
     const { cluster, clock } = this.record.options;
     if (clock.nowMs() < (this.#askDueMs.get(wanted.key) ?? 0)) return false;

@@ -23,7 +23,7 @@ export interface RecordedVersion extends KeyVersion {
   readonly state: "current" | "needed" | "unneeded" | "lost";
   /** Something that it has wrapped. Only for Vault, whose version numbers do not tell two keys apart. */
   readonly check?: { readonly wrapped: string; readonly context: string } | undefined;
-  /** The rewrap that is counting its objects. Whoever stores another one clears this. */
+  /** The rewrap that is counting its objects. A writer that stores another one clears this. */
   readonly retiringBy?: string | undefined;
   /** The buckets with a second site in which it was seen. */
   readonly siteBuckets?: readonly string[] | undefined;
