@@ -39,7 +39,11 @@ test("a disk that small files have filled takes small ones after some deletes, a
   });
 
   for (const name of names) await client.delete(name);
-  await client.put("files/large", large, { timeoutMs: 60_000 });
+  await cluster.waitUntil("the store has shrunk, so that a large file fits", async () => {
+    const outcome = await client.put("files/large", large).catch((error: unknown) => QuorumError.from(error));
+    if (outcome instanceof QuorumError && outcome.code !== "resource_exhausted") throw outcome;
+    return !(outcome instanceof QuorumError);
+  });
   await cluster.kill(1);
   await cluster.restart(1);
   expect(same((await client.get("files/large")).content, large)).toBe("same");
