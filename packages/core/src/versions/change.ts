@@ -12,6 +12,7 @@ import { inlineBytesMax, tombstoneAt, type Value } from "../register/value.js";
 import {
   blockOf,
   type ForeignVersionId,
+  lastRemovalOf,
   type PendingChange,
   type Retention,
   type VersionBlock,
@@ -159,7 +160,7 @@ function plainWrite({ head, origin, nowMs }: History, { body, ...details }: NewV
   const modifiedAtMs = keepsModifiedAt ? head.modifiedAtMs : (origin?.modifiedAtMs ?? nowMs);
   const update = updateOf(head, (version) => {
     const id = version.counter;
-    const chunksRemovedAt = hasChunks(head) ? id : blockOf(head).chunksRemovedAt;
+    const chunksRemovedAt = hasChunks(head) ? id : lastRemovalOf(head);
     const block = { id: 0, isPlain: true, revision: id, chunksRemovedAt } as const;
     if (!body) return { ...tombstoneAt(version, modifiedAtMs), attributes: withBlock([], block) };
     const attributes = withBlock(body.attributes, { ...block, id, isNull: true, nullId: id });
@@ -198,7 +199,7 @@ function newVersion(history: History, details: NewVersion): ChangePlan {
       revision: id,
       nullId: isSuspended ? id : before.nullId,
       wasNullLocked: before.wasNullLocked ?? (origin && isSuspended && lock ? true : undefined),
-      chunksRemovedAt: removesChunks ? id : before.chunksRemovedAt,
+      chunksRemovedAt: removesChunks ? id : lastRemovalOf(head),
       pending: removedId === undefined ? undefined : { kind: "remove", id: removedId },
     };
     if (!body) return { ...tombstoneAt(version, modifiedAtMs), attributes: withBlock([], block) };

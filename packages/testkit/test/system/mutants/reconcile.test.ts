@@ -68,7 +68,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     rule: "4: so does a vote that removes a version",
     story: "purged version",
     file: owedFiles,
-    find: "chunksRemovedAt !== blockOf(previous?.decode().value).chunksRemovedAt",
+    find: "chunksRemovedAt !== lastRemovalOf(previous?.decode().value)",
     replace: "false",
     failure: /copies are left/,
   },

@@ -276,6 +276,30 @@ export const stories = {
       await assert.rejects(user.countAs({ clusterId, node: 4 }, chunk), { code: "permission_denied" }, retired);
     }),
 
+  "a file that is written again right after the purge of its last version needs no quarantine": () =>
+    withBox({ nodes: 1, versioning: "enabled" }, async (disaster, fs) => {
+      const { file } = await fs.put("box/a", large("purged"));
+      await fs.delete("box/a", { versionId: file.versionId });
+      await fs.put("box/a", large("new"), { requestId: uploadId });
+      await disaster.world.sleep(50);
+      // The holder then checks the file, before the sweep has arrived.
+      await fs.uploads.abort("box/a", { uploadId });
+      await untilCopies(disaster, 1);
+    }),
+
+  "a sweep that arrives behind a new version asks for a check": async () => {
+    const { TestStore, bytesOf, keyOf, owner, range } = fixture;
+    const node = await TestStore.open();
+    const versionAt = (counter: number) => ({ counter, node: 1, incarnation: 1 });
+    for (const upload of [1, 3]) {
+      await node.put(keyOf(upload, 0), bytesOf(upload, 100));
+      await node.store.keep(owner, versionAt(upload), [range(upload, 0, 1)], { adds: true });
+    }
+    const toCheck = await node.store.keep(owner, versionAt(2), []);
+    await node.store.close();
+    assert.equal(toCheck.length, 1, "space has not come back");
+  },
+
   "a deleted bucket frees the parts of its open uploads": () =>
     withBox({}, async (disaster, fs) => {
       await fs.buckets.create("other");

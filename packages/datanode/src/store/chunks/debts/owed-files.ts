@@ -16,6 +16,7 @@ import {
   hasBlock,
   inlineBytesMax,
   isTwinBucketId,
+  lastRemovalOf,
   noop,
   type Table,
   type TableWrite,
@@ -172,7 +173,7 @@ function chunkChangeOf(previous: StoredRecord | undefined, value: Value): Pick<D
     return isNewVersion && (isLarge || wasLarge) ? { reason: "version", counter } : undefined;
   }
   const { id, chunksRemovedAt } = blockOf(value);
-  if (chunksRemovedAt && chunksRemovedAt !== blockOf(previous?.decode().value).chunksRemovedAt)
+  if (chunksRemovedAt && chunksRemovedAt !== lastRemovalOf(previous?.decode().value))
     return { reason: "purge", counter: chunksRemovedAt };
   return isNewVersion && isLarge && id === counter ? { reason: "version", counter } : undefined;
 }

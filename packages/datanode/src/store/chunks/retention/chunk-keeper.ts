@@ -95,7 +95,7 @@ interface Job extends Notice {
   readonly mapKey: string;
   readonly hasStore: boolean;
   steps?: Steps;
-  /** It has kept chunks that a newer version, which was applied first, may have replaced. */
+  /** A newer notice was applied first, and only a read can tell which chunks are still needed. */
   needsCheck?: boolean;
 }
 
@@ -256,9 +256,7 @@ export class ChunkKeeper {
     if (knownVersion === "unknown") return;
     const leases = leasesEndedBy(change, job);
     const isStale = !isNews(knownVersion, version);
-    // Notices that add often overtake each other. That matters only if the newer one has named all chunks.
-    if (isStale && (!job.adds || this.#lastReferenced.get(job.mapKey)))
-      job.needsCheck = leases.some(({ isNamed }) => isNamed);
+    if (isStale) job.needsCheck = this.#leavesChunks(job, leases);
     if (isStale && !job.adds) {
       if (job.needsCheck) this.#lastReferenced.delete(job.mapKey);
       for (const lease of leases) change = yield* this.#endLease(change, job, lease);
@@ -287,6 +285,13 @@ export class ChunkKeeper {
       change.setOwner(ownerKey, version);
     for (const lease of leases) change = yield* this.#endLease(change, job, lease);
     if (!job.adds) yield* this.#retireOthers(change, job);
+  }
+
+  /** Whether a notice that a newer one has overtaken may leave chunks here that nobody needs. */
+  #leavesChunks({ mapKey, adds }: Job, leases: readonly EndingLease[]): boolean {
+    const hasNewerNamedAll = this.#lastReferenced.get(mapKey) !== undefined;
+    // A newer notice that only adds has replaced nothing, but neither has it done the work of a sweep.
+    return hasNewerNamedAll ? leases.some(({ isNamed }) => isNamed) : !adds;
   }
 
   /** Retires the chunks of an upload that the notice does not name. @returns the change to go on with */
