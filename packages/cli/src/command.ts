@@ -60,6 +60,8 @@ export interface Registration {
 /** A command or a group of commands that can be registered with the parser. */
 export interface Command {
   readonly names: readonly [string, ...string[]];
+  /** Begins a section of `quorumfs --help`. */
+  readonly heading?: string;
   readonly options?: Settings;
   readonly operandAt?: (index: number) => OperandKind | undefined;
   /** The members of a group. */

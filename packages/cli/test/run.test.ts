@@ -30,6 +30,16 @@ describe("command line", () => {
     },
   );
 
+  it("lists the commands in short groups, by job", async () => {
+    const { text } = await parse(["--help"]);
+    const groups = text.slice(0, text.indexOf("\n\nCommon options")).split("\n\n").slice(2);
+    const sizes = groups.map((group) => group.match(/^ {2}quorumfs /gm).length);
+    expect(sizes.reduce((sum, size) => sum + size)).toBe(commands.length);
+    expect(Math.max(...sizes)).toBeLessThanOrEqual(12);
+    expect(text).toContain("\n\nGive access:\n  quorumfs key ");
+    expect((await parse(["bucket", "--help"])).text).toContain("Commands:\n  quorumfs bucket ");
+  });
+
   it.each([
     [["-o", "json"], "missing command; see quorumfs --help"],
     [["cert"], "cert needs a command: authority, client; see quorumfs cert --help"],

@@ -54,7 +54,7 @@ export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
   }).config({ ...fromFile, ...fromEnvironment });
   const { text, values, failure } = await parse(parser, args);
   if (failure !== undefined) throw usageError(failure, commandName);
-  if (text !== "") return { kind: "text", text };
+  if (text !== "") return { kind: "text", text: commandName === "quorumfs" ? withHeadings(text, line) : text };
   // Safe: yargs has validated the values against the settings that this type is inferred from.
   const common = commonConfigOf(values as InferredOptionTypes<typeof commonSettings>);
   const layers: readonly ClusterChoice[] = [flags, fromEnvironment, fromFile];
@@ -192,6 +192,14 @@ function parserFor(
   for (const command of commands) command.register({ parser, under: "quorumfs", ...callbacks });
   if (!beforeDoubleDash(args).includes("--print-config")) parser.demandCommand(1, "missing command");
   return parser.wrap(Math.min(110, parser.terminalWidth()));
+}
+
+/** yargs can group options, but lists all commands in one block. */
+function withHeadings(help: string, { commands }: CommandLine): string {
+  return commands.reduce(
+    (text, { heading, names }) => (heading ? text.replace(`\n  quorumfs ${names[0]} `, `\n\n${heading}:$&`) : text),
+    help.replace("\n\nCommands:", ""),
+  );
 }
 
 interface EarlyFlags {

@@ -37,7 +37,7 @@ import { buildOnce, buildTimeoutMs, canRun, clone, type Cluster, Shell, startClu
   });
 
   test("shows help without a command, and a suggestion for an unknown one", async () => {
-    expect(await output("quorumfs")).toContain("Commands:\n  quorumfs put");
+    expect(await output("quorumfs")).toContain("Read and write files:\n  quorumfs put");
     expect(await shell.run("quorumfs rb old")).toEqual({
       code: 2,
       out: 'quorumfs: unknown command "rb"; did you mean bucket delete? see quorumfs --help\n',
