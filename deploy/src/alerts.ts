@@ -42,7 +42,7 @@ export const alerts: readonly Alert[] = [
     summary: "A disk of DataNode {{ $labels.node }} hangs or fails",
     description: "Its writes do not complete, so the node counts as down.",
     meaning:
-      "Clients avoid the node. If it has the only copy, writes fail. A disk that blocks the whole process raises [NodeDown](#quorumfsnodedown) instead.",
+      "A DataNode's disk hangs or fails, and clients avoid the node. If it has the only copy, writes fail. A disk that blocks the whole process raises [NodeDown](#quorumfsnodedown) instead.",
     todo: "`quorumfs status` names the directory. Check the kernel's log, the storage behind it, and whether a backup has left it frozen. The node returns by itself once the disk works. After `dead-after`, other nodes take over its files.",
   },
   {
@@ -53,7 +53,7 @@ export const alerts: readonly Alert[] = [
     summary: "The SuperNode does not answer",
     description: "Prometheus gets no metrics from a SuperNode.",
     meaning:
-      "Clients that are connected can still read, write and list files. But no DataNode can join, no partition moves, no bucket can be created, new `quorumfs` commands cannot connect, and nodes that fail are not replaced.",
+      "No SuperNode answers. Clients that are connected can still read, write and list files. But no DataNode can join, no partition moves, no bucket can be created, new `quorumfs` commands cannot connect, and nodes that fail are not replaced.",
     todo: "Start the service. If its store is lost or damaged, see [the SuperNode's store](RECOVERY.md#the-supernodes-store-is-lost). If it is running, check that Prometheus can reach `console-port`.",
   },
   {
@@ -73,7 +73,7 @@ export const alerts: readonly Alert[] = [
     summary: "The SuperNode's store is an old copy",
     description: "A DataNode knows of changes that the SuperNode lacks.",
     meaning:
-      "The store was probably restored from a snapshot. DataNodes and gateways go on serving files with what they know. The SuperNode admits no node, and changes and deletes nothing.",
+      "The SuperNode's store is an old copy, probably from a disk image. DataNodes and gateways go on serving files with what they know. The SuperNode admits no node, and changes and deletes nothing.",
     todo: "Start all DataNodes, and run `quorumfs supernode reseed`. See [SuperNodes were restored](RECOVERY.md#supernodes-were-restored).",
   },
   {
@@ -94,7 +94,7 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} partitions cannot be written",
     description: "Fewer of their DataNodes are up than the W of some bucket.",
     meaning:
-      "Writes to these partitions fail with `quorum_unavailable` in buckets whose W is larger than the number of nodes left; in a bucket with W = N, one node that is down is enough. No data is lost, and writes work again once enough nodes are back.",
+      "Some partitions have too few live replicas. Writes to them fail with `quorum_unavailable` in buckets whose W is larger than the number of nodes left; in a bucket with W = N, one node that is down is enough. No data is lost, and writes work again once enough nodes are back.",
     todo: "Find the nodes that are down with `quorumfs node list`, and start the ones that you can bring back fastest. Do not empty any data directory now: it may hold data that the other nodes lack.",
   },
   {
@@ -116,7 +116,7 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} partitions have been missing a replica for 20 minutes",
     description: "One of their DataNodes is down or lost, and no other one has taken over.",
     meaning:
-      "No data is lost, but these files have one copy less than they should, so the next failure hits them harder. Nodes that are up but behind are reported by [NodeBehind](#quorumfsnodebehind).",
+      "No data is lost, but some files have one copy less than they should, so the next failure hits them harder. Nodes that are up but behind are reported by [NodeBehind](#quorumfsnodebehind).",
     todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`, which also lists files that a node still has to catch up with. Bring the node back. If only as many nodes are left as each file has replicas, none can take over: add one.",
   },
   {
@@ -126,7 +126,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "2m",
     summary: "A gateway lacks a named key",
     description: "Objects need a key that a running gateway does not hold.",
-    meaning: "It cannot read them, and may refuse encrypted writes.",
+    meaning: "A gateway lacks a named key that objects need. It cannot read them, and may refuse encrypted writes.",
     todo: "Run `quorumfs kms status`, and [put the key back](ENCRYPTION.md#a-wrong-or-lost-key).",
   },
   {
@@ -136,7 +136,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "10m",
     summary: "The copy at the second site is behind",
     description: "A replicated bucket lags by over five minutes, or has a problem.",
-    meaning: "If its source were lost now, so would be the latest writes.",
+    meaning:
+      "A bucket's copy is over five minutes behind, or has stopped. If the source were lost now, the writes since then would be lost too.",
     todo: "Run `quorumfs site status`.",
   },
   {
@@ -146,7 +147,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "15m",
     summary: "A snapshot schedule fails",
     description: "A bucket gets no new snapshots.",
-    meaning: "Its older snapshots stay.",
+    meaning: "A bucket's schedule cannot take new snapshots. The existing ones are kept, but lack the latest changes.",
     todo: "Run `quorumfs doctor`.",
   },
   {
@@ -167,7 +168,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "1h",
     summary: "{{ $value }} chunks have been missing shards for an hour",
     description: "A DataNode is down and was not replaced, or repair is slow or blocked.",
-    meaning: "No data is lost, but these chunks survive fewer failures than their scheme promises.",
+    meaning: "No data is lost, but some chunks survive fewer failures than their scheme promises.",
     todo: "`quorumfs status` says how many more shards they can lose, how long repair will take, and what blocks it. Bring the node back, or [replace it](RECOVERY.md#a-disk-or-a-machine-is-lost).",
   },
   {
@@ -178,7 +179,7 @@ export const alerts: readonly Alert[] = [
     summary: "The cluster has too few machines for a scheme",
     description: "One machine holds more shards of a chunk than the scheme can lose.",
     meaning:
-      "Losing that machine can lose files that are already coded. New files remain N copies, and take more space.",
+      "One machine holds too many shards of each chunk, so losing it can lose files that are already coded. New files remain N copies, and take more space.",
     todo: "`quorumfs doctor` names the buckets. Add a machine and run `quorumfs layout apply`, or [choose another scheme](REDUNDANCY.md).",
   },
   {
@@ -211,7 +212,7 @@ export const alerts: readonly Alert[] = [
     summary: "The clock of DataNode {{ $labels.node }} is wrong",
     description: "Its machine's clock is more than a minute off the cluster's time.",
     meaning:
-      "The node goes by [the cluster's time](TIME.md), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
+      "A machine's clock is over a minute off. Its DataNode goes by [the cluster's time](TIME.md), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
     todo: "Correct the clock, and run chrony or systemd-timesyncd there. No restart is needed.",
   },
   {
@@ -222,7 +223,7 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} is not sure of the time",
     description: "No majority of machines agrees on the time, or the clock of the only machine has leapt.",
     meaning:
-      "Reads and writes go on, but no retention ends, lifecycle rules remove nothing, and abandoned uploads keep their space.",
+      "A DataNode is not sure of the time. Reads and writes go on, but no retention ends, lifecycle rules remove nothing, and abandoned uploads keep their space.",
     todo: "Run `quorumfs doctor`, which says [how to go on](TIME.md#when-expiry-pauses).",
   },
   {
@@ -313,7 +314,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "10m",
     summary: "The slowest {{ $labels.kind }}s take {{ $value | humanizeDuration }}",
     description: "99th percentile over five minutes, measured at the DataNodes.",
-    meaning: "One in a hundred operations takes this long. Half a second is a hundred times the usual latency.",
+    meaning: "One in a hundred operations takes over half a second, a hundred times the usual latency.",
     todo: "Compare the nodes in the *DataNodes* dashboard: commits (a slow disk), event loop (too much load), votes (a slow or lost peer), admission (a queue). [FsyncSlow](#quorumfsfsyncslow), [EventLoopLate](#quorumfseventlooplate).",
   },
   {
@@ -324,7 +325,7 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} is overloaded",
     description: "It refuses {{ $value | humanize }} requests per second.",
     meaning:
-      "Clients wait and retry, at other replicas first. Their operations take longer, and fail only if they time out.",
+      "A DataNode is overloaded. Clients wait and retry, at other replicas first. Their operations take longer, and fail only if they time out.",
     todo: "Find the busiest buckets and files with `quorumfs top`. In the long run, add nodes or faster disks. If only one node refuses requests, something is slowing it down: see [LatencyHigh](#quorumfslatencyhigh).",
   },
   {
@@ -354,7 +355,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "15s",
     summary: "The S3 gateway at {{ $labels.instance }} cannot serve",
     description: "It runs, but the cluster refuses it, or it reaches no quorum.",
-    meaning: "Its writes fail, and usually its reads too. Its [health checks](OPERATIONS.md#health-checks) answer 503.",
+    meaning:
+      "A gateway runs, but its writes fail, and usually its reads too. Its [health checks](OPERATIONS.md#health-checks) answer 503.",
     todo: "Its log gives the reason, as `s3.unhealthy`. If the cluster refuses it, look for [its key](SECURITY.md) in `quorumfs key list`. Otherwise, run `quorumfs doctor`.",
   },
   {
@@ -378,7 +380,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "10m",
     summary: "The slowest {{ $labels.operation }} requests take {{ $value | humanizeDuration }} to answer",
     description: "99th percentile over five minutes of the time to the first byte, measured at the gateways.",
-    meaning: "One in a hundred requests waits this long. The speed of the clients' connections does not matter here.",
+    meaning:
+      "One in a hundred requests waits over a second. The speed of the clients' connections does not matter here.",
     todo: "If [LatencyHigh](#quorumfslatencyhigh) is there too, the DataNodes are slow. If not, look at *Event loop* and *CPU* in the *S3* dashboard: a gateway uses one core for each of its `processes`. Raise that number, or add gateways.",
   },
   {
@@ -388,7 +391,7 @@ export const alerts: readonly Alert[] = [
     summary: "The S3 gateway at {{ $labels.instance }} does not hear of changed access keys",
     description: "The SuperNode last confirmed them {{ $value | humanizeDuration }} ago.",
     meaning:
-      "The gateway works with the keys that it knows. It refuses new keys, and still accepts those that were disabled or deleted since.",
+      "A gateway has had no news of access keys for 15 minutes. It refuses new keys, and still accepts those that were disabled or deleted since.",
     todo: "Check that the SuperNode is up and that the gateway can reach it. If you have to lock out a key at once, stop the gateway. `access.` events in its log say what is wrong, for example that the SuperNode belongs to another cluster.",
   },
   {
@@ -399,7 +402,7 @@ export const alerts: readonly Alert[] = [
     summary: "The {{ $labels.process }} at {{ $labels.instance }} responds slowly",
     description: "Its event loop is delayed by {{ $value | humanizeDuration }} (99th percentile).",
     meaning:
-      "Everything that the process does is delayed by this much. From one second, heartbeats of a DataNode are late and it becomes suspect.",
+      "Everything that the process does is delayed by over 250 ms. From one second, heartbeats of a DataNode are late and it becomes suspect.",
     todo: "Check whether the machine is out of CPU (*Process* in the dashboard) or swapping. Run fewer processes on it, or add machines.",
   },
   {

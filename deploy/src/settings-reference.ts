@@ -45,7 +45,7 @@ export function settingsOf(binary: Binary): readonly Setting[] {
   return parseHelp(run(binary, ["--help"]));
 }
 
-/** The settings by section of the page. Those that all binaries share, or that the server passes on, appear once. */
+/** The settings by section of the page. Those that the binaries share, or that the server passes on, appear once. */
 export function settingsSections(): readonly (readonly [name: string, settings: readonly Setting[]])[] {
   const has = (settings: readonly Setting[], setting: Setting) =>
     settings.some((other) => isDeepStrictEqual(other, setting));
@@ -54,10 +54,13 @@ export function settingsSections(): readonly (readonly [name: string, settings: 
     .filter((binary) => binary !== "quorumfs-server")
     .map((binary) => ({ binary, settings: settingsOf(binary) }));
   const shared = server.filter((setting) => roles.every(({ settings }) => has(settings, setting)));
+  const isAboutKeys = ({ flag }: Setting) => flag.startsWith("kms-");
+  const isOwn = (setting: Setting) => !has(shared, setting) && !isAboutKeys(setting);
   return [
     ["all commands", shared],
+    ["named keys", server.filter(isAboutKeys)],
     ["quorumfs-server", server.filter((setting) => !roles.some(({ settings }) => has(settings, setting)))],
-    ...roles.map(({ binary, settings }) => [binary, settings.filter((setting) => !has(shared, setting))] as const),
+    ...roles.map(({ binary, settings }) => [binary, settings.filter(isOwn)] as const),
   ];
 }
 
@@ -67,7 +70,7 @@ const notSettings = ["config", "print-config", "version", "help"];
 export function parseHelp(help: string): readonly Setting[] {
   // The default of a list has brackets of its own: [default: ["*"]].
   const line =
-    /^ +(?:-\w, )? *--(?<flag>[a-z-]+) {2,}(?<meaning>.*?)(?<notes>(?: {1,2}\[(?:[^[\]]|\[[^\]]*\])*\])+)$/gm;
+    /^ +(?:-\w, )? *--(?<flag>[a-z\d-]+) {2,}(?<meaning>.*?)(?<notes>(?: {1,2}\[(?:[^[\]]|\[[^\]]*\])*\])+)$/gm;
   return [...help.matchAll(line)].flatMap(({ groups: { flag = "", meaning = "", notes = "" } = {} }) => {
     if (notSettings.includes(flag)) return [];
     const said = [...notes.matchAll(/\[((?:[^[\]]|\[[^\]]*\])*)\]/g)].map(([, note = ""]) =>

@@ -65,7 +65,7 @@ describe("documents", () => {
       "Options:",
       '      --data-dir    Directory [or so] of it  [string] [default: "data/x"]',
       '  -o, --output      Results  [choices: "table", "json"] [default: "table"]',
-      "      --rate        Operations a second  [number]",
+      "      --s3-rate     Operations a second  [number]",
       '  -e, --endpoint    HOST:PORT  [array] [default: ["127.0.0.1:7000"]]',
       "      --config      JSON file  [string] [default: none]",
       "  -h, --help        Show help  [boolean]",
@@ -73,7 +73,7 @@ describe("documents", () => {
     expect(parseHelp(help)).toEqual([
       { flag: "data-dir", type: "string", byDefault: "data/x", meaning: "Directory [or so] of it" },
       { flag: "output", type: "table, json", byDefault: "table", meaning: "Results" },
-      { flag: "rate", type: "number", byDefault: "", meaning: "Operations a second" },
+      { flag: "s3-rate", type: "number", byDefault: "", meaning: "Operations a second" },
       { flag: "endpoint", type: "array", byDefault: "127.0.0.1:7000", meaning: "HOST:PORT" },
     ]);
   });
