@@ -13,7 +13,7 @@ import type { Metrics } from "@quorumfs/service/metrics";
 import type { SetAsideStores } from "@quorumfs/storage";
 import type { DataNodeConfig } from "./config.js";
 import type { ReencryptionOptions } from "./maintain/scrub/reencryption.js";
-import type { SpareDirectory } from "./maintain/spare/spare-records.js";
+import type { SpareDirectory } from "./damage/spare/spare-records.js";
 import type { AuditFiles } from "./observe/audit/audit-files.js";
 import type { Checkup } from "./maintain/checkup-routes.js";
 import type { NodeVolumes } from "./maintain/space-route.js";

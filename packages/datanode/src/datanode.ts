@@ -22,7 +22,7 @@ import { Digests } from "./maintain/resync/digests.js";
 import { startReencryption } from "./maintain/scrub/reencryption.js";
 import { checkupRoutes, healthRoute } from "./maintain/checkup-routes.js";
 import { spaceRoute } from "./maintain/space-route.js";
-import { SpareRecords } from "./maintain/spare/spare-records.js";
+import { SpareRecords } from "./damage/spare/spare-records.js";
 import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
 import { AuditHeads } from "./observe/audit/audit-heads.js";
 import { AuditLog } from "./observe/audit/audit-log.js";

@@ -18,5 +18,5 @@ export { ReceiptCheck } from "../../datanode/src/serve/large-files/receipt-check
 export { chunkKeyBytes } from "../../datanode/src/store/chunks/chunk-key.js";
 export { ReceiptIssuer } from "../../datanode/src/store/chunks/retention/receipt-issuer.js";
 export { receiptsIn } from "../../datanode/src/store/chunks/retention/receipt.js";
-export { LostRanges } from "../../datanode/src/store/records/lost-ranges.js";
+export { LostRanges } from "../../datanode/src/damage/lost-ranges.js";
 export { recordKey } from "../../datanode/src/store/records/record-key.js";

@@ -36,7 +36,7 @@ import { locateStore } from "../machine/adapters/metadata-directory.js";
 import type { Slot } from "../machine/adapters/node-process.js";
 import { startMachine } from "../machine/adapters/start-machine.js";
 import { rebuildDamagedStore, saveIdentityCopy } from "../rebuild/adapters/rebuild.js";
-import { restoreIfLost, spareDirectoryAt } from "../maintain/spare/adapters/spare-directory.js";
+import { restoreIfLost, spareDirectoryAt } from "../damage/spare/adapters/spare-directory.js";
 import { voteRowChecks } from "../store/records/row-checks.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "../supervisor.js";
 import { type MetricsPage, openMetricsPage } from "../metrics-page.js";

@@ -9,7 +9,7 @@ import type { Observability } from "../observe/observe.js";
 import type { ChunkStore } from "../store/chunks/chunk-store.js";
 import type { OwedFiles } from "../store/chunks/debts/owed-files.js";
 import type { Conflicts } from "../store/records/conflicts.js";
-import { RecordRepair } from "../vote/coordinator/record-repair.js";
+import { RecordRepair } from "../damage/record-repair.js";
 import type { Voting } from "../vote/vote.js";
 import { dropDeletedBuckets } from "./gc/deleted-buckets.js";
 import { EndedUploads, type EndedUploadsOptions } from "./gc/ended-uploads.js";
@@ -18,7 +18,7 @@ import { pullChunksRoute } from "./rebalance/chunk-source.js";
 import { PartitionCleanup } from "./rebalance/leaving.js";
 import { Takeover } from "./rebalance/takeover.js";
 import { ChunkUpkeep } from "./reconcile/chunk-upkeep.js";
-import { LostRecords } from "./recovery/lost-records.js";
+import { LostRecords } from "../damage/lost-records.js";
 import { Quarantine } from "./recovery/quarantine.js";
 import { recoveryRoutes } from "./recovery/recovery-routes.js";
 import { CatchUp } from "./resync/catch-up.js";
@@ -29,7 +29,7 @@ import { RecordSource } from "./resync/record-source.js";
 import { resyncRoutes, syncStatusOf } from "./resync/resync.js";
 import { DataIntegrity } from "./scrub/data-integrity.js";
 import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
-import type { SpareRecords } from "./spare/spare-records.js";
+import type { SpareRecords } from "../damage/spare/spare-records.js";
 
 export interface MaintenanceOptions extends Content, Pick<EndedUploadsOptions, "listRunningPuts"> {
   readonly disk: Disk;

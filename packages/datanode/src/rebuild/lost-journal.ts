@@ -1,8 +1,8 @@
 import { assignmentsOf, type Disk } from "@quorumfs/core";
 import { hasLostJournal } from "@quorumfs/storage";
 import { ClusterView } from "../cluster/cluster-view.js";
-import { clusterIn } from "../maintain/spare/spare-rows.js";
-import { everyKey, LostRanges } from "../store/records/lost-ranges.js";
+import { clusterIn } from "../damage/spare/spare-rows.js";
+import { everyKey, LostRanges } from "../damage/lost-ranges.js";
 
 /**
  * If a crash was followed by the loss of a journal file, any name may have been written in the last seconds. Replicas

@@ -20,7 +20,7 @@ import { formatWrite } from "../cluster/store-format.js";
 import { isIntact, openChunkRow, placeKey } from "../store/chunks/chunk-rows.js";
 import { Ceiling, ceilingWrite } from "../store/records/ceiling.js";
 import { Floors } from "../store/records/floors.js";
-import { everyKey, LostRanges, lostTable } from "../store/records/lost-ranges.js";
+import { everyKey, LostRanges, lostTable } from "../damage/lost-ranges.js";
 import { voteRowChecks } from "../store/records/row-checks.js";
 import { type IdentityCopy, identityWrites } from "./identity-copy.js";
 

@@ -15,9 +15,9 @@ import {
 import { Cluster, StoreHistory } from "@quorumfs/proto";
 import { type DamagedStore, isInRange, joinedRanges, type LostRange, soleKeyOf, unsealed } from "@quorumfs/storage";
 import { ClusterView } from "../cluster/cluster-view.js";
-import { doubtText, isAhead, openWhole, parseState, stateKey } from "../maintain/spare/spare-rows.js";
+import { doubtText, isAhead, openWhole, parseState, stateKey } from "../damage/spare/spare-rows.js";
 import type { StoreMoment } from "../store/chunks/chunk-name.js";
-import { lostRangeOfRow, lostTable } from "../store/records/lost-ranges.js";
+import { lostRangeOfRow, lostTable } from "../damage/lost-ranges.js";
 import { bucketBytes, bucketOfKey, keySeed, pathOfKey } from "../store/records/record-key.js";
 import { openRecord, type StoredRecord } from "../store/records/record.js";
 import type { Finding } from "./finding.js";

@@ -84,6 +84,14 @@ const parts: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   },
 };
 
+// `damage/` keeps one subject together across these layers, so each of its files counts as a part of one of them.
+const damageLayers = { "misplaced-row": "store", "lost-ranges": "store", "replica-repair": "vote" };
+
+function partOf(path: string): string {
+  const [folder, name] = path.replace(/\.[jt]s$/, "").split("/");
+  return folder === "damage" ? (damageLayers[name] ?? "maintain") : name && folder;
+}
+
 const packages = new URL("../../../", import.meta.url);
 
 interface Manifest {
@@ -114,15 +122,15 @@ function foldersIn(path: string): readonly string[] {
 /** Lists the forbidden imports of a part as `file → file`. */
 function strayImports(name: string, part: string, dependencies: readonly string[]): readonly string[] {
   const source = new URL(`${name}/src/`, packages);
-  const files = readdirSync(new URL(`${part}/`, source), { recursive: true, encoding: "utf8" });
+  const files = readdirSync(source, { recursive: true, encoding: "utf8" });
   return files
-    .filter((file) => file.endsWith(".ts"))
+    .filter((file) => file.endsWith(".ts") && partOf(file) === part)
     .flatMap((file) => {
-      const url = new URL(`${part}/${file}`, source);
+      const url = new URL(file, source);
       return Array.from(readFileSync(url, "utf8").matchAll(/(?:from|import)\s*\(?\s*"(\.[^"]+)"/g), ([, path = ""]) => {
         const imported = new URL(path, url).pathname.slice(source.pathname.length);
-        const isAllowed = [part, ...dependencies].some((allowedPart) => imported.startsWith(`${allowedPart}/`));
-        return isAllowed ? "" : `${part}/${file} → ${imported}`;
+        const isAllowed = [part, ...dependencies].includes(partOf(imported));
+        return isAllowed ? "" : `${file} → ${imported}`;
       });
     })
     .filter((stray) => stray !== "");
@@ -164,7 +172,7 @@ test.each(Object.keys(allowed))("%s has the same version as the published packag
 describe.each(Object.entries(parts))("boundaries within %s", (name, partsOfPackage) => {
   test("every folder is listed in the table of allowed imports", () => {
     // Like the top-level files, `adapters` wires the folders together.
-    const folders = foldersIn(`${name}/src`).filter((folder) => folder !== "adapters");
+    const folders = foldersIn(`${name}/src`).filter((folder) => folder !== "adapters" && folder !== "damage");
     expect(folders.sort()).toEqual(Object.keys(partsOfPackage).sort());
   });
 

@@ -3,7 +3,7 @@ import { RecoveryServiceService } from "@quorumfs/proto";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { LossReport, type LossReportOptions } from "./loss-report.js";
-import type { LostRecords } from "./lost-records.js";
+import type { LostRecords } from "../../damage/lost-records.js";
 import { reinstateVersions } from "./reinstate.js";
 
 export interface RecoveryRoutesOptions extends LossReportOptions {

@@ -12,9 +12,9 @@ import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "../../store/chunks/chu
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { DamagedFile } from "../../store/records/file-table.js";
 import { recordKey } from "../../store/records/record-key.js";
-import type { RecordRepair } from "../../vote/coordinator/record-repair.js";
+import type { RecordRepair } from "../../damage/record-repair.js";
 import { isWorthRetrying } from "../reconcile/chunk-upkeep.js";
-import { type DamageEnd, DamageLedger } from "./damage-ledger.js";
+import { type DamageEnd, DamageLedger } from "../../damage/damage-ledger.js";
 import { Scrub, type ScrubOptions, type ScrubReport } from "./scrub.js";
 import { chunkWalk, fileOfKey, promiseWalk, recordWalk } from "./walks.js";
 

@@ -17,8 +17,14 @@ import { asBuffer } from "./as-buffer.js";
 import type { Ceiling } from "./ceiling.js";
 import type { FileState } from "./file-state.js";
 import { GenerationCache } from "./generation-cache.js";
-import { LostRanges } from "./lost-ranges.js";
-import { type KnownKeys, type MisplacedRow, misplacedRows, rowsNamed, type StoredRow } from "./misplaced-row.js";
+import { LostRanges } from "../../damage/lost-ranges.js";
+import {
+  type KnownKeys,
+  type MisplacedRow,
+  misplacedRows,
+  rowsNamed,
+  type StoredRow,
+} from "../../damage/misplaced-row.js";
 import { encodePromise, openPromise } from "./promise-row.js";
 import { noRecordListener, type RecordChanges } from "./record-changes.js";
 import { keySeed, type RecordKey, recordKey } from "./record-key.js";

@@ -16,7 +16,7 @@ import {
 } from "@quorumfs/core";
 import { asBuffer } from "./as-buffer.js";
 import type { DamagedFile } from "./file-table.js";
-import { type LostRanges, pathsOf } from "./lost-ranges.js";
+import { type LostRanges, pathsOf } from "../../damage/lost-ranges.js";
 import {
   type RangeRequest,
   rangeLimitMax,

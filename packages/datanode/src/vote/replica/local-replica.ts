@@ -43,7 +43,7 @@ import { EarlyVotes } from "./early-votes.js";
 import { RecentMarks } from "./recent-marks.js";
 import { ReplicaBuckets } from "./replica-buckets.js";
 import { ReplicaPartitions } from "./replica-partitions.js";
-import { ReplicaRepair } from "./replica-repair.js";
+import { ReplicaRepair } from "../../damage/replica-repair.js";
 import { ReplicaScans, type ReplicaScansOptions } from "./replica-scans.js";
 import { ReplicaState, type ReplicaStateOptions } from "./replica-state.js";
 import { unavailable, VoteAdmission, type VoteAdmissionOptions } from "./vote-admission.js";

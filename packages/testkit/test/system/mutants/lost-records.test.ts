@@ -40,7 +40,11 @@ const mutants: Record<keyof typeof stories, readonly [file: string, find: string
     "replica.scans.requireNothingLost();",
     "",
   ],
-  "no later file gets the version of a lost one": [`${replica}/replica-repair.ts`, "ceiling.counter ?? 0", "0"],
+  "no later file gets the version of a lost one": [
+    "datanode/src/damage/replica-repair.ts",
+    "ceiling.counter ?? 0",
+    "0",
+  ],
   "a replica that has lost records counts as an old copy": [plan, "= ranges.length > 0 ||", "="],
   "a replica that has lost promises counts as an old copy": [plan, " || voteTables.some(hasLost)", ""],
   "the only copy goes on after it has lost records": [plan, " && !isOnlyCopy", ""],

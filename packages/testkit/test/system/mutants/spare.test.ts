@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { loadPatched, type SourcePatch } from "../../patched-sources.js";
 
-const spare = "datanode/src/maintain/spare/spare-records.ts";
-const copier = "datanode/src/maintain/spare/row-copier.ts";
-const restore = "datanode/src/maintain/spare/restore.ts";
+const spare = "datanode/src/damage/spare/spare-records.ts";
+const copier = "datanode/src/damage/spare/row-copier.ts";
+const restore = "datanode/src/damage/spare/restore.ts";
 
 /** Each patch replaces an expression. `story` is a part of the story's name. */
 const mutants: readonly (SourcePatch & { rule: string; story: string; failure: RegExp })[] = [
@@ -107,7 +107,7 @@ beforeAll(async () => {
     find,
     replace: `(globalThis.removedRule === ${index} ? ${replace} : ${find})`,
   }));
-  mutant = await loadPatched("datanode/test/maintain/spare/stories.ts", patches);
+  mutant = await loadPatched("datanode/test/damage/spare/stories.ts", patches);
 });
 
 afterAll(() => void delete globalThis.removedRule);

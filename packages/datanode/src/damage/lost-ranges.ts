@@ -7,7 +7,7 @@
 import { Buffer } from "node:buffer";
 import type { BucketId, Disk, TableWrite } from "@quorumfs/core";
 import { joinedRanges, type LostRange, SealedTable } from "@quorumfs/storage";
-import { prefixRange, wholeRange } from "./record-key.js";
+import { prefixRange, wholeRange } from "../store/records/record-key.js";
 
 export const lostTable = "lost";
 const keyPrefix = Buffer.from("r");

@@ -18,7 +18,7 @@ import { closeLostRun } from "../../cluster/identity.js";
 import { pagesOf } from "../../store/chunks/row-range.js";
 import { Ceiling } from "../../store/records/ceiling.js";
 import { Floors } from "../../store/records/floors.js";
-import { everyKey, LostRanges } from "../../store/records/lost-ranges.js";
+import { everyKey, LostRanges } from "../lost-ranges.js";
 import { bucketOfKey, keySeed, pathOfKey } from "../../store/records/record-key.js";
 import { encodeRecord } from "../../store/records/record.js";
 import { clusterIn, isLarge, nodeKeys, openWhole, parseState, stateKey } from "./spare-rows.js";

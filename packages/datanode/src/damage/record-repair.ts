@@ -5,13 +5,13 @@
  * moved back without a round.
  */
 import { type Clock, type Log, QuorumError } from "@quorumfs/core";
-import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { BucketView } from "../../cluster/cluster-view.js";
-import type { LocalNode } from "../../cluster/local-node.js";
-import type { DamagedFile } from "../../store/records/file-table.js";
-import type { KnownKeys } from "../../store/records/misplaced-row.js";
-import type { ReplicaRepair } from "../replica/replica-repair.js";
-import type { Coordinator } from "./coordinator.js";
+import type { ClusterStore } from "../cluster/cluster-store.js";
+import type { BucketView } from "../cluster/cluster-view.js";
+import type { LocalNode } from "../cluster/local-node.js";
+import type { DamagedFile } from "../store/records/file-table.js";
+import type { KnownKeys } from "./misplaced-row.js";
+import type { ReplicaRepair } from "./replica-repair.js";
+import type { Coordinator } from "../vote/coordinator/coordinator.js";
 
 /** `gone`: nothing is left here to repair. `failed`: the other replicas cannot supply it right now. */
 export type RecordRepaired = "repaired" | "gone" | "failed";

@@ -1,12 +1,12 @@
 import { isUtf8 } from "node:buffer";
 import { compareBallots, highestUnder, type Log, sameBallot, withContent } from "@quorumfs/core";
 import type { LostRange } from "@quorumfs/storage";
-import { nameOf } from "../../store/records/file-name.js";
-import type { DamagedFile } from "../../store/records/file-table.js";
-import type { KnownKeys, StoredRow } from "../../store/records/misplaced-row.js";
-import { bucketBytes, recordKey } from "../../store/records/record-key.js";
-import type { ValuedRegister } from "../../store/records/record.js";
-import type { ReplicaState } from "./replica-state.js";
+import { nameOf } from "../store/records/file-name.js";
+import type { DamagedFile } from "../store/records/file-table.js";
+import type { KnownKeys, StoredRow } from "./misplaced-row.js";
+import { bucketBytes, recordKey } from "../store/records/record-key.js";
+import type { ValuedRegister } from "../store/records/record.js";
+import type { ReplicaState } from "../vote/replica/replica-state.js";
 
 /**
  * The local steps of repairing a damaged record. `RecordRepair` combines them with a vote.

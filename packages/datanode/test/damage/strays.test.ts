@@ -1,8 +1,8 @@
 import { expect, test } from "@jest/globals";
 import { firstLayout } from "@quorumfs/core";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
-import { pathOfKey, recordKey } from "../../../src/store/records/record-key.js";
-import { accept, ask, context, files, layout, openReplica } from "./fixture.js";
+import { pathOfKey, recordKey } from "../../src/store/records/record-key.js";
+import { accept, ask, context, files, layout, openReplica } from "../vote/replica/fixture.js";
 
 const alone = firstLayout([{ id: 1, zone: "", weight: 1 }], 1);
 const invalidKey = Buffer.concat([recordKey(files, "").bytes, Buffer.of(0xff)]);

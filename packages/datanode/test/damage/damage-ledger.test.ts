@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
-import { DamageLedger } from "../../../src/maintain/scrub/damage-ledger.js";
+import { DamageLedger } from "../../src/damage/damage-ledger.js";
 
 const a = Buffer.from("a");
 const b = Buffer.from("b");

@@ -9,8 +9,8 @@
 import { Buffer } from "node:buffer";
 import { type Disk, type Log, type Table, unrepairedCount } from "@quorumfs/core";
 import type { DamageCounts } from "@quorumfs/proto";
-import { pagesOf, prefixRange } from "../../store/chunks/row-range.js";
-import { IntegrityRow } from "./integrity-row.js";
+import { pagesOf, prefixRange } from "../store/chunks/row-range.js";
+import { IntegrityRow } from "../maintain/scrub/integrity-row.js";
 
 export type DamageKind = "record" | "chunk";
 

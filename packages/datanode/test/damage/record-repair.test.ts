@@ -14,11 +14,11 @@ import {
 import { systemClock } from "@quorumfs/platform";
 import { Durability } from "@quorumfs/proto";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
-import { ClusterView } from "../../../src/cluster/cluster-view.js";
-import type { Done, SettleRequest, SettleResult } from "../../../src/vote/coordinator/operations.js";
-import { RecordRepair } from "../../../src/vote/coordinator/record-repair.js";
-import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
-import { recordKey } from "../../../src/store/records/record-key.js";
+import { ClusterView } from "../../src/cluster/cluster-view.js";
+import type { Done, SettleRequest, SettleResult } from "../../src/vote/coordinator/operations.js";
+import { RecordRepair } from "../../src/damage/record-repair.js";
+import type { LocalReplica } from "../../src/vote/replica/local-replica.js";
+import { recordKey } from "../../src/store/records/record-key.js";
 import {
   accept,
   ask,
@@ -34,7 +34,7 @@ import {
   type Subject,
   tombstoneOf,
   valueOf,
-} from "../replica/fixture.js";
+} from "../vote/replica/fixture.js";
 
 const file = { bucket: files, path: "a" };
 const corrupt = { kind: "corrupt" };

@@ -4,10 +4,17 @@
  */
 import { Buffer } from "node:buffer";
 import { type BucketId, bucketId, type Table } from "@quorumfs/core";
-import { keyAfter, pageOf } from "../chunks/row-range.js";
-import { asBuffer } from "./as-buffer.js";
-import type { DamagedFile } from "./file-table.js";
-import { type KeyRange, keySeed, pathOfKey, prefixRange, type RecordKey, recordKey } from "./record-key.js";
+import { keyAfter, pageOf } from "../store/chunks/row-range.js";
+import { asBuffer } from "../store/records/as-buffer.js";
+import type { DamagedFile } from "../store/records/file-table.js";
+import {
+  type KeyRange,
+  keySeed,
+  pathOfKey,
+  prefixRange,
+  type RecordKey,
+  recordKey,
+} from "../store/records/record-key.js";
 
 export interface StoredRow {
   readonly key: Buffer;

@@ -16,22 +16,22 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
-import type { Cluster } from "../../cluster/cluster.js";
-import { asPromise } from "../../content/files/current-file.js";
-import type { Jobs } from "../../jobs/jobs.js";
-import type { EventOutbox } from "../../observe/event-outbox.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import type { DamagedFile } from "../../store/records/file-table.js";
-import { partsIn, pathsOf } from "../../store/records/lost-ranges.js";
-import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type { SettleResult } from "../../vote/coordinator/operations.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { DataIntegrity } from "../scrub/data-integrity.js";
-import { recordWalk } from "../scrub/walks.js";
-import type { SpareRecords } from "../spare/spare-records.js";
-import { chunksByFile } from "./loss-report.js";
-import { type ReinstateOptions, reinstateVersions } from "./reinstate.js";
-import { withRetries } from "./retries.js";
+import type { Cluster } from "../cluster/cluster.js";
+import { asPromise } from "../content/files/current-file.js";
+import type { Jobs } from "../jobs/jobs.js";
+import type { EventOutbox } from "../observe/event-outbox.js";
+import type { ChunkStore } from "../store/chunks/chunk-store.js";
+import type { DamagedFile } from "../store/records/file-table.js";
+import { partsIn, pathsOf } from "./lost-ranges.js";
+import type { Coordinator } from "../vote/coordinator/coordinator.js";
+import type { SettleResult } from "../vote/coordinator/operations.js";
+import type { LocalReplica } from "../vote/replica/local-replica.js";
+import type { DataIntegrity } from "../maintain/scrub/data-integrity.js";
+import { recordWalk } from "../maintain/scrub/walks.js";
+import type { SpareRecords } from "./spare/spare-records.js";
+import { chunksByFile } from "../maintain/recovery/loss-report.js";
+import { type ReinstateOptions, reinstateVersions } from "../maintain/recovery/reinstate.js";
+import { withRetries } from "../maintain/recovery/retries.js";
 
 export interface LostRecordsOptions extends ReinstateOptions {
   readonly disk: Disk;
