@@ -9,6 +9,7 @@ import {
   type BucketSite,
   type Clock,
   copiedSettingKinds,
+  type CopiedSnapshots,
   countText,
   dayMs,
   type Log,
@@ -18,6 +19,7 @@ import {
   QuorumError,
   type Random,
   type SiteLink,
+  type SourceSnapshots,
 } from "@quorumfs/core";
 import { type Checkpoint, completeUntilMs, requireSameSource } from "../replicate/checkpoint.js";
 import { ClusterBucket } from "../replicate/cluster-bucket.js";
@@ -54,6 +56,22 @@ interface Progress {
   readonly ownCursor: string;
   readonly checkpoint: Checkpoint;
   readonly uncheckedSnapshots: readonly string[];
+}
+
+interface Source {
+  readonly there: QuorumFs;
+  readonly bucket: ClusterBucket;
+  /** The bucket's state and the end of its feed when the run began. */
+  readonly first: BucketInfo & { readonly site: BucketSite };
+  readonly cursor: string;
+  /** Throws if the source has gone back behind this cursor. */
+  readonly confirmSince: (cursor?: string) => Promise<SourceSnapshots>;
+}
+
+interface Sides {
+  readonly source: SiteBucket;
+  readonly target: SiteBucket;
+  readonly own: CopiedSnapshots;
 }
 
 interface Run {
@@ -117,80 +135,19 @@ export class BucketCopy {
   }
 
   async #run(): Promise<void> {
-    const {
-      bucket: { name, site },
-      here,
-      link,
-      stop,
-      clock,
-      random,
-      log,
-    } = this.#options;
+    const { bucket, link } = this.#options;
     const stored = await this.#storedProgress();
     this.#report({
       completeUntilMs: stored ? completeUntilMs(stored.checkpoint) : 0,
       diverged: stored?.checkpoint.kept?.length ?? 0,
     });
-    const there = await this.#options.there();
-    const first = await this.#sourceInfo(there);
-    const source = new CheckedSource(there, this.#target.place, this.#call);
-    source.check = () => this.#sourceInfo(there, first);
-    if (stored) requireSameSource(stored.checkpoint, await source.identify());
-    const cursor = await source.cursor(stored?.checkpoint.seen);
-    // The stamps vouch for the source's DataNodes, and this answer for its SuperNode.
-    const confirmSince = (seen?: string) => source.cursor(seen).then(() => there.sites.snapshots(name, this.#call));
-    await this.#copySettings(there, first, () => confirmSince(cursor));
-    const siteTurn = (this.#turn = await link.takeTurn(name, site.since));
-
-    const isVersioned = first.versioning !== undefined;
-    const side = { name, random, state: isVersioned ? "versioned" : "unversioned" } as const;
-    const writing = { ...this.#call, siteTurn };
-    const sides = {
-      source: new SiteBucket({ ...side, cluster: there, call: this.#call }),
-      target: new SiteBucket({ ...side, cluster: here, call: writing }, this.#options.keys.record),
-      clock,
-    };
-    const run = { since: site.since, sourceSince: first.site.since, isVersioned };
-    const write = (checkpoint: Checkpoint) =>
-      this.#file
-        .write({ ...run, ownCursor: this.#ownCursor, checkpoint, uncheckedSnapshots: [...unchecked] })
-        .catch((thrown: unknown) => {
-          stop.abort(thrown);
-          throw thrown;
-        });
-    const continues = stored?.sourceSince === run.sourceSince && stored.isVersioned === isVersioned;
-    const start = continues ? stored.checkpoint : await this.#firstCheckpoint(source, sides.target, cursor);
-    const unchecked = new Set(
-      continues ? stored.uncheckedSnapshots : (await here.snapshots.list(name, this.#call)).map((one) => one.name),
-    );
-    const problem = ({ message }: QuorumError) => log.warn("site.failed", { bucket: name, reason: message });
-    const common = { once: false, clock, random, signal: stop.signal, reporter: { note: noop, detail: noop, problem } };
-    const save = (): Promise<void> => write(replicator.checkpoint);
-    const replicator: Replicator = new Replicator(
-      {
-        ...common,
-        ...{ source, stop, save, parallel, readsBack: false, passEveryMs: dayMs },
-        target: this.#target,
-        copier: new SiteHistories(sides),
-        retries: new Retries(common),
-      },
-      start,
-    );
-    const confirm = () => confirmSince(replicator.checkpoint.seen);
-    const own = link.snapshots(name, siteTurn);
-    const snapshots = new SnapshotCopy({ ...sides, own, confirm, unchecked, parallel, random });
-    const bringSnapshots = async () => {
-      for (; !stop.signal.aborted; await pause(clock, tickMs / 4, stop.signal)) {
-        const { checkpoint, errors } = replicator;
-        // A file that keeps failing must not hold them up.
-        await snapshots.step(completeUntilMs(errors.length > 0 ? { ...checkpoint, pending: [] } : checkpoint));
-      }
-    };
-    await Promise.all([
-      replicator.run(),
-      bringSnapshots(),
-      this.#accompany({ replicator, snapshots, there, first, confirm, save }),
-    ]);
+    const source = await this.#openSource(stored);
+    await this.#copySettings(source.there, source.first, () => source.confirmSince(source.cursor));
+    this.#turn = await link.takeTurn(bucket.name, bucket.site.since);
+    const sides = this.#sidesOf(source, this.#turn);
+    const start = await this.#startingPoint(stored, source, sides.target);
+    const run = this.#assemble(source, sides, start);
+    await Promise.all([run.replicator.run(), this.#bringSnapshots(run), this.#accompany(run)]);
   }
 
   /** If the copy has lost writes, only what the progress knows of the source's history still holds. */
@@ -207,7 +164,41 @@ export class BucketCopy {
     }
   }
 
-  async #firstCheckpoint(source: ClusterBucket, target: SiteBucket, cursor: string): Promise<Checkpoint> {
+  /** Throws if the source is another bucket than the progress knows, or has gone back since. */
+  async #openSource(stored: Progress | undefined): Promise<Source> {
+    const there = await this.#options.there();
+    const first = await this.#sourceInfo(there);
+    const bucket = new CheckedSource(there, this.#target.place, this.#call);
+    bucket.check = () => this.#sourceInfo(there, first);
+    if (stored) requireSameSource(stored.checkpoint, await bucket.identify());
+    const cursor = await bucket.cursor(stored?.checkpoint.seen);
+    // The stamps vouch for the source's DataNodes, and the list for its SuperNode.
+    const confirmSince = (seen?: string) =>
+      bucket.cursor(seen).then(() => there.sites.snapshots(first.name, this.#call));
+    return { there, first, bucket, cursor, confirmSince };
+  }
+
+  #sidesOf({ there, first }: Source, siteTurn: number): Sides {
+    const { here, keys, link, random } = this.#options;
+    const side = { name: first.name, random, state: first.versioning ? "versioned" : "unversioned" } as const;
+    return {
+      source: new SiteBucket({ ...side, cluster: there, call: this.#call }),
+      target: new SiteBucket({ ...side, cluster: here, call: { ...this.#call, siteTurn } }, keys.record),
+      own: link.snapshots(first.name, siteTurn),
+    };
+  }
+
+  /** After a change of the rule or of versioning, all files and snapshots are compared again. */
+  async #startingPoint(stored: Progress | undefined, source: Source, target: SiteBucket): Promise<Progress> {
+    const { bucket, here } = this.#options;
+    const run = { since: bucket.site.since, sourceSince: source.first.site.since, isVersioned: target.isVersioned };
+    if (stored?.sourceSince === run.sourceSince && stored.isVersioned === run.isVersioned) return stored;
+    const checkpoint = await this.#firstCheckpoint(source, target);
+    const uncheckedSnapshots = (await here.snapshots.list(bucket.name, this.#call)).map(({ name }) => name);
+    return { ...run, ownCursor: this.#ownCursor, checkpoint, uncheckedSnapshots };
+  }
+
+  async #firstCheckpoint({ bucket: source, cursor }: Source, target: SiteBucket): Promise<Checkpoint> {
     const { done: isEmpty } = await target.versions("").next();
     return {
       format: 1,
@@ -220,6 +211,52 @@ export class BucketCopy {
       lastPassMs: this.#options.clock.wallMs(),
       pending: [],
     };
+  }
+
+  #assemble({ there, first, bucket: source, confirmSince }: Source, sides: Sides, start: Progress): Run {
+    const { stop, clock, random, log } = this.#options;
+    const unchecked = new Set(start.uncheckedSnapshots);
+    const save = (): Promise<void> =>
+      this.#save({ ...start, checkpoint: replicator.checkpoint, uncheckedSnapshots: [...unchecked] });
+    const problem = ({ message }: QuorumError) => log.warn("site.failed", { bucket: first.name, reason: message });
+    const common = { once: false, clock, random, signal: stop.signal, reporter: { note: noop, detail: noop, problem } };
+    const replicator = new Replicator(
+      {
+        ...common,
+        source,
+        target: this.#target,
+        copier: new SiteHistories({ ...sides, clock }),
+        retries: new Retries(common),
+        stop,
+        save,
+        parallel,
+        readsBack: false,
+        passEveryMs: dayMs,
+      },
+      start.checkpoint,
+    );
+    const confirm = () => confirmSince(replicator.checkpoint.seen);
+    const snapshots = new SnapshotCopy({ ...sides, confirm, unchecked, parallel, clock, random });
+    return { replicator, snapshots, there, first, confirm, save };
+  }
+
+  /** A failure ends the run, since another one may have written the file. */
+  async #save(progress: Progress): Promise<void> {
+    try {
+      await this.#file.write({ ...progress, ownCursor: this.#ownCursor });
+    } catch (thrown) {
+      this.#options.stop.abort(thrown);
+      throw thrown;
+    }
+  }
+
+  async #bringSnapshots({ replicator, snapshots }: Run): Promise<void> {
+    const { clock, stop } = this.#options;
+    for (; !stop.signal.aborted; await pause(clock, tickMs / 4, stop.signal)) {
+      const { checkpoint, errors } = replicator;
+      // A file that keeps failing must not hold them up.
+      await snapshots.step(completeUntilMs(errors.length > 0 ? { ...checkpoint, pending: [] } : checkpoint));
+    }
   }
 
   /** Follows the settings, the users and the list of snapshots, saves the progress, and reports it. */
