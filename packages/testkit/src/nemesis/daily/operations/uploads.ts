@@ -34,8 +34,8 @@ export async function repeatPart(user: User): Promise<void> {
 export async function completeUpload(user: User): Promise<void> {
   const open = await anyUpload(user);
   const { bucket, upload } = open;
-  if (bucket.encryptsByDefault && !upload.isEncrypted) {
-    await expectRefusal(user.s3.completeMultipartUpload(completionOf(open)), "400");
+  if (bucket.encryptsByDefault && !upload.isEncrypted && upload.parts.some(({ bytes }) => bytes.length > 0)) {
+    await expectRefusal(user.s3.completeMultipartUpload(completionOf(open)), "403 AccessDenied");
     return abort(user, open);
   }
   if (upload.parts.length > 1 && user.random.chance(0.3)) upload.parts.pop();
