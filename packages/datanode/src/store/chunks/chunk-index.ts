@@ -56,7 +56,7 @@ export interface ChunkIndexOptions {
   readonly hasStore: (bucket: BucketId) => boolean;
   readonly partitionOf: (upload: Uint8Array, index: number) => number;
   /** Called when a chunk arrives for an upload that is already kept. The newest version may no longer reference it. */
-  readonly onLateChunk: (ownerKey: Buffer) => void;
+  readonly onLateChunk: (key: Buffer) => void;
   readonly onAdded: IndexChangeOptions["onAdded"];
   readonly onDropped: IndexChangeOptions["onDropped"];
   /** Called once if a commit fails; the index then accepts no further changes. */

@@ -154,7 +154,7 @@ export class ChunkStore {
       partitionOf,
       onAdded: (change, key, bytes) => owed.onPiece(change, key, bytes),
       onDropped: (change, key) => owed.onDropped(change, key),
-      onLateChunk: (ownerKey) => this.#keeper.onLateChunk(ownerKey),
+      onLateChunk: (key) => this.#keeper.onLateChunk(key),
       onFailure: (error) => this.#fail(error),
     });
     const owed = (this.owed = new OwedChunks({ index, clock, partitionOf, belongsHere, hasStore, holdsShard }));

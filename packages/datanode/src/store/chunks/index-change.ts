@@ -43,7 +43,7 @@ export interface IndexChangeOptions {
   /** The timestamp to store when a version first references an upload; undefined if its bucket needs none. */
   readonly keptTimestampOf: (uploadKey: Buffer) => number | undefined;
   /** Called when a chunk arrives for an upload that is already kept. */
-  readonly onLateChunk: (ownerKey: Buffer) => void;
+  readonly onLateChunk: (key: Buffer) => void;
   /** Called within the change that adds a piece. */
   readonly onAdded: (change: IndexChange, key: Buffer, bytes: number) => void;
   /** Called within the change that deletes a piece. */
@@ -200,7 +200,7 @@ export class IndexChange {
     this.#count(key, row, 1);
     this.addPlace(row.place, key);
     this.#ensureOwnerRow(uploadKey);
-    if (!this.#addLeasedBytes(uploadKey, row.size)) this.#reportIfLate(uploadKey);
+    if (!this.#addLeasedBytes(uploadKey, row.size)) this.#reportIfLate(key);
     this.#options.onAdded(this, key, row.size);
   }
 
@@ -210,7 +210,7 @@ export class IndexChange {
     if (before === "damaged") {
       this.#options.onDamagedRow();
       this.#addToTotals(key, 0, row.size);
-      this.#reportIfLate(uploadPartOf(key));
+      this.#reportIfLate(key);
     } else this.#delete(this.#tables.places, placeKey(before.place));
     this.addPlace(row.place, key);
   }
@@ -414,8 +414,8 @@ export class IndexChange {
     if (!this.#get(this.#tables.owners, ownerKey)) this.setOwner(ownerKey, zeroBallot);
   }
 
-  #reportIfLate(uploadKey: Buffer): void {
-    if (this.#get(this.#tables.kept, uploadKey)) this.#options.onLateChunk(ownerPartOf(uploadKey));
+  #reportIfLate(key: Buffer): void {
+    if (this.#get(this.#tables.kept, uploadPartOf(key))) this.#options.onLateChunk(key);
   }
 
   #putChunk(key: Buffer, row: ChunkRow): void {

@@ -34,6 +34,7 @@ const leaking: readonly Mutant[] = [
     "head.ring.every(isRefusal)",
     "true",
   ],
+  ["a late part is retired", "late part needs", keeper, 'this.#lateChunks.set(key.toString("latin1"), true);', ""],
   ["holders look for marks", "arrives after", ended, "await this.#searchMarks(signal);", ""],
   ["a completion tells all nodes", "leaves out", changes, " && !hasUnusedChunks", ""],
   ["a small completion closes its upload", "small completion", changes, " || hasUnusedChunks === true", ""],
@@ -71,6 +72,7 @@ const losing: readonly Mutant[] = [
     "",
   ],
   ["each abort has its id", "second abort", retention, "upload.abortId === end.abortId", "isAborted(upload)"],
+  ["a late chunk needs its upload's version", "no version names", keeper, " && named.spansOf(upload).length > 0", ""],
   ["the views must be as new", "older view", ended, "answer.value.revision < revision", "false"],
   [
     "only members count chunks",

@@ -12,6 +12,7 @@ import { idOf, rowsIn, sendParts, untilCopies } from "./bed.js";
 const noReceipts = new Uint8Array(0);
 const retired = "needed chunks were retired";
 const uploadId = idOf(1);
+const versionAt = (counter: number) => ({ counter, node: 1, incarnation: 1 });
 
 function withBox({ nodes = 3, retireAfterMs = 600_000, ...settings }, story): Promise<void> {
   const dataNode = { scrubPeriodMs: 0, retireAfterMs };
@@ -30,6 +31,15 @@ async function abortAfterRefusal(disaster, fs): Promise<void> {
   });
   await fs.uploads.abort("box/a", { uploadId });
   await untilCopies(disaster, 0);
+}
+
+async function abortAfterLatePart(disaster, fs): Promise<void> {
+  await fs.uploads.complete("box/a", { uploadId, parts: await sendParts(fs, "box/a", uploadId, [large("one")]) });
+  await disaster.world.sleep(1000);
+  await sendParts(fs, "box/a", uploadId, [large("late")]);
+  await fs.uploads.abort("box/a", { uploadId });
+  await untilCopies(disaster, 1, 30_000);
+  assert.equal(await disaster.read("box/a"), large("one").toString());
 }
 
 /** One holder with an aborted chunk that a coordinator has counted. `answer` stands for all coordinators. */
@@ -166,15 +176,21 @@ export const stories = {
       await untilCopies(disaster, 6);
     }),
 
-  "an abort frees a part that has arrived after the completion": () =>
-    withBox({ nodes: 1 }, async (disaster, fs) => {
-      await fs.uploads.complete("box/a", { uploadId, parts: await sendParts(fs, "box/a", uploadId, [large("one")]) });
-      await disaster.world.sleep(1000);
-      await sendParts(fs, "box/a", uploadId, [large("late")]);
-      await fs.uploads.abort("box/a", { uploadId });
-      await untilCopies(disaster, 1, 30_000);
-      assert.equal(await disaster.read("box/a"), large("one").toString());
-    }),
+  "an abort frees a part that has arrived after the completion": () => withBox({ nodes: 1 }, abortAfterLatePart),
+
+  "a late part needs no quarantine": () => withBox({ nodes: 1, versioning: "enabled" }, abortAfterLatePart),
+
+  "a late chunk goes into quarantine if no version names its upload": async () => {
+    const { TestStore, bytesOf, keyOf, owner, range } = fixture;
+    const node = await TestStore.open();
+    await node.put(keyOf(1, 0), bytesOf(1, 100));
+    await node.store.keep(owner, versionAt(1), [range(1, 0, 2)], { adds: true });
+    await node.put(keyOf(1, 1), bytesOf(2, 100));
+    await node.store.keep(owner, versionAt(2), [], { quarantines: true });
+    const { files } = node.store.quarantine.usage;
+    await node.store.close();
+    assert.equal(files, 2, retired);
+  },
 
   "a refused completion keeps its parts": () =>
     withBox({}, async (disaster, fs) => {
@@ -290,7 +306,6 @@ export const stories = {
   "a sweep that arrives behind a new version asks for a check": async () => {
     const { TestStore, bytesOf, keyOf, owner, range } = fixture;
     const node = await TestStore.open();
-    const versionAt = (counter: number) => ({ counter, node: 1, incarnation: 1 });
     for (const upload of [1, 3]) {
       await node.put(keyOf(upload, 0), bytesOf(upload, 100));
       await node.store.keep(owner, versionAt(upload), [range(upload, 0, 1)], { adds: true });

@@ -34,6 +34,7 @@ import {
   indexedKeyBytes,
   isShardKey,
   ownerKeyBytes,
+  ownerPartOf,
   uploadIdBytes,
   uploadPartOf,
 } from "../chunk-key.js";
@@ -58,6 +59,9 @@ const retryAfterMs = 200;
  */
 const cachedFilesMax = 1024;
 const cachedUploadsMax = 64;
+
+/** A late chunk that is forgotten only goes into quarantine instead of being retired. */
+const lateChunksMax = 4096;
 
 const keptStanding: UploadStanding = { kind: "kept" };
 
@@ -136,6 +140,7 @@ export class ChunkKeeper {
    * left.
    */
   readonly #lastReferenced = new GenerationCache<string, ChunkSet>({ entriesMax: cachedFilesMax });
+  readonly #lateChunks = new GenerationCache<string, true>({ entriesMax: lateChunksMax });
   readonly #filesWithUnknownVersion = new Map<string, FileOwner>();
 
   constructor(options: ChunkKeeperOptions) {
@@ -148,8 +153,9 @@ export class ChunkKeeper {
   }
 
   /** Called when a chunk arrives for an upload that is already kept. The next notice may have to retire it. */
-  onLateChunk(ownerKey: Buffer): void {
-    this.#lastReferenced.delete(ownerKey.toString("latin1"));
+  onLateChunk(key: Buffer): void {
+    this.#lateChunks.set(key.toString("latin1"), true);
+    this.#lastReferenced.delete(ownerPartOf(uploadPartOf(key)).toString("latin1"));
   }
 
   /** See `ChunkStore.keep`. */
@@ -432,9 +438,15 @@ export class ChunkKeeper {
       const upload = change.upload(uploadPartOf(key));
       if (!upload || fateOf({ named: false, upload, afterIdentityRound, nowMs: expiryMs }) !== "retire") continue;
       if (!row) change.dropDamaged(key);
-      else if (quarantines && !isAbortable(upload)) this.#options.quarantine.take(change, key, row, nowMs);
+      else if (quarantines && !isAbortable(upload) && !this.#isUnusedPart(key, chunk.upload, referencedChunks))
+        this.#options.quarantine.take(change, key, row, nowMs);
       else change.retire(key, row, nowMs);
     }
+  }
+
+  /** Whether a chunk that no version names has arrived after its upload's end, and that upload's version is there. */
+  #isUnusedPart(key: Buffer, upload: Uint8Array, named: ChunkSet): boolean {
+    return this.#lateChunks.get(key.toString("latin1")) === true && named.spansOf(upload).length > 0;
   }
 }
 
