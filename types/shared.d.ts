@@ -1006,6 +1006,13 @@ interface ListenOptions {
   /** 0 takes any free port. */
   readonly port: number;
   readonly routes: readonly Route[];
+  /** The servers that clients may reach through this port, over TLS. Only a SuperNode can relay. */
+  readonly relaysTo?:
+    | (() => readonly {
+        readonly certificateId: string;
+        readonly address: string;
+      }[])
+    | undefined;
 }
 interface Listener {
   /** The bound `host:port`, with the actual port if 0 was requested. */
@@ -1024,6 +1031,8 @@ interface ConnectOptions$1 {
   readonly credentials?: (() => ReadonlyMap<string, string>) | undefined;
   /** The identity that the server must prove over TLS. If undefined, the connection uses plaintext. */
   readonly server?: ExpectedServer | undefined;
+  /** Whether `address` is that of a SuperNode which passes the connection on to `server`. */
+  readonly isRelayed?: boolean;
 }
 /** The network as the services see it: grpc-js in production, a seeded one in the simulator. */
 interface Network {
@@ -1407,6 +1416,12 @@ interface SourceSnapshots {
   readonly list: readonly SourceSnapshot[];
   /** The ids of the latest that were deleted under the rule. */
   readonly deleted: readonly number[];
+}
+/** A part of another site that does not answer. */
+interface UnreachedNode {
+  /** A DataNode's id. Absent for the SuperNodes. */
+  readonly node?: number | undefined;
+  readonly reason: string;
 }
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
@@ -4231,6 +4246,8 @@ interface Sites {
     },
     options?: OperationOptions,
   ): Promise<void>;
+  /** Has the leading SuperNode try to reach a registered site. @returns what does not answer within 15 seconds */
+  check(name: string, options?: OperationOptions): Promise<readonly UnreachedNode[]>;
   /** Refused while a bucket is replicated to or from it. */
   remove(name: string, options?: OperationOptions): Promise<void>;
   status(options?: OperationOptions): Promise<SitesStatus>;

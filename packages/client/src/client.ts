@@ -123,6 +123,7 @@ export interface ClientOptions {
   readonly chunkCache?: ChunkCache | undefined;
   readonly actsFor?: OperationDeps["actsFor"];
   readonly pinWrites: boolean;
+  readonly mayUseRelay: boolean;
   readonly writeShards?: boolean | undefined;
   readonly hashOnThreads?: boolean | undefined;
   readonly readsFirst?: boolean | undefined;
@@ -171,7 +172,10 @@ export class Client implements QuorumFs {
     const { clock, random, log, tracer } = options;
     this.#options = options;
     this.#control = new ControlPlane(options);
-    const dataNodes = new DataNodes(options);
+    const dataNodes = new DataNodes({
+      ...options,
+      relay: options.mayUseRelay ? () => this.#clusterWatch.relay : undefined,
+    });
     const queueLimit = new QueueLimit();
     this.#deps = {
       clock,

@@ -143,6 +143,8 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     newSpillFile: () => new DiskSpillFile(options.spillDirectory),
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
+    // A gateway's login has neither. It is a member of the cluster, and must not depend on the SuperNode.
+    mayUseRelay: Boolean(login && (login.current.key ?? login.current.certificate)),
     writeShards: options.writeShards,
     hashOnThreads: options.hashOnThreads,
     readsFirst: options.readsFirst,

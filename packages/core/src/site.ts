@@ -146,6 +146,13 @@ export interface CopiedSnapshots {
   reject(name: string): Promise<void>;
 }
 
+/** A part of another site that does not answer. */
+export interface UnreachedNode {
+  /** A DataNode's id. Absent for the SuperNodes. */
+  readonly node?: number | undefined;
+  readonly reason: string;
+}
+
 /** What the leading SuperNode offers to the replicator that serves one other site. */
 export interface SiteLink {
   readonly peer: {
@@ -159,6 +166,8 @@ export interface SiteLink {
   buckets(): readonly { readonly name: string; readonly id: number; readonly site: BucketSite }[];
   /** Tells what the peer has answered, and changes roles accordingly. */
   meet(answer: readonly SiteBucketStatus[] | QuorumError): Promise<void>;
+  /** Set by the replicator: tries to reach the peer's leader and DataNodes. */
+  check?: () => Promise<readonly UnreachedNode[]>;
   /** Locks all earlier replicators out of a copy that still has this `since`. @returns the new turn */
   takeTurn(bucket: string, since: number): Promise<number>;
   /** @param documents a change of settings, as JSON */

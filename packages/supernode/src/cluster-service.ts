@@ -42,6 +42,7 @@ export interface ClusterServiceOptions {
   readonly queries: StateQueries;
   readonly initialNodes: number;
   readonly loadsEveryMs: number;
+  readonly relayPort: () => number | undefined;
   readonly clock: Clock;
   /** Aborted when the SuperNode stops. */
   readonly stopping: AbortSignal;
@@ -86,6 +87,7 @@ class ClusterService {
       state,
       loads: () => this.#loads.current(request.loads),
       loadsEveryMs,
+      relayPort: this.#options.relayPort,
       principal: () => call.principal,
       clock,
       revision: request.revision,

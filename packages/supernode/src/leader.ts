@@ -9,6 +9,7 @@ import {
   type Random,
   type Route,
   Semaphore,
+  splitAddress,
   unaryRoute,
 } from "@quorumfs/core";
 import { type Bucket, MaintenanceServiceService } from "@quorumfs/proto";
@@ -79,6 +80,7 @@ import {
   type SuperNodeInstruments,
   declareSites,
 } from "./metrics.js";
+import { relayedNodes } from "./cluster/relay.js";
 import { Reseeder } from "./reseed/reseeder.js";
 import { SnapshotScheduler } from "./snapshots/scheduler.js";
 import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
@@ -101,6 +103,7 @@ export interface LeaderOptions {
   readonly config: SuperNodeConfig;
   /** The address under which others reach this SuperNode; known once it listens. */
   readonly address: () => string;
+  readonly hostName?: string;
   readonly tlsMode: TlsSetting;
   /** The pair that is derived from the cluster secret. */
   readonly machinesPair: KeyPair | undefined;
@@ -135,6 +138,7 @@ export interface Leader {
   readonly routes: readonly Route[];
   readonly keys: AccessKeys;
   readonly roster: Roster;
+  readonly relaysTo: () => ClusterState["members"];
   /** Starts the background work; call once the SuperNode listens. */
   start(earlier: readonly EarlierEvent[]): void;
   /** Ends the background work and all streams. Idempotent. */
@@ -281,6 +285,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const scheduler = new SnapshotScheduler({ ...snapshotOptions, snapshots, settingsOf });
   declareSchedules(gauges, scheduler);
   const confirmations = new KeyConfirmations({ clock, log });
+  const relaysTo = () => relayedNodes(state, { address: address(), hostName: options.hostName });
   const routes = [
     ...clusterRoutes({
       state,
@@ -289,6 +294,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       queries,
       initialNodes,
       loadsEveryMs,
+      relayPort: () => (relaysTo().length > 0 ? splitAddress(address()).port : undefined),
       clock,
       stopping: stopping.signal,
     }),
@@ -346,6 +352,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     term,
     keys,
     roster,
+    relaysTo,
     routes: guardSuperNode(
       routes.map((route) => afterEvents(route, term, events)),
       { state, keys: knownKeys, policies, refusals, clock },

@@ -232,7 +232,13 @@ class Server {
     if (!soleLeader)
       await (voter.clusterId === "" ? security?.openKnown(clock) : security?.open(voter.clusterId, clock));
     const routes = [...gate.routes, ...controlRoutes({ voter, participant, gate, tlsMode: security?.tlsMode, clock })];
-    const { address } = (this.#listener = await network.listen({ host: config.host, port: config.port, routes }));
+    const relaysTo = () => this.#leader?.relaysTo() ?? [];
+    const { address } = (this.#listener = await network.listen({
+      host: config.host,
+      port: config.port,
+      routes,
+      relaysTo,
+    }));
     this.#address = this.#advertisedAddress(address);
     if (soleLeader) this.#running = this.#serve(soleLeader).then(() => participant.run(this.#address));
     else await this.#enterGroup();

@@ -15,6 +15,7 @@ export interface WatchOptions {
   readonly revision: number;
   readonly loads: () => Loads;
   readonly loadsEveryMs: number;
+  readonly relayPort?: () => number | undefined;
   /** The watcher's current identity. */
   readonly principal: () => Principal | undefined;
   readonly clock: Clock;
@@ -60,7 +61,10 @@ async function* updates(options: WatchOptions, over: CancelSignal): AsyncGenerat
   while (!over.aborted) {
     if (state.revision !== revision) {
       revision = state.revision;
-      yield { update: { $case: "cluster", value: visibleCluster(state.cluster, principal()) } };
+      yield {
+        update: { $case: "cluster", value: visibleCluster(state.cluster, principal()) },
+        relayPort: options.relayPort?.(),
+      };
     } else if (clock.nowMs() >= loadsDueMs) {
       loadsDueMs = clock.nowMs() + loadsEveryMs;
       const report = loads();

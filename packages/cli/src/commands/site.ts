@@ -1,5 +1,5 @@
 import type { Login, QuorumFs } from "@quorumfs/client";
-import { invalidArgument, pause, siteRoleText, countText } from "@quorumfs/core";
+import { invalidArgument, pause, QuorumError, siteRoleText, countText } from "@quorumfs/core";
 import { siteBucketText } from "@quorumfs/diagnostics";
 import { findContext, readContexts } from "../adapters/context-file.js";
 import { loginInUse } from "../adapters/logins.js";
@@ -9,6 +9,7 @@ import { type Context, operationOptions } from "../context.js";
 import { printable } from "../output/wording.js";
 import type { ClusterAddress } from "../settings.js";
 import { dateAt } from "../adapters/parse-time.js";
+import { obstaclesBetween } from "./site-check.js";
 
 /** How long `replicate` waits for the first objects to arrive, if they may need named keys. */
 const firstObjectsMs = 10_000;
@@ -52,8 +53,7 @@ const remove = command({
     const call = operationOptions(context);
     const known = (await cluster.sites.status(call)).sites.find((one) => one.name === name);
     if (!known) throw invalidArgument(`there is no site ${name}`);
-    await cluster.sites.remove(name, call);
-    await deleteKey(context, cluster, known.clusterId);
+    await forget(context, cluster, known);
     await show(context);
   },
 });
@@ -239,6 +239,10 @@ async function pair(
     const sharesUsers = values.users ?? earlier?.sharesUsers ?? false;
     await register(context, { site: there, at: here, sharesUsers });
     await register(context, { site: here, at: there, sharesUsers });
+    const obstacles = await obstaclesBetween(here, there, { signal: context.signal });
+    if (obstacles.length === 0) return;
+    if (!earlier) await Promise.all([forget(context, cluster, there), forget(context, other, here)]);
+    throw new QuorumError({ code: "precondition_failed", message: obstacles.join("; ") });
   } finally {
     await other.close();
   }
@@ -266,6 +270,11 @@ async function register(context: Context, options: { site: Side; at: Side; share
   const replaced = (await at.cluster.sites.status(call)).sites.find((one) => one.name === name);
   await at.cluster.sites.add({ name, clusterId, endpoints, login, sharesUsers }, call);
   if (replaced && replaced.clusterId !== clusterId) await deleteKey(context, at.cluster, replaced.clusterId);
+}
+
+async function forget(context: Context, at: QuorumFs, site: Pick<Side, "name" | "clusterId">): Promise<void> {
+  await at.sites.remove(site.name, operationOptions(context));
+  await deleteKey(context, at, site.clusterId);
 }
 
 async function deleteKey(context: Context, { keys }: QuorumFs, clusterId: string): Promise<void> {

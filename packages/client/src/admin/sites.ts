@@ -5,6 +5,7 @@ import {
   type Clock,
   QuorumError,
   type SourceSnapshots,
+  type UnreachedNode,
 } from "@quorumfs/core";
 import { SetBucketSiteRequest, Site, SiteServiceService, SnapshotServiceService } from "@quorumfs/proto";
 import { formatLogin, type Login } from "@quorumfs/security";
@@ -58,6 +59,8 @@ export interface Sites {
    * @param site.login if it has TLS: may read, list and observe there, and with `sharesUsers` operate
    */
   add(site: SiteInfo & { readonly login?: Login | undefined }, options?: OperationOptions): Promise<void>;
+  /** Has the leading SuperNode try to reach a registered site. @returns what does not answer within 15 seconds */
+  check(name: string, options?: OperationOptions): Promise<readonly UnreachedNode[]>;
   /** Refused while a bucket is replicated to or from it. */
   remove(name: string, options?: OperationOptions): Promise<void>;
   status(options?: OperationOptions): Promise<SitesStatus>;
@@ -74,6 +77,8 @@ export interface Sites {
   /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
   snapshots(bucket: string, options?: OperationOptions): Promise<SourceSnapshots>;
 }
+
+const checkTimeoutMs = 60_000;
 
 export function sitesOf(control: ControlPlane, clock: Clock): Sites {
   const set = async (site: Partial<Site>, options: OperationOptions = {}) => {
@@ -99,6 +104,10 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
     async add({ login, endpoints, ...site }, options) {
       if (endpoints.length === 0) throw invalidArgument("a site needs the HOST:PORT of a SuperNode");
       await set({ ...site, endpoints: [...endpoints], login: login ? formatLogin(login) : "" }, options);
+    },
+    async check(name, options = {}) {
+      const call = toCallOptions({ timeoutMs: checkTimeoutMs, ...options });
+      return (await control.ask(SiteServiceService.checkSite, { name }, call)).unreached;
     },
     remove: (name, options) => set({ name }, options),
     async status(options = {}) {

@@ -1,6 +1,7 @@
 import { type CancelTimer, type Clock, type Log, positionOf, noop, QuorumError, type Random } from "@quorumfs/core";
 import { type Cluster, ClusterServiceService, LoadDetail, type Loads, type WatchLayoutResponse } from "@quorumfs/proto";
 import { backoffMs } from "../retry/backoff.js";
+import type { Relay } from "../routing/node-route.js";
 import type { ClusterCache } from "./cluster-cache.js";
 import { ClusterView } from "./cluster-view.js";
 import { type ControlPlane, noSuperNodeError } from "./control-plane.js";
@@ -30,6 +31,7 @@ export class ClusterWatch {
   readonly #options: ClusterWatchOptions;
   readonly #abort = new AbortController();
   #view: ClusterView | undefined;
+  #relay: Relay | undefined;
   /** The view from the cache file, used if no SuperNode answers. */
   #cachedCluster: Cluster | undefined;
   /** Whether the view comes from the cache file and no SuperNode has confirmed it yet. */
@@ -47,6 +49,11 @@ export class ClusterWatch {
   /** The last view; undefined only before {@link start} has resolved. */
   get view(): ClusterView | undefined {
     return this.#view;
+  }
+
+  /** Undefined unless the SuperNode passes connections on to the DataNodes. */
+  get relay(): Relay | undefined {
+    return this.#relay;
   }
 
   /**
@@ -117,9 +124,11 @@ export class ClusterWatch {
         },
         { signal: attempt.signal },
       );
-      for await (const { update } of updates) {
+      for await (const { update, relayPort } of updates) {
         cancelSilenceTimer();
         cancelSilenceTimer = clock.after(silenceMaxMs, abort);
+        if (update?.$case === "cluster")
+          this.#relay = relayPort === undefined ? undefined : { address: control.channel.address, ownPort: relayPort };
         this.#applyUpdate(update);
       }
       throw new QuorumError({ code: "unavailable", message: "the SuperNode closed the connection" });

@@ -14,7 +14,7 @@ export interface BulkPeerOptions {
   readonly address: string;
   readonly identity: ReadonlyMap<string, string>;
   readonly server?: ExpectedServer | undefined;
-  readonly network: Network;
+  readonly network: Pick<Network, "connect">;
 }
 
 /** A separate connection to one DataNode for chunks, so that bulk data does not delay votes. Opened on first use. */

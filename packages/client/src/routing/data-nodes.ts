@@ -2,6 +2,7 @@ import type { Clock, Network, Random } from "@quorumfs/core";
 import type { Loads } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import { BulkPeer } from "./bulk-peer.js";
+import { NodeRoute, type Relay } from "./node-route.js";
 import { PartitionFloors } from "./partition-floors.js";
 import { Session } from "./session.js";
 import type { TimedKind } from "./outlier-detector.js";
@@ -14,6 +15,8 @@ export interface DataNodesOptions {
   readonly random: Random;
   /** See `ConnectOptions`. */
   readonly pinWrites: boolean;
+  /** Undefined if this client always connects directly. */
+  readonly relay?: (() => Relay | undefined) | undefined;
 }
 
 /**
@@ -54,13 +57,15 @@ export class DataNodes {
         continue;
       }
       existing?.close();
-      const { clock } = this.#options;
+      const { clock, relay } = this.#options;
+      const network = relay ? new NodeRoute(this.#options.network, relay) : this.#options.network;
       const { id, address, certificateId } = node;
       // A node without a certificate is reached in plaintext.
       const server = certificateId === "" ? undefined : ({ role: "datanode", id: certificateId } as const);
       const identity = new Map([["quorumfs-cluster", view.clusterId]]);
       const session = new Session({
         ...this.#options,
+        network,
         peer: `DataNode ${id} at ${address}`,
         address,
         identity,
@@ -68,7 +73,7 @@ export class DataNodes {
         floors: this.#floors,
         onChange: (up) => target.connectionChanged(up),
       });
-      const bulk = new BulkPeer({ ...this.#options, id, address, identity, server });
+      const bulk = new BulkPeer({ network, id, address, identity, server });
       const target: Target = new Target(node, {
         session,
         bulk,

@@ -30,7 +30,7 @@ export interface SessionOptions {
   readonly address: string;
   readonly identity: ReadonlyMap<string, string>;
   readonly server?: ExpectedServer | undefined;
-  readonly network: Network;
+  readonly network: Pick<Network, "connect">;
   readonly clock: Clock;
   readonly random: Random;
   /**

@@ -11,6 +11,7 @@ import {
   QuorumError,
   type Random,
   type SiteLink,
+  type UnreachedNode,
 } from "@quorumfs/core";
 import { BucketCopy, outdated, tickMs, timeoutMs } from "./bucket-copy.js";
 import { SiteKeys } from "./site-keys.js";
@@ -28,6 +29,7 @@ export interface RunSiteOptions {
 }
 
 const contactTimeoutMs = 5000;
+const checkTimeoutMs = 15_000;
 
 /** Runs until the signal is aborted. */
 export async function runSite(options: RunSiteOptions): Promise<void> {
@@ -35,6 +37,8 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
   const { name, endpoints, login } = link.peer;
   setMaxListeners(0, signal);
   const common = { clock, random, signal, pinWrites: false };
+  const peer = { ...options.there, ...common, endpoints, login: login !== "" && parseLogin(login, `site ${name}`) };
+  link.check = () => unreachedNodes(peer);
   const here = await connect({ ...options.here, ...common });
   const copies = new Map<
     number,
@@ -45,14 +49,7 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
   const users = new UserCopy({ here, there, link, call: { timeoutMs, signal } });
   const keys = new SiteKeys(new KeyRecord({ cluster: here, clock, call: { timeoutMs, signal } }));
   const ask = async () => {
-    const client =
-      connected ??
-      (await connect({
-        ...options.there,
-        ...common,
-        endpoints,
-        login: login !== "" && parseLogin(login, `site ${name}`),
-      }));
+    const client = connected ?? (await connect(peer));
     try {
       const { clusterId, buckets } = await client.sites.status({ timeoutMs: contactTimeoutMs, signal });
       if (clusterId !== link.peer.clusterId)
@@ -96,5 +93,22 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
     for (const { stop } of copies.values()) stop.abort(outdated());
     await Promise.all([...copies.values()].map(({ ended }) => ended));
     await Promise.all([here.close(), connected?.close()]).catch(noop);
+  }
+}
+
+async function unreachedNodes(site: ConnectOptions): Promise<readonly UnreachedNode[]> {
+  try {
+    await using there = await connect({ ...site, timeoutMs: checkTimeoutMs });
+    const answers = await there.checkup.health({
+      timeoutMs: checkTimeoutMs,
+      ...(site.signal && { signal: site.signal }),
+    });
+    // A node that refuses the call was reached.
+    return answers.flatMap(({ node, error }) =>
+      error?.details.mayHaveRun === undefined ? [] : { node, reason: error.message },
+    );
+  } catch (thrown) {
+    const { cause, message } = QuorumError.from(thrown);
+    return [{ reason: cause instanceof QuorumError ? cause.message : message }];
   }
 }

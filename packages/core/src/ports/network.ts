@@ -146,6 +146,8 @@ export interface ListenOptions {
   /** 0 takes any free port. */
   readonly port: number;
   readonly routes: readonly Route[];
+  /** The servers that clients may reach through this port, over TLS. Only a SuperNode can relay. */
+  readonly relaysTo?: (() => readonly { readonly certificateId: string; readonly address: string }[]) | undefined;
 }
 
 export interface Listener {
@@ -166,6 +168,8 @@ export interface ConnectOptions {
   readonly credentials?: (() => ReadonlyMap<string, string>) | undefined;
   /** The identity that the server must prove over TLS. If undefined, the connection uses plaintext. */
   readonly server?: ExpectedServer | undefined;
+  /** Whether `address` is that of a SuperNode which passes the connection on to `server`. */
+  readonly isRelayed?: boolean;
 }
 
 /** The network as the services see it: grpc-js in production, a seeded one in the simulator. */

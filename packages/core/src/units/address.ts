@@ -5,6 +5,12 @@ export function addressOf(host: string, port: number): string {
   return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${port}`;
 }
 
+/** The reverse of {@link addressOf}. The host has no brackets. */
+export function splitAddress(address: string): { readonly host: string; readonly port: number } {
+  const colon = address.lastIndexOf(":");
+  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
+}
+
 /** An IPv6 address without brackets, whose last group cannot be told from a port. */
 const bareIpv6 = /^[0-9a-f]*:[0-9a-f:.]*:\d+$/i;
 

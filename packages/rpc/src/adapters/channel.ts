@@ -23,6 +23,7 @@ import { callOnce, isDirect } from "./direct-call.js";
 import { identityToMetadata } from "./identity.js";
 import { InProcessClient } from "./in-process/endpoints.js";
 import { channelOptionsFor } from "./limits.js";
+import { relayedNameOf } from "./relay.js";
 import { errorDetailKey, fromStatus } from "./status.js";
 import { timeoutToHeader } from "./timeout-header.js";
 
@@ -186,7 +187,11 @@ export class GrpcChannel implements Channel {
   }
 
   #connect(): Client {
-    return new Client(this.address, this.#credentials(), channelOptionsFor(this.#options));
+    return new Client(
+      this.address,
+      this.#credentials(),
+      channelOptionsFor(this.#options, relayedNameOf(this.#options)),
+    );
   }
 
   #credentials(): ChannelCredentials {

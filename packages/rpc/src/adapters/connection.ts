@@ -11,6 +11,7 @@ import {
   sessionMemoryMbMax,
   streamWindowBytes,
 } from "./limits.js";
+import { relayedNameOf } from "./relay.js";
 
 /**
  * The HTTP/2 connection that carries a channel's duplex streams. It is opened on demand, and reopened on demand if it
@@ -20,14 +21,17 @@ export class Connection {
   readonly #address: string;
   readonly #purpose: ConnectOptions["purpose"];
   readonly #server: ConnectOptions["server"];
+  readonly #relayedName: string | undefined;
   readonly #contexts: TlsContexts | undefined;
   #session: ClientHttp2Session | undefined;
   #closed = false;
 
-  constructor({ address, purpose, server }: ConnectOptions, contexts: TlsContexts | undefined) {
+  constructor(options: ConnectOptions, contexts: TlsContexts | undefined) {
+    const { address, purpose, server } = options;
     this.#address = address;
     this.#purpose = purpose;
     this.#server = server;
+    this.#relayedName = relayedNameOf(options);
     this.#contexts = contexts;
   }
 
@@ -54,6 +58,7 @@ export class Connection {
     const session = connect(`${server ? "https" : "http"}://${this.#address}`, {
       settings: { initialWindowSize: streamWindowBytes, enablePush: false },
       maxSessionMemory: sessionMemoryMbMax,
+      ...(this.#relayedName && { servername: this.#relayedName }),
       ...(server && {
         secureContext: this.#contexts?.context,
         checkServerIdentity: (_host: string, certificate: PeerCertificate) => checkServer(server, certificate),

@@ -90,14 +90,17 @@ const controlOptions: ChannelOptions = {
   "grpc.dns_min_time_between_resolutions_ms": 250,
 };
 
-export function channelOptionsFor({ purpose, server }: Pick<ConnectOptions, "purpose" | "server">): ChannelOptions {
+export function channelOptionsFor(
+  { purpose, server }: Pick<ConnectOptions, "purpose" | "server">,
+  serverName = "quorumfs",
+): ChannelOptions {
   return {
     ...channelOptions,
     "grpc.keepalive_timeout_ms": keepAliveTimeoutMsOf(purpose),
     ...(purpose === "control" && controlOptions),
     // Certificates name nodes, not hosts. grpc-js would send the host as SNI even if it is an IP address, which TLS
     // forbids.
-    ...(server && { "grpc.ssl_target_name_override": "quorumfs" }),
+    ...(server && { "grpc.ssl_target_name_override": serverName }),
   };
 }
 

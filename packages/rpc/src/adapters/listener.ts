@@ -12,6 +12,7 @@ import { duplexHandler } from "./duplex-route.js";
 import { adaptHttp2Server, type OpenSessions, type StreamHandler } from "./http2-server.js";
 import { InProcessServer } from "./in-process/endpoints.js";
 import { connectionsMax, serverOptions } from "./limits.js";
+import { relayOrServe } from "./relay.js";
 import { registerRoute } from "./routes.js";
 import { StandardServices } from "./standard-services.js";
 
@@ -46,6 +47,7 @@ export async function openListener(
     bulk: new BulkServer(options.routes, log),
     log,
     tls: tls?.own && tls,
+    relaysTo: options.relaysTo,
   });
   const address = await acceptor.listen(options);
   if (local) await acceptor.listenLocally(local);
@@ -77,6 +79,8 @@ class Acceptor {
   readonly #server: Server;
   readonly #net: NetServer;
   readonly #sockets = new Set<Socket>();
+  /** The addresses of the clients that a relay has introduced, by the ends of its connections. */
+  readonly #relayedClients = new Map<string, string>();
   readonly #sessions: OpenSessions;
   readonly #bulk: BulkServer;
   readonly #tlsPort: TlsPort | undefined;
@@ -88,9 +92,10 @@ class Acceptor {
     readonly sessions: OpenSessions;
     readonly bulk: BulkServer;
     readonly tls: TlsSource | undefined;
+    readonly relaysTo: ListenOptions["relaysTo"];
     readonly log: Log;
   }) {
-    const { server, sessions, bulk, tls, log } = options;
+    const { server, sessions, bulk, tls, relaysTo, log } = options;
     this.#bulk = bulk;
     this.#server = server;
     this.#sessions = sessions;
@@ -102,13 +107,18 @@ class Acceptor {
       else injector.injectConnection(socket);
     };
     const onPlaintext = (socket: Socket) => onFirstByte(socket, (byte) => serve(socket, byte === frameKinds.call));
-    const onTls = (socket: TLSSocket) => serve(socket, socket.alpnProtocol === bulkProtocol);
+    const onTls = (socket: TLSSocket) => {
+      const client = this.#relayedClients.get(endsOf(socket));
+      // Set on the socket, because that is where grpc-js looks for a call's peer.
+      if (client !== undefined) Object.defineProperty(socket, "remoteAddress", { value: client });
+      serve(socket, socket.alpnProtocol === bulkProtocol);
+    };
     this.#tlsPort = tls && new TlsPort({ source: tls, protocols: ["h2", bulkProtocol], onPlaintext, onTls, log });
     this.#net = createServer({ noDelay: true }, (socket) => {
       this.#track(socket);
       // The session gets the error too and ends its calls; without a listener here, the process would crash.
       socket.on("error", noop);
-      if (this.#tlsPort) this.#tlsPort.take(socket);
+      if (tls) relayOrServe(socket, { tls, relaysTo, serve: (client) => this.#take(socket, client) });
       else onPlaintext(socket);
     });
     shareConnections(this.#net, connectionsMax);
@@ -139,6 +149,15 @@ class Acceptor {
     this.#localServer.on("connection", (socket) => this.#track(socket));
   }
 
+  #take(socket: Socket, relayedClient: string | undefined): void {
+    if (relayedClient !== undefined) {
+      const ends = endsOf(socket);
+      this.#relayedClients.set(ends, relayedClient);
+      socket.once("close", () => this.#relayedClients.delete(ends));
+    }
+    this.#tlsPort?.take(socket);
+  }
+
   #track(socket: Socket): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
@@ -158,6 +177,11 @@ class Acceptor {
     this.#tlsPort?.close();
     await closed;
   }
+}
+
+/** Identifies a connection, also once TLS has wrapped its socket. */
+function endsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`;
 }
 
 function waitAtMost(work: Promise<unknown>, limitMs: number): Promise<void> {

@@ -236,3 +236,33 @@ test("credentials are recreated for each call", async () => {
   expect([await ask(channel), await ask(channel)]).toEqual(["1", "2"]);
   expect(await next(channel.duplex(exchange, {}))).toBe("3");
 });
+
+describe("a relay", () => {
+  async function relayAs(role: "supernode" | "client", issuer = authority): Promise<string> {
+    const address = await listen(authority.source(serverCertificate));
+    const tls = issuer.source(await issuer.issue({ role, id: "relay" }));
+    const relaysTo = () => ["n1", "n2"].map((certificateId) => ({ certificateId, address }));
+    const relay = await grpcNetwork({ log: silentLog, tls }).listen({
+      host: "127.0.0.1",
+      port: 0,
+      routes: [],
+      relaysTo,
+    });
+    opened.push(relay);
+    return relay.address;
+  }
+  const askThrough = (relay: string, id: string) =>
+    ask(connect(relay, authority.source(clientCertificate), { server: { role: "datanode", id }, isRelayed: true }));
+
+  test("lets client and server verify each other", async () => {
+    const relay = await relayAs("supernode");
+    expect(await askThrough(relay, "n1")).toBe("client ci");
+    await expect(askThrough(relay, "n2")).rejects.toThrow("not the datanode n2");
+    await expect(askThrough(relay, "n3")).rejects.toThrow("names the supernode");
+  });
+
+  test("must be a SuperNode of the server's cluster", async () => {
+    for (const relay of [await relayAs("client"), await relayAs("supernode", await TestAuthority.create())])
+      await expect(askThrough(relay, "n1")).rejects.toMatchObject({ code: "unavailable" });
+  });
+});

@@ -263,6 +263,7 @@ export const routePermissions = {
   // The handler asks for an operator, unless the call only chooses among the registered sites.
   "/quorumfs.v1.SiteService/SetBucketSite": onBucket("s3:PutReplicationConfiguration"),
   "/quorumfs.v1.SiteService/SetSite": operate,
+  "/quorumfs.v1.SiteService/CheckSite": operate,
 
   "/quorumfs.v1.SuperNodeService/ChangeSuperNodes": operate,
   "/quorumfs.v1.SuperNodeService/JoinGroup": superNodes,

@@ -37,6 +37,7 @@ export class Peer implements SiteLink {
   #failure: QuorumError | undefined;
   /** How often it was asked, with or without an answer. */
   contacts = 0;
+  check?: NonNullable<SiteLink["check"]>;
 
   constructor(peer: Site, roles: Roles, options: RolesOptions) {
     this.peer = peer;

@@ -3,6 +3,7 @@
  * writes the copies here. So a promotion needs nothing from the site that was lost.
  */
 import {
+  type CancelSignal,
   describePrincipal,
   type Disk,
   invalidArgument,
@@ -79,6 +80,10 @@ export class Sites {
         const by = describePrincipal(call.principal);
         await (site.endpoints.length > 0 ? this.#add(site, by) : this.#remove(site.name, by));
         return {};
+      }),
+      unaryRoute(SiteServiceService.checkSite, async ({ name }, call) => {
+        checkCallersCluster(call, clusterId);
+        return { unreached: [...(await this.#check(this.#peerNamed(name), call.signal))] };
       }),
       unaryRoute(SiteServiceService.setBucketSite, async (request, call) => {
         checkCallersCluster(call, clusterId);
@@ -162,6 +167,13 @@ export class Sites {
         await run?.(peer, signal).catch((thrown: unknown) => peer.meet(QuorumError.from(thrown)));
     };
     this.#running = Promise.all([this.#running, keepRunning()]);
+  }
+
+  async #check(peer: Peer, signal: CancelSignal) {
+    // The replicator of a new site may still be starting.
+    while (!peer.check && !signal.aborted && !peer.stop.signal.aborted) await pause(this.#options.clock, checkEveryMs);
+    if (!peer.check) throw refused(`the replicator for site ${peer.peer.name} does not run`);
+    return peer.check();
   }
 
   async #setRole(request: SetBucketSiteRequest, principal: Principal | undefined): Promise<void> {

@@ -8,11 +8,13 @@ import {
   invalidArgument,
   type Method,
   type QuorumError,
+  splitAddress,
 } from "@quorumfs/core";
 import { type LocalSockets, plainBuffers, type TlsContexts } from "@quorumfs/platform";
 import { BulkCall } from "@quorumfs/proto";
 import { checkServer } from "../check-server.js";
 import { bulkConnectionsMax, bulkIdleMs, connectTimeoutMs, keepAliveMs } from "../limits.js";
+import { relayedNameOf } from "../relay.js";
 import { fromStatus } from "../status.js";
 import { messageOf } from "../system-errors.js";
 import { bulkPaths, bulkProtocol, BulkStream } from "./bulk-stream.js";
@@ -102,11 +104,11 @@ export class BulkClient {
 
   #openSocket(): Socket {
     const { address, server } = this.#options;
-    const colon = address.lastIndexOf(":");
-    const target = { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
+    const target = splitAddress(address);
     if (!server) return connectTcp(target);
     return connectTls({
       ...target,
+      servername: relayedNameOf(this.#options),
       secureContext: this.#contexts?.context,
       ALPNProtocols: [bulkProtocol],
       checkServerIdentity: (_host, certificate) => checkServer(server, certificate),

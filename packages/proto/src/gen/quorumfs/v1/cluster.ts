@@ -628,7 +628,12 @@ export interface WatchLayoutRequest {
 }
 
 export interface WatchLayoutResponse {
-  update: { $case: "cluster"; value: Cluster } | { $case: "loads"; value: Loads } | undefined;
+  update:
+    | { $case: "cluster"; value: Cluster }
+    | { $case: "loads"; value: Loads }
+    | undefined;
+  /** With a cluster: the SuperNode's own port, if it passes connections on to the DataNodes. */
+  relayPort?: number | undefined;
 }
 
 export interface Loads {
@@ -4272,7 +4277,7 @@ export const WatchLayoutRequest: MessageFns<WatchLayoutRequest> = {
 };
 
 function createBaseWatchLayoutResponse(): WatchLayoutResponse {
-  return { update: undefined };
+  return { update: undefined, relayPort: undefined };
 }
 
 export const WatchLayoutResponse: MessageFns<WatchLayoutResponse> = {
@@ -4284,6 +4289,9 @@ export const WatchLayoutResponse: MessageFns<WatchLayoutResponse> = {
       case "loads":
         Loads.encode(message.update.value, writer.uint32(18).fork()).join();
         break;
+    }
+    if (message.relayPort !== undefined) {
+      writer.uint32(24).uint32(message.relayPort);
     }
     return writer;
   },
@@ -4317,6 +4325,14 @@ export const WatchLayoutResponse: MessageFns<WatchLayoutResponse> = {
             message.update = { $case: "loads", value: Loads.decode(reader, reader.uint32()) };
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.relayPort = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4348,6 +4364,7 @@ export const WatchLayoutResponse: MessageFns<WatchLayoutResponse> = {
         break;
       }
     }
+    message.relayPort = object.relayPort ?? undefined;
     return message;
   },
 };

@@ -37,6 +37,20 @@ export interface SetSiteRequest {
 export interface SetSiteResponse {
 }
 
+export interface CheckSiteRequest {
+  name: string;
+}
+
+export interface CheckSiteResponse {
+  unreached: UnreachedNode[];
+}
+
+export interface UnreachedNode {
+  /** A DataNode's id. Absent for the SuperNodes. */
+  node?: number | undefined;
+  reason: string;
+}
+
 export interface ListSitesRequest {
 }
 
@@ -280,6 +294,183 @@ export const SetSiteResponse: MessageFns<SetSiteResponse> = {
   },
   fromPartial<I extends Exact<DeepPartial<SetSiteResponse>, I>>(_: I): SetSiteResponse {
     const message = createBaseSetSiteResponse();
+    return message;
+  },
+};
+
+function createBaseCheckSiteRequest(): CheckSiteRequest {
+  return { name: "" };
+}
+
+export const CheckSiteRequest: MessageFns<CheckSiteRequest> = {
+  encode(message: CheckSiteRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckSiteRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckSiteRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CheckSiteRequest>, I>>(base?: I): CheckSiteRequest {
+    return CheckSiteRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckSiteRequest>, I>>(object: I): CheckSiteRequest {
+    const message = createBaseCheckSiteRequest();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseCheckSiteResponse(): CheckSiteResponse {
+  return { unreached: [] };
+}
+
+export const CheckSiteResponse: MessageFns<CheckSiteResponse> = {
+  encode(message: CheckSiteResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.unreached) {
+      UnreachedNode.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckSiteResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckSiteResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.unreached.push(UnreachedNode.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CheckSiteResponse>, I>>(base?: I): CheckSiteResponse {
+    return CheckSiteResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CheckSiteResponse>, I>>(object: I): CheckSiteResponse {
+    const message = createBaseCheckSiteResponse();
+    message.unreached = object.unreached?.map((e) => UnreachedNode.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseUnreachedNode(): UnreachedNode {
+  return { node: undefined, reason: "" };
+}
+
+export const UnreachedNode: MessageFns<UnreachedNode> = {
+  encode(message: UnreachedNode, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.node !== undefined) {
+      writer.uint32(8).uint32(message.node);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnreachedNode {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnreachedNode();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.node = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UnreachedNode>, I>>(base?: I): UnreachedNode {
+    return UnreachedNode.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UnreachedNode>, I>>(object: I): UnreachedNode {
+    const message = createBaseUnreachedNode();
+    message.node = object.node ?? undefined;
+    message.reason = object.reason ?? "";
     return message;
   },
 };
@@ -782,6 +973,16 @@ export const SiteServiceService = {
     responseSerialize: (value: ListSitesResponse): Buffer => asBuffer(ListSitesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListSitesResponse => ListSitesResponse.decode(value),
   },
+  /** Tries to reach a registered site from here. */
+  checkSite: {
+    path: "/quorumfs.v1.SiteService/CheckSite" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CheckSiteRequest): Buffer => asBuffer(CheckSiteRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CheckSiteRequest => CheckSiteRequest.decode(value),
+    responseSerialize: (value: CheckSiteResponse): Buffer => asBuffer(CheckSiteResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CheckSiteResponse => CheckSiteResponse.decode(value),
+  },
   /** Changes a bucket's role. Safe to repeat. */
   setBucketSite: {
     path: "/quorumfs.v1.SiteService/SetBucketSite" as const,
@@ -799,6 +1000,8 @@ export interface SiteServiceServer extends UntypedServiceImplementation {
   /** Registers another cluster, or forgets it. */
   setSite: handleUnaryCall<SetSiteRequest, SetSiteResponse>;
   listSites: handleUnaryCall<ListSitesRequest, ListSitesResponse>;
+  /** Tries to reach a registered site from here. */
+  checkSite: handleUnaryCall<CheckSiteRequest, CheckSiteResponse>;
   /** Changes a bucket's role. Safe to repeat. */
   setBucketSite: handleUnaryCall<SetBucketSiteRequest, SetBucketSiteResponse>;
 }
@@ -834,6 +1037,22 @@ export interface SiteServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListSitesResponse) => void,
+  ): ClientUnaryCall;
+  /** Tries to reach a registered site from here. */
+  checkSite(
+    request: CheckSiteRequest,
+    callback: (error: ServiceError | null, response: CheckSiteResponse) => void,
+  ): ClientUnaryCall;
+  checkSite(
+    request: CheckSiteRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CheckSiteResponse) => void,
+  ): ClientUnaryCall;
+  checkSite(
+    request: CheckSiteRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CheckSiteResponse) => void,
   ): ClientUnaryCall;
   /** Changes a bucket's role. Safe to repeat. */
   setBucketSite(
