@@ -9,7 +9,7 @@ test(
   "s3: QuorumFS and each installed peer complete every row without failures",
   async () => {
     const args = ["s3", "--rounds", "1", "--seconds", "0.5", "--warm-up", "0", "--loads", "4x8,8192x2"];
-    const { output, results } = await runBench(args);
+    const { output, results } = await runBench([...args, "--parts", "5"]);
 
     const ours = ["QuorumFS", "QuorumFS-2+1", "QuorumFS-TLS", "QuorumFS-2+1-TLS", "QuorumFS-alone"];
     expect(results.turns.map(({ store }) => store).sort()).toEqual([...ours, ...Object.keys(results.versions)].sort());

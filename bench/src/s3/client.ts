@@ -20,7 +20,7 @@ const alwaysSigned = "host;x-amz-content-sha256;x-amz-date";
 const noBody: Buffer = Buffer.alloc(0);
 
 interface Request {
-  readonly method: "GET" | "PUT" | "DELETE";
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
   readonly key?: string;
   /** In canonical form: sorted and encoded. */
   readonly query?: string;
@@ -56,6 +56,27 @@ export class S3Client implements Disposable {
     return this.#send({ method: "PUT", key, body });
   }
 
+  /** A multipart upload, one part after the other. */
+  async putInParts(key: string, body: Buffer, partBytes: number): Promise<void> {
+    const created = await this.#text({ method: "POST", key, query: "uploads=" });
+    const query = `uploadId=${encodeURIComponent(/<UploadId>([^<]+)/.exec(created)?.[1] ?? "")}`;
+    let parts = "";
+    for (let at = 0, number = 1; at < body.length; at += partBytes, number += 1) {
+      await this.#send({
+        method: "PUT",
+        key,
+        query: `partNumber=${number}&${query}`,
+        body: body.subarray(at, at + partBytes),
+      });
+      const etag = /\netag: *(\S+)/i.exec(this.#connection?.lastHead ?? "")?.[1] ?? "";
+      parts += `<Part><PartNumber>${number}</PartNumber><ETag>${etag}</ETag></Part>`;
+    }
+    const list = Buffer.from(`<CompleteMultipartUpload>${parts}</CompleteMultipartUpload>`);
+    const answer = await this.#text({ method: "POST", key, query, body: list });
+    // A completion can fail after its status of 200.
+    if (answer.includes("<Error>")) throw new Error(answer);
+  }
+
   /** Downloads an object, and fails unless it has exactly this content. */
   async verify(key: string, content: Buffer, extraHeaders?: Request["extraHeaders"]): Promise<void> {
     let offset = 0;
@@ -72,9 +93,8 @@ export class S3Client implements Disposable {
   async count(prefix: string): Promise<number> {
     let keys = 0;
     for (let continuation = ""; ;) {
-      let page = "";
       const query = `${continuation}list-type=2&prefix=${encodeURIComponent(prefix)}`;
-      await this.#send({ method: "GET", query, sink: (bytes) => (page += bytes.toString("latin1")) });
+      const page = await this.#text({ method: "GET", query });
       for (let at = page.indexOf("<Key>"); at >= 0; at = page.indexOf("<Key>", at + 1)) keys += 1;
       const token = /<NextContinuationToken>([^<]+)/.exec(page)?.[1];
       if (token === undefined) return keys;
@@ -88,6 +108,12 @@ export class S3Client implements Disposable {
 
   [Symbol.dispose](): void {
     this.#connection?.close();
+  }
+
+  async #text(request: Request): Promise<string> {
+    let text = "";
+    await this.#send({ ...request, sink: (bytes) => (text += bytes.toString("latin1")) });
+    return text;
   }
 
   #send({ method, key, query = "", extraHeaders, body = noBody, sink = () => undefined }: Request): Promise<void> {
@@ -106,7 +132,7 @@ export class S3Client implements Disposable {
       `${method} ${path}${query && `?${query}`} HTTP/1.1`,
       ...headers,
       `authorization:AWS4-HMAC-SHA256 Credential=${this.#accessKey}/${this.#scope},SignedHeaders=${signedHeaders},Signature=${signature}`,
-      ...(method === "PUT" ? [`content-length:${body.length}`] : []),
+      ...(method === "PUT" || method === "POST" ? [`content-length:${body.length}`] : []),
       "\r\n",
     ];
     if (!this.#connection?.isOpen) this.#connection = new HttpConnection(this.#endpoint);

@@ -40,6 +40,8 @@ const refusalCharsMax = 500;
 const silenceMaxMs = 120_000;
 
 export class HttpConnection {
+  /** The status line and headers of the latest response. */
+  lastHead = "";
   readonly #socket: Socket;
   readonly #pace: Pace | undefined;
   #exchange: Exchange | undefined;
@@ -121,6 +123,7 @@ export class HttpConnection {
     }
     const text = bytes.toString("latin1", 0, end);
     if (exchange.expecting === "head") {
+      this.lastHead = text;
       if (!text.startsWith("HTTP/1.1 2")) exchange.refusal = `${text.split("\r\n", 1)[0]} `;
       exchange.expecting = /\ntransfer-encoding: *chunked/i.test(text) ? "chunk size" : "body";
       exchange.missingBytes = Number(/\ncontent-length: *(\d+)/i.exec(text)?.[1] ?? 0);

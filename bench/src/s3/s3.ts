@@ -39,6 +39,7 @@ The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (mi
   --warm-up N        seconds of load before each row; tripled, up to 15, for our first small and large size (default 5)
   --settle N         seconds of rest after the start, before the idle memory is measured (default 0)
   --loads KIBxN,...  object sizes in KiB, each with its requests in flight (default ${defaultLoads})
+  --parts MIB        upload larger objects in parts of this size, at least 5 (default: one PUT each)
   --rows A,B,...     some of ${allOperations} (default: all); only sizes up to 4 KiB are listed and deleted
   --stores A,B,...   some of ${allStores} (default: all)
                      With TLS, QuorumFS is three quorumfs-server, and requests are spread over them.
@@ -83,6 +84,7 @@ function parseOptions(args: readonly string[]): Options | string {
       "warm-up": { type: "string", default: "5" },
       settle: { type: "string", default: "0" },
       loads: { type: "string", default: defaultLoads },
+      parts: { type: "string" },
       rows: { type: "string", default: allOperations },
       stores: { type: "string" },
       gateways: { type: "string", default: "1" },
@@ -107,6 +109,8 @@ function parseOptions(args: readonly string[]): Options | string {
   if (!loads.every(({ kib, inFlight }) => kib > 0 && kib <= objectKibMax && inFlight > 0)) {
     return `--loads must look like 256x32,1024x16, with sizes of 1 to ${objectKibMax} KiB`;
   }
+  const partBytes = values.parts === undefined ? undefined : Math.round(Number(values.parts) * 2 ** 20);
+  if (partBytes !== undefined && !(partBytes >= 5 * 2 ** 20)) return "--parts must be at least 5";
   const gateways = Number(values.gateways);
   if (!Number.isInteger(gateways) || gateways < 1) return "--gateways must be a whole number above 0";
   const rows = chosen(operations, values.rows);
@@ -118,7 +122,7 @@ function parseOptions(args: readonly string[]): Options | string {
       ? available.filter((store) => store !== "QuorumFS-KMS" && store !== "One-process-TLS")
       : chosen(available, values.stores);
   if (!stores) return `--stores must be some of ${allStores}; baseline needs --baseline`;
-  const plan = { rounds, measureMs, warmUpMs, settleMs, loads, operations: rows };
+  const plan = { rounds, measureMs, warmUpMs, settleMs, loads, partBytes, operations: rows };
   return { ...plan, stores, gateways, baseline, directory, profile, name };
 }
 

@@ -16,6 +16,8 @@ export interface Plan {
   readonly operations: readonly Measurement["operation"][];
   readonly measureMs: number;
   readonly warmUpMs: number;
+  /** Larger objects are uploaded in parts of this size. */
+  readonly partBytes?: number | undefined;
   /** Whether the store needs no time to compile its code. */
   readonly isPrecompiled?: boolean;
 }
@@ -59,7 +61,7 @@ export async function* measureStore(store: Store, loads: readonly Load[], plan: 
 }
 
 async function* measureObjects(store: Store, load: Load, plan: Plan): AsyncGenerator<Measurement> {
-  const { measureMs, warmUpMs, operations: wanted } = plan;
+  const { measureMs, warmUpMs, partBytes = Infinity, operations: wanted } = plan;
   const size = load.kib * 1024;
   const prefix = `${load.kib}x${load.inFlight}/`;
   const keyOf = (object: number) => prefix + String(object).padStart(8, "0");
@@ -70,7 +72,8 @@ async function* measureObjects(store: Store, load: Load, plan: Plan): AsyncGener
 
   const put: Operation = async (client) => {
     const object = puts++;
-    await client.put(keyOf(object), contentOf(object));
+    if (size > partBytes) await client.putInParts(keyOf(object), contentOf(object), partBytes);
+    else await client.put(keyOf(object), contentOf(object));
     stored.push(object);
   };
   const objectsMax = Math.floor(loadBytesMax / size / 2);
