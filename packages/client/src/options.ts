@@ -195,6 +195,8 @@ export interface UploadPartOptions extends UploadOptions {
   readonly size?: number;
   /** The content is encrypted, and may be 4 MiB larger. */
   readonly ciphertext?: boolean | undefined;
+  /** False saves CPU time: a part that is known to be above 128 KiB then gets a random etag. Default: true. */
+  readonly sha256?: boolean | undefined;
 }
 
 export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {

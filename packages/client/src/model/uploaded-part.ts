@@ -6,7 +6,7 @@ export interface UploadedPart {
   readonly number: number;
   /** Bytes. */
   readonly size: number;
-  /** SHA-256 of the part, 64 lower-case hexadecimal digits. */
+  /** SHA-256 of the part, 64 lower-case hexadecimal digits. If that was skipped, 16 zeros and 48 random digits. */
   readonly etag: string;
   /**
    * An opaque description of where the part is stored. Its format may change between releases; older formats stay

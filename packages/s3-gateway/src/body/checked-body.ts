@@ -28,6 +28,7 @@ export interface SizeRange {
 
 export class CheckedBody implements RequestBody {
   readonly size: number | undefined;
+  readonly awaitsSha256: boolean;
   readonly #options: CheckedBodyOptions;
   readonly #hashes: ContentHashes;
   #trailer: ReadonlyMap<string, string> = new Map();
@@ -41,6 +42,7 @@ export class CheckedBody implements RequestBody {
     const checksum = claimed.checksum?.algorithm ?? options.checksum;
     const needsSha256 = signedSha256 !== undefined || checksum === "SHA256";
     // With `isSha256Given`, the consumer computes the SHA-256 itself and passes it to `check`.
+    this.awaitsSha256 = needsSha256 && isSha256Given;
     this.#hashes = contentHashes({ checksum, sha256: needsSha256 && !isSha256Given });
   }
 

@@ -19,6 +19,8 @@ import { IncomingBytes } from "./incoming-bytes.js";
 export interface RequestBody extends ByteSource {
   /** The content size in bytes; undefined if the client did not declare it. */
   readonly size: number | undefined;
+  /** Whether {@link check} must be given the SHA-256, for the signature or for a checksum. */
+  readonly awaitsSha256: boolean;
   /**
    * The whole content in one piece.
    *

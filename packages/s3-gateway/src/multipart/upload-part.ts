@@ -70,7 +70,7 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
   });
 }
 
-/** The SDK computes the SHA-256 of what it stores. Unless that is ciphertext, `body.check` gets it from there. */
+/** The SDK can compute the SHA-256 of what it stores. Unless that is ciphertext, `body.check` gets it from there. */
 function hashOptionsOf({ upload, key }: RequestedPart): Pick<BodyOptions, "isSha256Given" | "checksum"> {
   return { isSha256Given: !key, checksum: upload.checksum?.algorithm };
 }
@@ -96,9 +96,9 @@ async function writePart(
     throw new S3Error("EntityTooLarge", "Your proposed upload exceeds the maximum allowed size");
   }
   const source = key?.encrypt(body, number) ?? { content: body, ...(size !== undefined && { size }) };
-  const content = await fs.uploads.part(name, { uploadId, number, signal, ...source });
-  // The cluster's ETag of a part is its SHA-256.
-  const digests = body.check(key ? undefined : content.etag);
+  const sha256 = body.awaitsSha256;
+  const content = await fs.uploads.part(name, { uploadId, number, signal, sha256, ...source });
+  const digests = body.check(sha256 ? content.etag : undefined);
   const { checksum } = factsOfBody(digests);
   if (uploadChecksum && checksum && checksum.algorithm !== uploadChecksum.algorithm) {
     throw new S3Error(

@@ -1,4 +1,6 @@
 /** Tests object versions and locks through a gateway in this process. */
+import { hash, randomBytes } from "node:crypto";
+import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { S3Client } from "@aws-sdk/client-s3";
 import { AccessKeys, silentLog } from "@quorumfs/core";
@@ -70,6 +72,31 @@ async function startUpload(object, more = {}) {
 }
 
 describe("in a versioned bucket", () => {
+  test("a large part gets a SHA-256 only for a signature or a checksum, and else an etag of its own", async () => {
+    const object = { Bucket: "docs", Key: "hashed" };
+    const content = randomBytes(200_000);
+    const unsigned = () => ({ Body: Readable.from([content]), ContentLength: content.length });
+    const etagAfter = async (part) => {
+      const { UploadId } = await s3("CreateMultipartUpload", object);
+      const { ETag } = await s3("UploadPart", { ...object, UploadId, PartNumber: 1, ...part });
+      expect(ETag).toBe(`"${hash("md5", content)}"`);
+      await s3("CompleteMultipartUpload", {
+        ...object,
+        UploadId,
+        MultipartUpload: { Parts: [{ PartNumber: 1, ETag }] },
+      });
+      const read = await fs.get("docs/hashed");
+      expect(content.equals(read.content)).toBe(true);
+      return read.file.etag;
+    };
+
+    expect(await etagAfter({ Body: content })).toBe(hash("sha256", content));
+    expect(await etagAfter({ ...unsigned(), ChecksumAlgorithm: "SHA256" })).toBe(hash("sha256", content));
+    const etag = await etagAfter(unsigned());
+    expect(etag).toMatch(/^0{16}[0-9a-f]{48}$/);
+    expect(await etagAfter(unsigned())).not.toBe(etag);
+  });
+
   test("a delete adds a marker, and deleting the marker brings the object back", async () => {
     const object = { Bucket: "docs", Key: "marked" };
     const first = await put(object, "one");

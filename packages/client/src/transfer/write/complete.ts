@@ -133,7 +133,7 @@ function errorForLostChunk(
 
 const lengthBytes = 8;
 
-/** The content's SHA-256 if there is only one non-empty part; otherwise a hash of the parts (see `isContentHash`). */
+/** The part's etag if only one part is not empty; otherwise a hash of the parts (see `isContentHash`). */
 export function etagOfParts(parts: readonly Pick<UploadedPart, "etag" | "size">[]): Uint8Array {
   const nonEmptyParts = parts.filter(({ size }) => size > 0);
   const [only] = nonEmptyParts;

@@ -7,14 +7,16 @@ import {
   extentBytes,
   inlineBytesMax,
   type NodeFailure,
+  noop,
   parseFileName,
+  partsEtagPrefixBytes,
   QuorumError,
 } from "@quorumfs/core";
 import { streamingHash } from "@quorumfs/platform";
 import { ContentProof } from "@quorumfs/security";
 import { attributesOf, lockOf, mutationOf } from "../../files/mutation-request.js";
 import type { ByteSink, PutResult } from "../../model/file.js";
-import { fromHex } from "../../model/hex.js";
+import { fromHex, toHex } from "../../model/hex.js";
 import type { AbortedUpload, UnfinishedUploads } from "../../model/unfinished-upload.js";
 import type { UploadedPart } from "../../model/uploaded-part.js";
 import { checkTimeout } from "../../operation/call-options.js";
@@ -135,6 +137,13 @@ function unknownOutcomeError(name: string, cause: QuorumError): QuorumError {
   });
 }
 
+/** Without SHA-256, the etag is random. It must differ whenever the content does, which no cheaper hash ensures. */
+function hashOfPart({ hashOnThreads, random }: TransferContext, size: number | undefined, needsSha256: boolean) {
+  if (needsSha256) return streamingHash("sha256", hashOnThreads ? size : undefined);
+  const etag = Uint8Array.from(random.bytes(32)).fill(0, 0, partsEtagPrefixBytes);
+  return { update: noop, digest: () => Promise.resolve(etag), [Symbol.dispose]: noop };
+}
+
 /** @throws QuorumError `unavailable` also if the part collided with an earlier one: send it again */
 async function storePart(context: TransferContext, scope: UploadScope, part: UploadPartOptions): Promise<UploadedPart> {
   const { number } = part;
@@ -143,10 +152,10 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
   const bytesMax = part.ciphertext ? ciphertextPartBytesMax : partBytesMax;
   if ((content.size ?? 0) > bytesMax) throw partTooLargeError(number);
   const upload = new Upload(context, scope);
-  using sha256 = streamingHash("sha256", context.hashOnThreads ? content.size : undefined);
   const [contentProof, listProof] = [new ContentProof(), new ContentProof()];
   // Only small content has a proof.
   const mayBeSmall = (content.size ?? 0) <= inlineBytesMax;
+  using sha256 = hashOfPart(context, content.size, mayBeSmall || part.sha256 !== false);
   const hash = mayBeSmall ? { update: (bytes: Uint8Array) => [sha256.update(bytes), contentProof.add(bytes)] } : sha256;
   let isTooLarge = false;
   const source = async (sink: ByteSink): Promise<void> => {
@@ -161,7 +170,7 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
     const list = checksums && (await upload.writeBytes(checksums, first + extent.checksums.length));
     const proof = contentProof.text ?? listProof.text;
     const size = extent ? extentBytes(extent) : 0;
-    const etag = (await sha256.digest()).toString("hex");
+    const etag = toHex(await sha256.digest());
     return { number, size, etag, chunks: describeChunks(extent, list), ...(proof && { proof }) };
   } catch (thrown) {
     const error = QuorumError.from(thrown);
