@@ -151,9 +151,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     context,
     disk: digests.disk,
     onDiskFailure,
-    onDamage: (file) => {
-      spare?.onDamage(file);
-      maintain.integrity.onRecordDamage(file);
+    onDamage: (key) => {
+      spare?.onDamage(key);
+      maintain.integrity.onRecordDamage(key);
     },
     beforeReplacingLost: spare && ((file) => spare.putBack(file)),
     onVotesDurable: () => cluster.announceVotes(),

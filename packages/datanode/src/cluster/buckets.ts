@@ -1,7 +1,7 @@
-import { QuorumError, type Route, unaryRoute } from "@quorumfs/core";
+import { bucketId, QuorumError, type Route, unaryRoute } from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ClusterStore } from "./cluster-store.js";
-import type { BucketView } from "./cluster-view.js";
+import type { BucketView, ClusterView } from "./cluster-view.js";
 
 /** Looks up buckets by name, in the local view or at the SuperNode. */
 export class Buckets {
@@ -46,4 +46,9 @@ export class Buckets {
       message: `bucket ${JSON.stringify(name)} does not exist; create it with: quorumfs bucket create ${name}`,
     });
   }
+}
+
+/** A bucket's name for a report, or its id if it has none. The id may come from a damaged key. */
+export function bucketLabel(view: Pick<ClusterView, "buckets">, id: number): string {
+  return (id === 0 ? undefined : view.buckets.get(bucketId(id))?.name) ?? `#${id}`;
 }

@@ -4,7 +4,6 @@
  */
 import { Buffer } from "node:buffer";
 import {
-  type BucketId,
   bucketOfTwin,
   type CancelSignal,
   describePrincipal,
@@ -16,12 +15,13 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
+import { bucketLabel } from "../cluster/buckets.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { asPromise } from "../content/files/current-file.js";
 import type { Jobs } from "../jobs/jobs.js";
 import type { EventOutbox } from "../observe/event-outbox.js";
 import type { ChunkStore } from "../store/chunks/chunk-store.js";
-import type { DamagedFile } from "../store/records/file-table.js";
+import { describeKey, type FileId, fileOfKey, recordKey } from "../store/records/record-key.js";
 import { partsIn, pathsOf } from "./lost-ranges.js";
 import type { Coordinator } from "../vote/coordinator/coordinator.js";
 import type { SettleResult } from "../vote/coordinator/operations.js";
@@ -55,10 +55,13 @@ export class LostRecords {
     this.#options = options;
     // Finds the rows that a rebuild has left in place of lost records, so that they are counted or repaired.
     const survey = async (signal: CancelSignal) => {
-      for await (const _ of this.#damagedFiles(signal));
+      for await (const _ of this.#lostKeys(signal));
       return true;
     };
-    if (options.isStoreRebuilt) options.jobs.get("damage").worker({ name: "lost-records", work: survey }).wake();
+    // Release 0.4.0 noted a key that is not UTF-8 as it decodes, which does not lead back to its row.
+    const hasDecodedKey = [...options.integrity.ledger.pending("record")].flat().some((key) => key.includes("\ufffd"));
+    if (options.isStoreRebuilt || hasDecodedKey)
+      options.jobs.get("damage").worker({ name: "lost-records", work: survey }).wake();
   }
 
   /** The lost files and ranges that are known without a scan. */
@@ -73,7 +76,7 @@ export class LostRecords {
     const { store, replica, chunks, cluster } = this.#options;
     if (!replica.repair.hasOnlyCopies) return;
     await this.#options.spare?.putBackAll(signal).catch(noop);
-    for await (const file of this.#damagedFiles(signal)) yield* this.#lossOf(file);
+    for await (const key of this.#lostKeys(signal)) yield this.#lossOf(key);
     // So that `status` shows what the scan has found.
     cluster.sendHeartbeatNow();
     const ranges = replica.repair.lostRanges;
@@ -86,20 +89,21 @@ export class LostRecords {
       }
     }
     // Chunks are stored under the name of their file, which is so known even if its record is not.
-    for await (const [{ owner }] of chunksByFile(chunks, signal))
-      if (replica.repair.isInLostRange(owner)) yield* this.#lossOf(owner);
+    for await (const [{ owner }] of chunksByFile(chunks, signal)) {
+      const key = recordKey(owner.bucket, owner.path).bytes;
+      if (replica.repair.classify(key).kind === "in lost range" && this.#isLost(key)) yield this.#lossOf(key);
+    }
   }
 
-  /**
-   * Makes the newest surviving version of each lost file current, and deletes the files that have none. Idempotent.
-   */
+  /** Makes the newest surviving version of each lost file current, and deletes the files that have none. Idempotent. */
   async accept(by: Principal | undefined, signal: CancelSignal): Promise<void> {
     const { store, replica, integrity, events } = this.#options;
     await this.#options.spare?.putBackAll(signal);
-    const files: DamagedFile[] = [];
-    for await (const file of this.#damagedFiles(signal)) files.push(file);
+    const keys: Buffer[] = [];
+    for await (const key of this.#lostKeys(signal)) keys.push(key);
+    const files = keys.flatMap((key) => (replica.repair.classify(key).kind === "stray" ? [] : (fileOfKey(key) ?? [])));
     const ranges = replica.repair.lostRanges.length;
-    if (files.length + ranges === 0) return;
+    if (keys.length + ranges === 0) return;
     // Older versions first, so that none that is lost is made current.
     for (const file of files) if (isTwinBucketId(file.bucket)) await this.#giveUp(file, signal);
     for (const bucket of store.view.buckets.values()) {
@@ -107,65 +111,74 @@ export class LostRecords {
       await reinstateVersions(this.#options, { bucket, isAtRisk: isLost }, signal);
     }
     for (const file of files) await this.#giveUp(file, signal);
-    await replica.repair.forgetLost(files);
+    await replica.repair.forgetLost(keys);
     await integrity.repairRecords();
     this.#options.cluster.sendHeartbeatNow();
-    const fields = { files: files.length, ranges, by: describePrincipal(by) };
+    const fields = { files: keys.length, ranges, by: describePrincipal(by) };
     const message = replica.repair.hasOnlyCopies
-      ? `lost files: ${files.length}, and ranges of names: ${ranges}, were given up`
+      ? `lost files: ${keys.length}, and ranges of names: ${ranges}, were given up`
       : `lost ranges of names: ${ranges}; they now hold what the other replicas have`;
     events.notice("loss.accepted", message, fields);
   }
 
-  async *#damagedFiles(signal: CancelSignal): AsyncGenerator<DamagedFile> {
-    const { store, replica, integrity, spare, disk, clock } = this.#options;
-    const found: DamagedFile[] = [];
-    const walk = recordWalk({ disk, clock, onDamage: (file) => void found.push(file) });
+  async *#lostKeys(signal: CancelSignal): AsyncGenerator<Buffer> {
+    const { replica, integrity, spare, disk, clock } = this.#options;
+    const found: Buffer[] = [];
+    const walk = recordWalk({ disk, clock, onDamage: (key) => void found.push(key) });
     const never = new AbortController().signal;
     for (let after: Uint8Array | undefined = Buffer.alloc(0); after;) {
       if (signal.aborted) throw new QuorumError({ code: "cancelled", message: "cancelled by the caller" });
       ({ after } = await walk.step(after, never));
-      for (const file of found.splice(0)) {
-        integrity.onRecordDamage(file);
-        const { repair } = replica;
-        if (repair.hasOnlyCopies) await repair.rescue(file, spare);
-        if (repair.isStray(file) || (store.view.buckets.has(file.bucket) && repair.isLost(file))) yield file;
+      for (const key of found.splice(0)) {
+        integrity.onRecordDamage(key);
+        if (replica.repair.hasOnlyCopies) await replica.repair.rescue(key, spare);
+        if (this.#isLost(key)) yield key;
       }
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     }
   }
 
-  *#lossOf(file: DamagedFile): Generator<FileLoss, void, void> {
-    const { store, replica } = this.#options;
-    if (!store.view.buckets.has(file.bucket) && !replica.repair.isStray(file)) return;
-    const name = {
-      bucket: this.#nameOf(file.bucket),
-      ...(isTwinBucketId(file.bucket) ? versionOf(file) : { path: file.path }),
-    };
-    const value = replica.registerHint(file.bucket, file.path)?.value;
-    if (!value) return yield { ...noSurvivor, ...name };
-    const { size, modifiedAtMs } = value;
-    yield { kind: LossKind.LOSS_KIND_UNREADABLE, ...name, size, modifiedAtMs, lostBytes: size };
+  #isLost(key: Buffer): boolean {
+    const [{ store, replica }, file] = [this.#options, fileOfKey(key)];
+    switch (replica.repair.classify(key).kind) {
+      case "stray":
+        return replica.repair.hasOnlyCopies;
+      case "forgotten":
+      case "content lost":
+      case "in lost range":
+        return file !== undefined && store.view.buckets.has(file.bucket) && replica.repair.isLost(file);
+      case "intact":
+      case "misplaced":
+      case "absent":
+        return false;
+    }
+  }
+
+  #lossOf(key: Buffer): FileLoss {
+    const [{ bucket, path }, row] = [describeKey(key), this.#options.replica.repair.classify(key)];
+    const name = { bucket: this.#nameOf(bucket), ...(isTwinBucketId(bucket) ? versionOf(path) : { path }) };
+    if (row.kind !== "content lost") return { ...noSurvivor, ...name };
+    const { size, modifiedAtMs } = row.record;
+    return { kind: LossKind.LOSS_KIND_UNREADABLE, ...name, size, modifiedAtMs, lostBytes: size };
   }
 
   /** Writes a tombstone, unless the file has been replaced meanwhile. */
-  async #giveUp({ bucket: id, path }: DamagedFile, signal: CancelSignal): Promise<void> {
-    const { store, replica, coordinator, clock } = this.#options;
+  async #giveUp({ bucket: id, path }: FileId, signal: CancelSignal): Promise<void> {
+    const { store, coordinator, clock } = this.#options;
     const bucket = store.view.buckets.get(id);
-    if (!bucket || replica.repair.isStray({ bucket: id, path })) return;
+    if (!bucket) return;
     await withRetries(clock, signal, (deadlineMs) => {
       const request = { bucket, path, deadlineMs, orTombstone: true, replacesLost: true };
       return asPromise<SettleResult>((done) => coordinator.settle(request, done), signal);
     });
   }
 
-  #nameOf(bucket: BucketId): string {
-    const id = isTwinBucketId(bucket) ? bucketOfTwin(bucket) : bucket;
-    return this.#options.store.view.buckets.get(id)?.name ?? `#${id}`;
+  #nameOf(bucket: number): string {
+    return bucketLabel(this.#options.store.view, isTwinBucketId(bucket) ? bucketOfTwin(bucket) : bucket);
   }
 }
 
-function versionOf({ path }: DamagedFile): { readonly path: string; readonly versionId: string } {
+function versionOf(path: string): { readonly path: string; readonly versionId: string } {
   try {
     const entry = parseEntryPath(path);
     return { path: entry.path, versionId: String(entry.id) };

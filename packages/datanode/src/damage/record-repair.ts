@@ -4,13 +4,14 @@
  * may replace it; core's `register/ceiling.ts` explains why that is safe. A row that is merely under the wrong key is
  * moved back without a round.
  */
-import { type Clock, type Log, QuorumError } from "@quorumfs/core";
+import type { Buffer } from "node:buffer";
+import { assert, type Clock, type Log, QuorumError } from "@quorumfs/core";
 import type { ClusterStore } from "../cluster/cluster-store.js";
 import type { BucketView } from "../cluster/cluster-view.js";
 import type { LocalNode } from "../cluster/local-node.js";
-import type { DamagedFile } from "../store/records/file-table.js";
-import type { KnownKeys } from "./misplaced-row.js";
-import type { ReplicaRepair } from "./replica-repair.js";
+import { asPromise } from "../content/files/current-file.js";
+import { describeKey, fileOfKey } from "../store/records/record-key.js";
+import type { KnownKeys, ReplicaRepair } from "./replica-repair.js";
 import type { Coordinator } from "../vote/coordinator/coordinator.js";
 
 /** `gone`: nothing is left here to repair. `failed`: the other replicas cannot supply it right now. */
@@ -21,7 +22,7 @@ const roundTimeoutMs = 10_000;
 
 export interface RecordRepairOptions {
   readonly coordinator: Pick<Coordinator, "settle">;
-  readonly replica: Pick<ReplicaRepair, "check" | "rescue" | "isStray" | "abandon" | "reconsider">;
+  readonly replica: Pick<ReplicaRepair, "check" | "rescue" | "hasOnlyCopies" | "abandon" | "reconsider">;
   readonly spare?: KnownKeys | undefined;
   readonly store: Pick<ClusterStore, "view">;
   readonly self: Pick<LocalNode, "id">;
@@ -40,27 +41,41 @@ export class RecordRepair {
    * Resolves with `repaired` once the file has been reread from disk and found intact. Safe to repeat, and to call for
    * an undamaged file. Never throws.
    */
-  async repair(file: DamagedFile): Promise<RecordRepaired> {
-    const { log } = this.#options;
-    const { bucket, path } = file;
-    try {
-      return await this.#repair(file);
-    } catch (thrown) {
-      log.warn("record.repair-round-failed", { bucket, path, reason: QuorumError.from(thrown).message });
+  repair(key: Buffer): Promise<RecordRepaired> {
+    return this.#repair(key).catch((thrown: unknown) => {
+      const reason = QuorumError.from(thrown).message;
+      this.#options.log.warn("record.repair-round-failed", { ...describeKey(key), reason });
       return "failed";
+    });
+  }
+
+  async #repair(key: Buffer): Promise<RecordRepaired> {
+    const { replica, spare, store } = this.#options;
+    // A node without a layout cannot tell yet which files are its own.
+    if (!store.view.layout) return "failed";
+    const hasMovedRowsBack = await replica.rescue(key, spare);
+    switch (await replica.check(key)) {
+      case "intact":
+        return "repaired";
+      case "absent":
+      case "in lost range":
+        return hasMovedRowsBack ? "repaired" : "gone";
+      case "misplaced":
+        return "failed";
+      case "stray":
+        return replica.hasOnlyCopies ? "failed" : "gone";
+      case "forgotten":
+      case "content lost":
+        return this.#vote(key);
     }
   }
 
-  async #repair(file: DamagedFile): Promise<RecordRepaired> {
-    const { replica, spare, store, self } = this.#options;
-    const hasMovedRowsBack = await replica.rescue(file, spare);
-    if (replica.isStray(file)) return "failed";
-    const condition = await replica.check(file);
-    // If the file's rows belonged under another key, moving them back leaves it `absent`, and that is the repair.
-    if (condition !== "damaged") return condition === "sound" || hasMovedRowsBack ? "repaired" : "gone";
+  async #vote(key: Buffer): Promise<RecordRepaired> {
+    const { replica, store, self } = this.#options;
+    const file = fileOfKey(key);
+    assert(file !== undefined, "a row whose key names no file is misplaced or a stray");
     const bucket = store.view.buckets.get(file.bucket);
-    // A node without a layout cannot tell yet which buckets exist.
-    if (!bucket) return store.view.layout ? "gone" : "failed";
+    if (!bucket) return "gone";
     // Its files take no votes now, but the deletion may still be called off.
     if (bucket.deleting) return "failed";
     const place = store.view.place(bucket, file.path);
@@ -70,33 +85,17 @@ export class RecordRepair {
     } catch (thrown) {
       // No other replica has anything to offer, and what is left of the record still serves listings.
       if (place?.voters.members.length === 1) return "failed";
+      // A value that only this node has, without its content, can never be chosen and blocks every round. So try
+      // without this node's vote. If the others have no quorum either, the record counts again.
       if (!(await replica.abandon(file))) throw thrown;
-      await this.#roundWithoutOwnVote(bucket, file);
+      await this.#round(bucket, file.path).finally(() => replica.reconsider(file));
     }
-    return (await replica.check(file)) === "sound" ? "repaired" : "failed";
+    return (await replica.check(key)) === "intact" ? "repaired" : "failed";
   }
 
-  /**
-   * If only this node has a value and its content is lost, that value can never be chosen, and blocks every round. So
-   * abandon the record and run a round without this node's vote. If the others have no quorum either, the record is
-   * reinstated.
-   */
-  async #roundWithoutOwnVote(bucket: BucketView, file: DamagedFile): Promise<void> {
-    try {
-      await this.#round(bucket, file.path);
-    } finally {
-      this.#options.replica.reconsider(file);
-    }
-  }
-
-  #round(bucket: BucketView, path: string): Promise<void> {
+  #round(bucket: BucketView, path: string): Promise<unknown> {
     const { coordinator, clock } = this.#options;
-    const deadlineMs = clock.nowMs() + roundTimeoutMs;
-    return new Promise((resolve, reject) => {
-      coordinator.settle({ bucket, path, deadlineMs, orTombstone: true, via: "repair" }, (error) => {
-        if (error) reject(error);
-        else resolve();
-      });
-    });
+    const request = { bucket, path, deadlineMs: clock.nowMs() + roundTimeoutMs, orTombstone: true };
+    return asPromise((done) => coordinator.settle({ ...request, via: "repair" }, done), new AbortController().signal);
   }
 }

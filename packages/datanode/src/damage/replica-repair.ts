@@ -1,27 +1,38 @@
-import { isUtf8 } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import { compareBallots, highestUnder, type Log, sameBallot, withContent } from "@quorumfs/core";
 import type { LostRange } from "@quorumfs/storage";
+import { keyAfter, pageOf } from "../store/chunks/row-range.js";
+import { asBuffer } from "../store/records/as-buffer.js";
 import { nameOf } from "../store/records/file-name.js";
-import type { DamagedFile } from "../store/records/file-table.js";
-import type { KnownKeys, StoredRow } from "./misplaced-row.js";
-import { bucketBytes, recordKey } from "../store/records/record-key.js";
+import type { FileState } from "../store/records/file-state.js";
+import { type FileId, fileOfKey, pathOfKey, rawKey } from "../store/records/record-key.js";
 import type { ValuedRegister } from "../store/records/record.js";
 import type { ReplicaState } from "../vote/replica/replica-state.js";
+import { classifyPromise, classifyRow, type NodeFiles, type RowCondition } from "./classify.js";
+
+/** Another list of the node's keys. */
+export interface KnownKeys {
+  keysNear(key: Buffer): readonly Buffer[];
+}
+
+type Vote = Omit<ValuedRegister, "promised">;
+
+/** `outdated`: the node knows that the file has changed since. */
+type PutBack = "put back" | "outdated" | "not now";
 
 /**
- * The local steps of repairing a damaged record. `RecordRepair` combines them with a vote.
- *
- * A file is `forgotten` while this node abstains from votes on it, because its record is damaged or was abandoned.
- *
- * Each asynchronous method waits for pending commits first, and throws `unavailable` if the disk has failed.
+ * The local steps of repairing a damaged record. `RecordRepair` combines them with a vote. Each asynchronous method
+ * waits for pending commits first, and throws `unavailable` if the disk has failed.
  */
 export class ReplicaRepair {
   readonly #state: ReplicaState;
   readonly #log: Log;
+  readonly #node: NodeFiles;
 
   constructor(state: ReplicaState, log: Log) {
     this.#state = state;
     this.#log = log;
+    this.#node = { holds: ({ bucket, path }) => state.holds(bucket, path), hasBucket: (id) => state.hasBucket(id) };
   }
 
   get lostRanges(): readonly LostRange[] {
@@ -33,33 +44,26 @@ export class ReplicaRepair {
     return this.#state.hasOnlyCopies;
   }
 
-  /** Whether the file has no record, and lies in a range in which records were lost. */
-  isInLostRange({ bucket, path }: DamagedFile): boolean {
-    return this.#state.holds(bucket, path) && this.#state.fileOf(bucket, path).forgotten?.hasNoRow === true;
+  /** What the disk has under a key of `records`, whatever is cached. */
+  classify(key: Buffer): RowCondition {
+    const { records, contents, lost } = this.#state.files;
+    return classifyRow(rawKey(key), records.get(key), { contents, lost, node: this.#node });
   }
 
   /** Whether this node is the file's only replica, and has lost its record or its content. */
-  isLost({ bucket, path }: DamagedFile): boolean {
+  isLost({ bucket, path }: FileId): boolean {
     const state = this.#state;
     if (!state.holds(bucket, path) || !state.isOnlyCopy(state.partitionOf(bucket, path))) return false;
     const file = state.fileOf(bucket, path);
     return file.forgotten !== undefined || state.files.lacksContent(file);
   }
 
-  /**
-   * Whether an unreadable record has this name, which no file of this node can have. Its key may be what is damaged,
-   * and it may be the only record of another file.
-   */
-  isStray(file: DamagedFile): boolean {
-    return this.#strayRows(file).length > 0;
-  }
-
   /** From now on, a file without a record does not exist. No later one gets the version number of a lost one. */
-  async forgetLost(strays: readonly DamagedFile[]): Promise<void> {
+  async forgetLost(keys: readonly Buffer[]): Promise<void> {
     const { files, floors, batches, partitions, ceiling } = this.#state;
-    const rows = strays.flatMap((file) => this.#strayRows(file));
-    if (files.lost.all.length + rows.length === 0) return;
-    const removals = [...files.lost.removals(), ...rows.flatMap((row) => files.dropRecord(row))];
+    const strays = keys.filter((key) => this.classify(key).kind === "stray");
+    if (files.lost.all.length + strays.length === 0) return;
+    const removals = [...files.lost.removals(), ...strays.flatMap((key) => files.dropRecord(key))];
     const floor = ceiling.counter ?? 0;
     await batches.commitInOrder([...partitions.map((each) => floors.raise(each, floor)), ...removals]);
     for (const partition of partitions) {
@@ -67,41 +71,42 @@ export class ReplicaRepair {
       this.#state.erasures.noteAny(partition, floor);
     }
     files.onLostRangesRemoved(floor);
-    if (rows.length > 0) files.onStraysRemoved();
+    if (strays.length > 0) files.onStraysRemoved();
   }
 
-  /** Rereads the file from disk. If it was forgotten and is readable now, the node votes on it again. */
-  async check(file: DamagedFile): Promise<"sound" | "damaged" | "absent"> {
+  /** Rereads a record and its promise. If the file was forgotten and is readable now, the node votes on it again. */
+  async check(key: Buffer): Promise<RowCondition["kind"]> {
     await this.#state.batches.settled();
-    const condition = this.#state.files.check(recordKey(file.bucket, file.path));
-    if (condition !== "damaged") this.reconsider(file);
-    return condition;
+    const { kind } = this.classify(key);
+    if (kind !== "intact" && kind !== "absent" && kind !== "in lost range") return kind;
+    const promise = classifyPromise(rawKey(key), this.#state.files.promises.get(key), { node: this.#node });
+    if (promise.kind === "forgotten" || promise.kind === "misplaced") return promise.kind;
+    this.reconsider(fileOfKey(key));
+    return promise.kind === "intact" ? "intact" : kind;
   }
 
-  /**
-   * Finds rows that damage to their key has put under this file's name, and moves them back to their own files.
-   *
-   * @returns whether there were any
-   */
-  async rescue(file: DamagedFile, known?: KnownKeys): Promise<boolean> {
-    const state = this.#state;
-    const { files, batches } = state;
+  /** Moves the misplaced rows under this key back to their own files. @returns whether there were any */
+  async rescue(key: Buffer, known?: KnownKeys): Promise<boolean> {
+    const { files, batches } = this.#state;
     await batches.settled();
-    const { bucket, path } = file;
-    // `unsynced` counts the pending commits that write to the file. With any, its rows on disk are about to change.
-    if ((files.find(nameOf(bucket, path))?.unsynced ?? 0) > 0) return false;
-    if (!state.holds(bucket, path) && !state.hasOnlyCopies) return false;
-    const rows = files.misplaced(file, known).filter(({ home }) => state.holds(home.bucket, home.path));
-    for (const row of rows) {
-      const { home } = row;
-      this.#log.warn("replica.row-put-back", { from: path, bucket: home.bucket, path: home.path });
-      const owner = state.fileOf(home.bucket, home.path);
-      state.write(owner, files.moveToOwner(owner, row));
-    }
+    // With a pending commit, the rows on disk are about to change.
+    if (this.#cached(fileOfKey(key))?.unsynced) return false;
+    const moved = [files.records, files.promises].filter((table) => {
+      // If a known key has its row, this one is a copy that has overwritten another. Unlike `get`, a range is exact.
+      const isVacant = (start: Buffer) => pageOf(table, { start, end: keyAfter(start) }, 1).length === 0;
+      const node = { ...this.#node, vacantKeysNear: () => known?.keysNear(key).filter(isVacant) ?? [] };
+      const value = table.get(key);
+      const row = (table === files.records ? classifyRow : classifyPromise)(rawKey(key), value, { node });
+      if (!value || row.kind !== "misplaced") return false;
+      this.#log.warn("replica.row-put-back", { from: pathOfKey(key), ...row.home });
+      const owner = this.#state.fileOf(row.home.bucket, row.home.path);
+      this.#state.write(owner, files.moveToOwner(owner, table, { key, value: asBuffer(value) }));
+      return true;
+    });
     await batches.settled();
-    const cachedFile = files.find(nameOf(bucket, path));
-    if (rows.length > 0 && cachedFile?.unsynced === 0) files.drop(cachedFile);
-    return rows.length > 0;
+    const cachedFile = this.#cached(fileOfKey(key));
+    if (moved.length > 0 && cachedFile?.unsynced === 0) files.drop(cachedFile);
+    return moved.length > 0;
   }
 
   /**
@@ -110,7 +115,7 @@ export class ReplicaRepair {
    *
    * @returns false if nothing changed, for example because the node abstains already
    */
-  async abandon({ bucket, path }: DamagedFile): Promise<boolean> {
+  async abandon({ bucket, path }: FileId): Promise<boolean> {
     await this.#state.batches.settled();
     if (!this.#state.holds(bucket, path)) return false;
     const file = this.#state.fileOf(bucket, path);
@@ -127,17 +132,12 @@ export class ReplicaRepair {
   /**
    * Replaces a lost record, or its lost content, by an earlier copy. That is no vote, so it is safe only where no other
    * node votes on the file. The next commit makes it durable.
-   *
-   * @returns `outdated` if the node knows that the file has changed since
    */
-  putBack(
-    { bucket, path }: DamagedFile,
-    { accepted, value }: Omit<ValuedRegister, "promised">,
-  ): "put back" | "outdated" | "not now" {
+  putBack({ bucket, path }: FileId, { accepted, value }: Vote): PutBack {
     const state = this.#state;
     const { ceiling } = this;
     if (!state.holds(bucket, path)) return "outdated";
-    if ((state.files.find(nameOf(bucket, path))?.unsynced ?? 0) > 0 || ceiling === undefined) return "not now";
+    if (this.#cached({ bucket, path })?.unsynced || ceiling === undefined) return "not now";
     const file = state.fileOf(bucket, path);
     // Also loads the promise.
     const known = state.files.registerOf(file, { withPromise: true })?.value;
@@ -152,10 +152,7 @@ export class ReplicaRepair {
   }
 
   /** Like {@link putBack}, for a store that is an old copy: its record, or the lack of one, may be out of date. */
-  putBackLater(
-    { bucket, path }: DamagedFile,
-    { accepted, value }: Omit<ValuedRegister, "promised">,
-  ): "put back" | "outdated" | "not now" {
+  putBackLater({ bucket, path }: FileId, { accepted, value }: Vote): PutBack {
     const state = this.#state;
     const { ceiling } = this;
     if (!state.holds(bucket, path)) return "outdated";
@@ -169,15 +166,12 @@ export class ReplicaRepair {
   }
 
   /** Makes the next access to a forgotten file read it from disk again. */
-  reconsider({ bucket, path }: DamagedFile): void {
-    const cachedFile = this.#state.files.find(nameOf(bucket, path));
+  reconsider(file: FileId | undefined): void {
+    const cachedFile = this.#cached(file);
     if (cachedFile?.forgotten && cachedFile.unsynced === 0) this.#state.files.drop(cachedFile);
   }
 
-  #strayRows(file: DamagedFile): readonly StoredRow[] {
-    const state = this.#state;
-    if (!state.hasOnlyCopies) return [];
-    const isElsewhere = !state.hasBucket(file.bucket) || !state.holds(file.bucket, file.path);
-    return state.files.unreadable(file).filter(({ key }) => isElsewhere || !isUtf8(key.subarray(bucketBytes)));
+  #cached(file: FileId | undefined): FileState | undefined {
+    return file && this.#state.files.find(nameOf(file.bucket, file.path));
   }
 }

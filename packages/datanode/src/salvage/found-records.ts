@@ -15,11 +15,12 @@ import {
 import { Cluster, StoreHistory } from "@quorumfs/proto";
 import { type DamagedStore, isInRange, joinedRanges, type LostRange, soleKeyOf, unsealed } from "@quorumfs/storage";
 import { ClusterView } from "../cluster/cluster-view.js";
-import { doubtText, isAhead, openWhole, parseState, stateKey } from "../damage/spare/spare-rows.js";
+import { classifyRow, intactIn, type RowCondition } from "../damage/classify.js";
+import { doubtText, isAhead, parseState, stateKey } from "../damage/spare/spare-rows.js";
 import type { StoreMoment } from "../store/chunks/chunk-name.js";
 import { lostRangeOfRow, lostTable } from "../damage/lost-ranges.js";
-import { bucketBytes, bucketOfKey, keySeed, pathOfKey } from "../store/records/record-key.js";
-import { openRecord, type StoredRecord } from "../store/records/record.js";
+import { bucketBytes, bucketOfKey, pathOfKey, rawKey } from "../store/records/record-key.js";
+import type { StoredRecord } from "../store/records/record.js";
 import type { Finding } from "./finding.js";
 
 export interface FoundStore {
@@ -157,8 +158,7 @@ export class FoundRecords {
   /** The verified content of a record, from any store that has the same file. */
   contentOf(key: Buffer, { etag }: StoredRecord): Content | undefined {
     for (const { tables } of this.#sources) {
-      const row = tables.table("records").get(key);
-      const whole = row && openWhole(key, row, () => tables.table("contents").get(key));
+      const whole = intactIn(tables, key);
       if (whole && Buffer.compare(whole.record.etag, etag) === 0) return whole.content;
     }
     return undefined;
@@ -273,16 +273,21 @@ function isAheadOf(spare: FoundStore, store: FoundStore): boolean {
 
 function newestIn(sources: readonly Source[], key: Buffer) {
   const found = sources.flatMap((source) => {
-    const row = source.tables.table("records").get(key);
-    const record = row && openRecord({ seed: keySeed(key) }, row);
-    return record ? [{ source, record }] : [];
+    const row = conditionIn(source, key);
+    return row.kind === "intact" ? [{ source, record: row.record }] : [];
   });
   return found.sort((a, b) => compareBallots(b.record.accepted, a.record.accepted))[0];
 }
 
 /** Whether a store has the record of a key, or knows that it has none. */
-function isSure({ lost, tables }: Source, key: Buffer): boolean {
-  return !lost.some((range) => isInRange(key, range)) || tables.table("records").get(key) !== undefined;
+function isSure(source: Source, key: Buffer): boolean {
+  const { kind } = conditionIn(source, key);
+  return kind === "intact" || kind === "absent";
+}
+
+function conditionIn({ lost, tables }: Source, key: Buffer): RowCondition {
+  const has = () => lost.some((range) => isInRange(key, range));
+  return classifyRow(rawKey(key), tables.table("records").get(key), { lost: { has } });
 }
 
 /** So many of a group include one that has voted for each write, since every write quorum is a majority. */

@@ -26,6 +26,7 @@ import {
   contentOf,
   context,
   files,
+  keyOf,
   openReplica,
   prepare,
   read,
@@ -36,7 +37,7 @@ import {
   valueOf,
 } from "../vote/replica/fixture.js";
 
-const file = { bucket: files, path: "a" };
+const key = keyOf("a");
 const corrupt = { kind: "corrupt" };
 
 /** The replicas of a file, and the rounds of node 1's coordinator, on a network that loses nothing. */
@@ -80,7 +81,7 @@ class Replicas {
       replica: {
         check: (damaged) => this.replica(0).repair.check(damaged),
         rescue: (damaged) => this.replica(0).repair.rescue(damaged),
-        isStray: (damaged) => this.replica(0).repair.isStray(damaged),
+        hasOnlyCopies: false,
         abandon: (damaged) => this.replica(0).repair.abandon(damaged),
         reconsider: (damaged) => this.replica(0).repair.reconsider(damaged),
       },
@@ -178,7 +179,7 @@ describe.each([
     await replicas.askAll(accept(3, valueOf(3, "x".repeat(5000))));
     replicas.flip("records", 30);
     expect(await ask(replicas.replica(0), "a", read)).toEqual(corrupt);
-    expect(await replicas.repair.repair(file)).toBe("repaired");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
     expect(contentOf(await ask(replicas.replica(0), "a", readContent))).toBe("x".repeat(5000));
     expect(await ask(replicas.replica(0), "a", read)).toMatchObject({
       accepted: { counter: ceilingStride + 1, node: 1 },
@@ -186,7 +187,7 @@ describe.each([
     });
     expect(await ask(replicas.replica(0), "a", accept(4))).toMatchObject({ kind: "nack" });
     replicas.restart(0);
-    expect(await replicas.replica(0).repair.check(file)).toBe("sound");
+    expect(await replicas.replica(0).repair.check(key)).toBe("intact");
     expect(replicas.rounds).toBe(1);
   });
 
@@ -196,7 +197,7 @@ describe.each([
     const promised = 20 * ceilingStride + 7;
     await ask(replicas.replica(0), "a", prepare(promised, 3));
     replicas.flip("records", 30);
-    expect(await replicas.repair.repair(file)).toBe("repaired");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
     const late = { kind: "accept", ballot: ballot(promised, 3), value: valueOf(promised) } as const;
     expect(await ask(replicas.replica(0), "a", late)).toMatchObject({ kind: "nack" });
   });
@@ -206,7 +207,7 @@ describe.each([
     await replicas.askAll(accept(3));
     await ask(replicas.replica(0), "a", prepare(5));
     replicas.flip("promises", 2);
-    expect(await replicas.repair.repair(file)).toBe("repaired");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
     expect(replicas.disks[0]?.table("promises").count()).toBe(0);
     expect(versionOf(await ask(replicas.replica(0), "a", read))).toEqual(ballot(3));
   });
@@ -218,7 +219,7 @@ describe.each([
     const replicas = start();
     await replicas.askAll(accept(3, valueOf(3, "x".repeat(size))));
     replicas.flip(table, -5);
-    expect(await replicas.repair.repair(file)).toBe("repaired");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
     expect(contentOf(await ask(replicas.replica(0), "a", readContent))).toBe("x".repeat(size));
     // No promise was lost, so the ballot need not jump above the ceiling.
     expect(await ask(replicas.replica(0), "a", read)).toMatchObject({ accepted: { counter: 4, node: 1 } });
@@ -229,7 +230,7 @@ describe.each([
     await replicas.askAll(accept(3));
     await ask(replicas.replica(0), "a", accept(4, valueOf(4, "dangling")));
     replicas.flip("records", -2);
-    expect(await replicas.repair.repair(file)).toBe("repaired");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
     for (const reply of await replicas.askAll(read)) expect(versionOf(reply)).toEqual(ballot(3));
     expect(replicas.rounds).toBe(2);
   });
@@ -240,7 +241,7 @@ describe.each([
     await ask(replicas.replica(0), "a", accept(4, valueOf(4, "dangling")));
     replicas.flip("records", -2);
     replicas.away.add(3);
-    expect(await replicas.repair.repair(file)).toBe("failed");
+    expect(await replicas.repair.repair(key)).toBe("failed");
     expect(versionOf(await ask(replicas.replica(0), "a", read))).toEqual(ballot(4));
   });
 
@@ -248,7 +249,7 @@ describe.each([
     const replicas = start();
     await ask(replicas.replica(0), "a", accept(1));
     replicas.flip("records", 30);
-    expect(await replicas.repair.repair(file)).toBe("repaired");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
     const replies = await replicas.askAll(read);
     for (const reply of replies) expect(reply).toMatchObject({ value: { kind: "tombstone", ring: [] } });
   });
@@ -257,7 +258,7 @@ describe.each([
     const replicas = start();
     await replicas.askAll(accept(3, tombstoneOf(3)));
     replicas.flip("records", 30);
-    expect(await replicas.repair.repair(file)).toBe("repaired");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
     expect(versionOf(await ask(replicas.replica(0), "a", read))).toEqual(ballot(3));
   });
 
@@ -266,10 +267,10 @@ describe.each([
     await replicas.askAll(accept(3));
     replicas.flip("records", 30);
     replicas.away.add(2);
-    expect(await replicas.repair.repair(file)).toBe("failed");
+    expect(await replicas.repair.repair(key)).toBe("failed");
     expect(await ask(replicas.replica(0), "a", read)).toEqual(corrupt);
     replicas.away.clear();
-    expect(await replicas.repair.repair(file)).toBe("repaired");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
   });
 
   test("a record that is damaged on disk is repaired from its cached state", async () => {
@@ -280,7 +281,7 @@ describe.each([
     replicas.flip("records", 30);
     if (!replica) throw new Error("node 1 has a replica");
     replicas.subjects.splice(0, 1, { replica, failures: [], damaged: [] });
-    expect(await replicas.repair.repair(file)).toBe("repaired");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
     expect(await ask(replica, "a", read)).toMatchObject({ accepted: { counter: 4, node: 1 } });
   });
 });
@@ -290,15 +291,15 @@ describe("repair of a record", () => {
     const replicas = new Replicas({ read: 3, write: 1 });
     await replicas.askAll(accept(3));
     replicas.flip("records", 30);
-    expect(await replicas.repair.repair(file)).toBe("failed");
+    expect(await replicas.repair.repair(key)).toBe("failed");
     expect(await ask(replicas.replica(0), "a", read)).toEqual(corrupt);
   });
 
   test("runs no round for an intact or absent record", async () => {
     const replicas = new Replicas({ read: 2, write: 2 });
     await replicas.askAll(accept(3));
-    expect(await replicas.repair.repair(file)).toBe("repaired");
-    expect(await replicas.repair.repair({ ...file, path: "b" })).toBe("gone");
+    expect(await replicas.repair.repair(key)).toBe("repaired");
+    expect(await replicas.repair.repair(keyOf("b"))).toBe("gone");
     expect(replicas.rounds).toBe(0);
   });
 
@@ -306,19 +307,18 @@ describe("repair of a record", () => {
     const replicas = new Replicas({ read: 2, write: 2 });
     await replicas.askAll(accept(3));
     replicas.flip("records", 30);
-    expect(await replicas.repairFor(4).repair(file)).toBe("gone");
+    expect(await replicas.repairFor(4).repair(key)).toBe("gone");
   });
 
   test("runs no round for a deleted bucket", async () => {
     const replicas = new Replicas({ read: 2, write: 2 });
-    const stray = { bucket: scratch, path: "a" };
-    await ask(replicas.replica(0), "a", accept(3), { bucket: scratch });
-    expect(await replicas.replica(0).repair.check(stray)).toBe("sound");
     const { bytes } = recordKey(scratch, "a");
+    await ask(replicas.replica(0), "a", accept(3), { bucket: scratch });
+    expect(await replicas.replica(0).repair.check(bytes)).toBe("intact");
     const row = replicas.disks[0]?.table("records").get(bytes);
     replicas.disks[0]?.table("records").put(bytes, Buffer.from(row ?? []).fill(0, 20, 24));
     replicas.restart(0);
-    expect(await replicas.repair.repair(stray)).toBe("gone");
+    expect(await replicas.repair.repair(bytes)).toBe("gone");
     expect(replicas.rounds).toBe(0);
   });
 });

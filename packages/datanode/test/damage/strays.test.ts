@@ -1,12 +1,11 @@
 import { expect, test } from "@jest/globals";
-import { firstLayout } from "@quorumfs/core";
+import { firstLayout, partitionOf } from "@quorumfs/core";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
-import { pathOfKey, recordKey } from "../../src/store/records/record-key.js";
-import { accept, ask, context, files, layout, openReplica } from "../vote/replica/fixture.js";
+import { recordKey } from "../../src/store/records/record-key.js";
+import { accept, ask, context, files, keyOf, layout, openReplica } from "../vote/replica/fixture.js";
 
 const alone = firstLayout([{ id: 1, zone: "", weight: 1 }], 1);
-const invalidKey = Buffer.concat([recordKey(files, "").bytes, Buffer.of(0xff)]);
-const stray = { bucket: files, path: pathOfKey(invalidKey) };
+const invalidKey = Buffer.from("\0\0\0\0a");
 
 function replicaWithStray(current) {
   const disk = new MemoryDisk();
@@ -15,15 +14,29 @@ function replicaWithStray(current) {
   return { replica, disk };
 }
 
-test("a stray is found behind any number of names that are not ASCII", () => {
-  const { replica, disk } = replicaWithStray(alone);
-  for (let index = 0; index < 5000; index += 1)
-    disk.table("records").put(recordKey(files, `é${index}`).bytes, Buffer.alloc(1));
-  expect(replica.repair.isStray(stray)).toBe(true);
+test.each([
+  ["keeps an unreadable record if the node has only copies", alone, 1],
+  ["removes an unreadable record if the node has replicas", layout, 0],
+])("the drop of its partition %s", async (_, current, kept) => {
+  const [disk, moved] = [new MemoryDisk(), partitionOf(files, "a")];
+  const holds = (partition) => partition !== moved;
+  const { replica, damaged } = openReplica(disk, { context: { ...context, holds, layout: () => current } });
+  disk.table("records").put(keyOf("a"), Buffer.alloc(100));
+  await replica.partitions.drop(new Set([moved]), { signal: new AbortController().signal, pause: async () => {} });
+  expect([replica.recordCount, damaged.length]).toEqual([kept, kept]);
 });
 
-test("a node with replicas has no strays", () => {
-  expect(replicaWithStray(layout).replica.repair.isStray(stray)).toBe(false);
+test("a misplaced record is dropped with the partition of its own file", async () => {
+  const [disk, moved] = [new MemoryDisk(), new Set<number>()];
+  const { replica } = openReplica(disk, { context: { ...context, holds: (partition) => !moved.has(partition) } });
+  await ask(replica, "b", accept(3));
+  disk.table("records").put(keyOf("c"), disk.table("records").get(keyOf("b")));
+  disk.table("records").put(keyOf("b"), undefined);
+  for (const [path, kept] of Object.entries({ c: 1, b: 0 })) {
+    moved.add(partitionOf(files, path));
+    await replica.partitions.drop(moved, { signal: new AbortController().signal, pause: async () => {} });
+    expect(replica.recordCount).toBe(kept);
+  }
 });
 
 test.each([
@@ -45,6 +58,6 @@ test("a record that another file's has overwritten stays lost", async () => {
   const [lost, other] = [{ bucket: files, path: "lost" }, recordKey(files, "other").bytes];
   expect(await ask(replica, "other", accept(3))).toEqual({ kind: "ok" });
   disk.table("records").put(recordKey(files, "lost").bytes, disk.table("records").get(other));
-  expect(await replica.repair.rescue(lost, { keysNear: () => [other] })).toBe(false);
+  expect(await replica.repair.rescue(keyOf("lost"), { keysNear: () => [other] })).toBe(false);
   expect(replica.repair.isLost(lost)).toBe(true);
 });

@@ -288,16 +288,21 @@ export class TreeReader {
   }
 
   /**
-   * Finds a row with a damaged key whose checksum matches `key`. It is next to `insertionIndex`, where the key would
-   * be, unless rows were inserted since the damage.
+   * Finds a row with a damaged key whose checksum matches `key`. Only other damaged rows lie between it and
+   * `insertionIndex`, where the key would be, unless rows were inserted since. Beyond an intact row, only keys that are
+   * one bit away are tried, because every new file would pay for checking the whole leaf.
    */
   #findMisplaced(leaf: CheckedPage, key: Buffer, insertionIndex: number): number | undefined {
     if (!this.#isIntact) return undefined;
     const { page, passed } = leaf;
-    for (let index = 0; index < page.count; index += 1) {
-      if (passed[index] === this.#isIntact || page.keyLength(index) !== key.length) continue;
-      if (index !== insertionIndex && index !== insertionIndex - 1 && !page.differsByOneBit(index, key)) continue;
-      if (!this.#isRowIntact(leaf, index, this.#isIntact) && this.#isIntact(key, this.value(page, index))) return index;
+    for (const step of [-1, 1]) {
+      let isNear = true;
+      for (let index = insertionIndex + Math.min(step, 0); index >= 0 && index < page.count; index += step) {
+        if (page.keyLength(index) !== key.length) continue;
+        if (!isNear && (passed[index] === this.#isIntact || !page.differsByOneBit(index, key))) continue;
+        if (this.#isRowIntact(leaf, index, this.#isIntact)) isNear = false;
+        else if (this.#isIntact(key, this.value(page, index))) return index;
+      }
     }
     return undefined;
   }

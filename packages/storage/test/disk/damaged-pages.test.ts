@@ -104,6 +104,17 @@ describe("damage that leaves every page well-formed", () => {
     expect(() => recordsIn(bytes)).toThrow(`table records is stored as "${name}"`);
   });
 
+  test.each(["b", "y"])("two neighbors are found although both keys are garbled to begin with %s", async (letter) => {
+    const directory = join(root.path, letter);
+    const written = ["a1", "m1", "m2", "z1"].map((name) => Buffer.from(name));
+    const disk = openLmdbDisk({ directory });
+    await disk.commit(written.map((at) => ({ table: disk.table("records"), key: at, value: rowOf(at, 1, 20) })));
+    await disk.close();
+    const bytes = readStore(directory);
+    for (const { node } of written.slice(1, 3).map((at) => stepTo(bytes, { at }))) bytes.write(letter, node + 8);
+    expect(written.map((at) => recordsIn(bytes).get(at))).toEqual(written.map((at) => rowOf(at, 1, 20)));
+  });
+
   test("a row with a damaged key is still found, and the next write removes the damaged key", async () => {
     const { directory, path } = copy();
     flipInFile(path, (stepTo(original).node + 8 + 100) * 8);

@@ -21,7 +21,8 @@ import { Floors } from "../../store/records/floors.js";
 import { everyKey, LostRanges } from "../lost-ranges.js";
 import { bucketOfKey, keySeed, pathOfKey } from "../../store/records/record-key.js";
 import { encodeRecord } from "../../store/records/record.js";
-import { clusterIn, isLarge, nodeKeys, openWhole, parseState, stateKey } from "./spare-rows.js";
+import { intactIn } from "../classify.js";
+import { clusterIn, isLarge, nodeKeys, parseState, stateKey } from "./spare-rows.js";
 
 /**
  * The spare does not see small files, so counters have grown since its last write. They go on above this gap, so that no
@@ -69,7 +70,7 @@ export async function restoreFromSpare(options: {
   for (const page of pagesOf(spare.table("records"), rowsPerCommit)) {
     const writes: TableWrite[] = [];
     for (const { key, value: row } of page) {
-      const whole = openWhole(key, row, () => spare.table("contents").get(key));
+      const whole = intactIn(spare, key);
       if (!whole || hasReplicas(key)) continue;
       const { accepted, value } = whole.record.decode();
       const register = { promised: highestUnder(counter), accepted, value: withContent(value, whole.content) };

@@ -12,14 +12,13 @@ import {
 } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
 import type { LocalState } from "../../cluster/local-state.js";
-import { ownerOfRecord } from "../../store/chunks/chunk-key.js";
+import { type FileOwner, ownerOfRecord } from "../../store/chunks/chunk-key.js";
 import { pageOf, pagesOf, wholeTable } from "../../store/chunks/row-range.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
-import type { DamagedFile } from "../../store/records/file-table.js";
-import { bucketOfKey, keySeed, pathOfKey, prefixRange, recordKey } from "../../store/records/record-key.js";
-import { openRecord } from "../../store/records/record.js";
+import { bucketOfKey, fileOfKey, pathOfKey, prefixRange, rawKey, recordKey } from "../../store/records/record-key.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import { clusterIn, isLarge, lastSharedRun, nodeKeys, openWhole } from "./spare-rows.js";
+import { classifyRow, intactIn } from "../classify.js";
+import { clusterIn, isLarge, lastSharedRun, nodeKeys } from "./spare-rows.js";
 
 const bytesPerCommit = 4 * 1024 * 1024;
 const rowsPerCommit = 1024;
@@ -29,7 +28,7 @@ export interface RowCopierOptions {
   readonly disk: Disk;
   readonly local: LocalState;
   readonly replica: () => Pick<LocalReplica, "settled" | "repair" | "registerHint">;
-  readonly onPutBack: (file: DamagedFile) => void;
+  readonly onPutBack: (file: FileOwner) => void;
 }
 
 /** Makes rows of the spare follow the node's store, and puts back from the spare what the store has lost. */
@@ -82,10 +81,10 @@ export class RowCopier {
     const sharedRun = lastSharedRun(spare, local.identity.starts) ?? Infinity;
     let count = 0;
     for (const page of pagesOf(spare.table("records"), rowsPerCommit)) {
-      for (const { key, value: row } of page) {
-        const spared = openWhole(key, row, () => spare.table("contents").get(key));
-        const file = { bucket: bucketOfKey(key), path: pathOfKey(key) };
-        if (!spared || local.store.view.isDeleted(ownerOfRecord(file.bucket, file.path).bucket)) continue;
+      for (const { key } of page) {
+        const spared = intactIn(spare, key);
+        const file = fileOfKey(key);
+        if (!spared || !file || local.store.view.isDeleted(ownerOfRecord(file.bucket, file.path).bucket)) continue;
         // If the old copy has run without its spare, what it has written is newer, but may have a lower ballot.
         const own = replica().registerHint(file.bucket, file.path)?.value?.version;
         if (own && own.node === local.self.member?.nodeId && own.incarnation > sharedRun) continue;
@@ -119,14 +118,15 @@ export class RowCopier {
     const { disk, local, replica, onPutBack } = this.#options;
     const [records, contents] = [spare.table("records"), spare.table("contents")];
     const [row, sparedRow] = [disk.table("records").get(key), records.get(key)];
-    const spared = sparedRow && openWhole(key, sparedRow, () => contents.get(key));
+    const spared = sparedRow && intactIn(spare, key);
     const removal = sparedRow ? [records, contents].map((table) => ({ table, key, value: undefined })) : [];
     const file = { bucket: bucketOfKey(key), path: pathOfKey(key) };
     if (local.store.view.isDeleted(ownerOfRecord(file.bucket, file.path).bucket)) return removal;
 
-    const record = row && openRecord({ seed: keySeed(key) }, asBuffer(row));
+    const header = classifyRow(rawKey(key), row);
+    const record = header.kind === "intact" ? header.record : undefined;
     if (record && !isLarge(record) && !(record.isVersioned && hasEntries(spare, file))) return removal;
-    const own = row && openWhole(key, row, () => disk.table("contents").get(key));
+    const own = record && intactIn(disk, key);
     if (own) {
       if (spared?.record.bytes.equals(own.record.bytes)) return [];
       const content = own.record.contentInTable && "bytes" in own.content ? own.content.bytes : undefined;
@@ -145,14 +145,14 @@ export class RowCopier {
   }
 
   /** Nodes that are joining do not count: nothing is chosen without this one until they have taken over. */
-  #isOnlyCopy({ bucket: id, path }: DamagedFile): boolean {
+  #isOnlyCopy({ bucket: id, path }: FileOwner): boolean {
     const { view } = this.#options.local.store;
     const bucket = view.buckets.get(id);
     return bucket !== undefined && view.place(bucket, path)?.voters.groups[0]?.members.length === 1;
   }
 }
 
-function hasEntries(spare: Disk, { bucket, path }: DamagedFile): boolean {
+function hasEntries(spare: Disk, { bucket, path }: FileOwner): boolean {
   if (isTwinBucketId(bucket)) return false;
   return pageOf(spare.table("records"), prefixRange(twinBucketId(bucket), entryPrefix(path)), 1).length > 0;
 }

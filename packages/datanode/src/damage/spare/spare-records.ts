@@ -8,6 +8,7 @@
  */
 import { Buffer } from "node:buffer";
 import {
+  assert,
   assignmentsOf,
   type CancelSignal,
   type Clock,
@@ -17,6 +18,7 @@ import {
   noop,
   pause,
   QuorumError,
+  Semaphore,
 } from "@quorumfs/core";
 import { type Rewritable, SealedTable } from "@quorumfs/storage";
 import type { Job } from "../../jobs/job.js";
@@ -24,10 +26,10 @@ import type { Worker } from "../../jobs/worker.js";
 import type { EventOutbox } from "../../observe/event-outbox.js";
 import { keyAfter, pageOf, wholeTable } from "../../store/chunks/row-range.js";
 import type { FileState } from "../../store/records/file-state.js";
-import type { DamagedFile } from "../../store/records/file-table.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
-import { keySeed, recordKey } from "../../store/records/record-key.js";
-import { openRecord, type StoredRecord } from "../../store/records/record.js";
+import { rawKey } from "../../store/records/record-key.js";
+import type { StoredRecord } from "../../store/records/record.js";
+import { classifyRow } from "../classify.js";
 import { RowCopier, type RowCopierOptions } from "./row-copier.js";
 import {
   doubtText,
@@ -77,23 +79,31 @@ export interface SpareRecordsOptions extends Omit<RowCopierOptions, "onPutBack">
   readonly log: Log;
 }
 
+type Spare =
+  | { readonly kind: "closed"; readonly disk?: undefined }
+  /** `ahead`: it has later records than the store, which takes them before anything changes the spare. */
+  | { readonly kind: "ahead" | "following"; readonly disk: Disk & Rewritable }
+  /** It is damaged, or another store's, and gives way to a new one. If it may be needed, it is set aside. */
+  | { readonly kind: "unusable"; readonly disk: (Disk & Rewritable) | undefined; readonly mayBeNeeded: boolean };
+
+/** A `complete` spare lacks only the noted changes, also while `verifying`. A comparison continues at `from`. */
+type Coverage =
+  | { readonly kind: "unknown" | "complete"; readonly from?: undefined }
+  | { readonly kind: "filling" | "verifying"; readonly from: Uint8Array };
+
+const fromStart = (kind: "filling" | "verifying"): Coverage => ({ kind, from: wholeTable.start });
+
 export class SpareRecords implements RecordChanges {
   readonly #options: SpareRecordsOptions;
   readonly #worker: Worker;
   readonly #copier: RowCopier;
-  #isWanted = false;
-  #spare: (Disk & Rewritable) | undefined;
-  #opening: Promise<Disk> | undefined;
-  #isDamaged = false;
-  /** Whether the spare has later records than the store. Nothing may change it then. */
-  #isAhead = false;
+  readonly #opening = new Semaphore({ unitsMax: 1 });
   /** The keys of the records that may differ, by their bytes. */
-  #changed = new Map<string, Buffer>();
+  readonly #changed = new Map<string, Buffer>();
+  #spare: Spare = { kind: "closed" };
+  #coverage: Coverage = { kind: "unknown" };
+  #isWanted = false;
   #hasViewChanged = true;
-  /** Where the comparison of the two stores continues; undefined if none is owed. */
-  #compareFrom: Uint8Array | undefined;
-  /** Whether the spare lacks nothing but {@link #changed}. */
-  #isComplete = false;
   #asOfMs: number | undefined;
   #putBackCount = 0;
 
@@ -108,7 +118,7 @@ export class SpareRecords implements RecordChanges {
       },
     });
     this.#worker = job.worker({ retryLongestMs, work: (signal) => this.#work(signal) });
-    job.watch(() => ({ items: this.#changed.size + Number(this.#compareFrom !== undefined) }));
+    job.watch(() => ({ items: this.#changed.size + Number(this.#coverage.from !== undefined) }));
     local.store.onInstalled((view, before) => {
       if ([...before.buckets.keys()].some((bucket) => view.isDeleted(bucket))) this.compare();
       this.#onView();
@@ -123,12 +133,8 @@ export class SpareRecords implements RecordChanges {
   /** Call it before the node joins, so that the spare knows of every run that the cluster has seen. Never rejects. */
   async open(): Promise<void> {
     this.#onView();
-    try {
-      if (this.#isWanted) await this.#copyChanges(await this.#opened());
-    } catch (thrown) {
-      // The worker tries again. The node must start on a full disk, too.
-      this.#options.log.warn("spare-records.failed", { reason: QuorumError.from(thrown).message });
-    }
+    // After a failure, the worker tries again. The node must start on a full disk, too.
+    if (this.#isWanted) await this.#openAndCopy().catch((thrown: unknown) => this.#warn(thrown));
   }
 
   changed(file: FileState, before: StoredRecord | undefined): void {
@@ -148,37 +154,29 @@ export class SpareRecords implements RecordChanges {
   }
 
   /** The spare may have what the store has lost. */
-  onDamage({ bucket, path }: DamagedFile): void {
-    if (!this.#isWanted) return;
-    this.#note(recordKey(bucket, path).bytes);
+  onDamage(key: Buffer): void {
+    if (!this.#spare.disk) return this.compare();
+    if (!this.#ifOpen((spare) => spare.table("records").get(key))) return;
+    this.#note(key);
     this.#worker.wakeWithin(0);
   }
 
   /** Puts a lost record back at once, if the spare is open and has it. Never throws. */
   putBack({ key }: FileState): void {
-    try {
-      if (this.#spare) this.#copier.putBack(this.#spare, key.bytes);
-    } catch (thrown) {
-      this.#options.log.warn("spare-records.failed", { reason: QuorumError.from(thrown).message });
-    }
+    this.#ifOpen((spare) => this.#copier.putBack(spare, key.bytes));
   }
 
   /** The keys around this one, if the spare is open. Never throws. */
   keysNear(key: Buffer): readonly Buffer[] {
-    try {
-      const records = this.#spare?.table("records");
-      const ranges = [{ start: key }, { ...wholeTable, end: key, reverse: true }];
-      return ranges.flatMap((range) => (records ? pageOf(records, range, nearKeysMax) : [])).map((row) => row.key);
-    } catch (thrown) {
-      this.#options.log.warn("spare-records.failed", { reason: QuorumError.from(thrown).message });
-      return [];
-    }
+    const ranges = [{ start: key }, { ...wholeTable, end: key, reverse: true }];
+    const rows = this.#ifOpen((spare) => ranges.flatMap((range) => pageOf(spare.table("records"), range, nearKeysMax)));
+    return rows?.map((row) => row.key) ?? [];
   }
 
   /** Compares every row of the two stores, in the background. That also verifies the spare. */
   compare(): void {
     if (!this.#isWanted) return;
-    this.#compareFrom = wholeTable.start;
+    this.#coverage = fromStart(this.#isComplete ? "verifying" : "filling");
     this.#worker.wakeWithin(copyAfterMs);
   }
 
@@ -201,19 +199,31 @@ export class SpareRecords implements RecordChanges {
 
   /** Encrypts a part of the spare with the current key. Call it only after {@link open}. */
   async rewriteSome(): ReturnType<Rewritable["rewriteSome"]> {
-    if (this.#spare || !this.#options.directory.exists()) return this.#spare?.rewriteSome();
+    if (this.#spare.disk || !this.#options.directory.exists()) return this.#spare.disk?.rewriteSome();
     throw new QuorumError({ code: "unavailable", message: "the spare records are not open yet" });
   }
 
   /** Call it after the last vote, and once the jobs have ended. Never rejects. */
   async close(): Promise<void> {
-    const spare = this.#spare;
-    try {
-      if (spare && !this.#isAhead) await this.#copyChanges(spare, { isLast: true });
-    } catch (thrown) {
-      this.#options.log.warn("spare-records.failed", { reason: QuorumError.from(thrown).message });
-    }
+    if (this.#spare.kind === "following")
+      await this.#copyChanges(this.#spare.disk, { isLast: true }).catch((thrown: unknown) => this.#warn(thrown));
     await this.#closeSpare();
+  }
+
+  get #isComplete(): boolean {
+    return this.#coverage.kind === "complete" || this.#coverage.kind === "verifying";
+  }
+
+  #ifOpen<T>(read: (spare: Disk) => T): T | undefined {
+    try {
+      return this.#spare.disk && read(this.#spare.disk);
+    } catch (thrown) {
+      return void this.#warn(thrown);
+    }
+  }
+
+  #warn(thrown: unknown): void {
+    this.#options.log.warn("spare-records.failed", { reason: QuorumError.from(thrown).message });
   }
 
   #onView(): void {
@@ -229,122 +239,133 @@ export class SpareRecords implements RecordChanges {
   #note(key: Buffer): void {
     if (this.#changed.size >= changedMax) {
       this.#changed.clear();
-      this.#isComplete = false;
-      this.compare();
+      this.#coverage = fromStart("filling");
     }
     if (this.#changed.size === 0) this.#worker.wakeWithin(copyAfterMs);
     this.#changed.set(key.toString("latin1"), key);
   }
 
   async #work(signal: AbortSignal): Promise<boolean> {
-    const { directory, local, job } = this.#options;
+    const { directory, local, job, clock } = this.#options;
     if (!this.#isWanted) {
       // A new store has no layout yet, and does not know whether the spare of an earlier one is needed.
       if (local.store.view.layout && directory.exists()) await this.#discard();
       return true;
     }
-    const spare = await this.#opened();
-    await this.#copyChanges(spare);
-    for (let copiedAtMs = this.#options.clock.nowMs(); this.#compareFrom && !signal.aborted;) {
-      await this.#compareSome(spare, this.#compareFrom);
+    const spare = await this.#openAndCopy();
+    for (let copiedAtMs = clock.nowMs(); this.#coverage.from && !signal.aborted;) {
+      await this.#compareSome(spare).catch(this.#onFailure);
       await job.yieldToClients(signal);
-      await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
-      if (this.#compareFrom && this.#options.clock.nowMs() - copiedAtMs < copyAfterMs) continue;
-      copiedAtMs = this.#options.clock.nowMs();
-      await this.#copyChanges(spare);
+      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+      if (this.#coverage.from && clock.nowMs() - copiedAtMs < copyAfterMs) continue;
+      copiedAtMs = clock.nowMs();
+      await this.#copyChanges(spare).catch(this.#onFailure);
     }
     this.#reportPutBack();
     return true;
   }
 
-  #opened(): Promise<Disk> {
-    return (this.#opening ??= this.#open().finally(() => (this.#opening = undefined)));
+  async #openAndCopy(): Promise<Disk> {
+    const spare = await this.#opening.run(() => this.#open().catch(this.#onFailure));
+    await this.#copyChanges(spare).catch(this.#onFailure);
+    return spare;
   }
 
+  /** Takes the spare from any state to `following`. */
   async #open(): Promise<Disk> {
-    const { directory, local, log } = this.#options;
-    if (this.#spare && !this.#isDamaged) return this.#spare;
-    const isFirst = !this.#spare && this.#compareFrom === undefined;
-    let state: SpareState | undefined;
-    try {
-      if (!this.#isDamaged) state = this.#openSpare();
-    } catch (thrown) {
-      const { code } = QuorumError.from(thrown);
-      await this.#onFailure();
-      // `permission_denied`: an earlier release has replaced the key, and has not known of the spare.
-      if (code !== "corrupt" && code !== "permission_denied") throw thrown;
-      this.#isDamaged = true;
-      // Nothing shows that the store has all that it holds.
-      this.#isAhead ||= code === "corrupt";
+    const spare = this.#spare;
+    switch (spare.kind) {
+      case "following":
+        return spare.disk;
+      case "closed":
+        try {
+          this.#load();
+        } catch (thrown) {
+          const { code } = QuorumError.from(thrown);
+          // `permission_denied`: an earlier release has replaced the key, and has not known of the spare.
+          if (code !== "corrupt" && code !== "permission_denied") throw thrown;
+          this.#onSpareDamage({ mayBeNeeded: code === "corrupt" });
+        }
+        break;
+      case "ahead":
+        await this.#putBackLater(spare.disk);
+        if (this.#spare === spare) this.#spare = { kind: "following", disk: spare.disk };
+        break;
+      case "unusable":
+        await this.#dispose(spare);
+        this.#load();
     }
-    if (this.#isDamaged) {
-      log.warn("spare-records.damaged", { reason: "they are written anew from the records" });
-      await this.#closeSpare();
-      if (this.#isAhead) directory.setAside();
-      else directory.remove();
-    } else if (state && state.store !== this.#storeId) {
-      await this.#closeSpare();
-      directory.setAside();
-    }
-    this.#isDamaged = false;
-    if (!this.#spare) state = this.#openSpare();
-    this.#asOfMs = state?.asOfMs;
-    this.#isAhead = state !== undefined && isAhead(state, this.#progress);
-    this.#isComplete = isFirst && !this.#isAhead && state?.completeRun === local.identity.incarnation - 1;
-    this.#hasViewChanged = true;
-    if (!this.#isComplete) this.#compareFrom = wholeTable.start;
-    if (this.#spare && this.#isAhead) await this.#putBackLater(this.#spare);
     return this.#open();
   }
 
+  /** Opens or creates the spare, and finds out how it stands to the store. */
+  #load(): SpareState | undefined {
+    const { directory, local } = this.#options;
+    assert(this.#spare.kind === "closed", "only a closed spare is opened");
+    const disk = directory.open(() => this.#onSpareDamage({ mayBeNeeded: this.#spare.kind !== "following" }));
+    // Until its state has been read, nothing shows that the store has all that it holds.
+    this.#spare = { kind: "ahead", disk };
+    const state = parseState(new SealedTable(disk.table("spare")).get(stateKey));
+    const hasLaterRecords = state !== undefined && isAhead(state, this.#progress);
+    if (state && state.store !== this.#storeId) this.#spare = { kind: "unusable", disk, mayBeNeeded: true };
+    else if (!hasLaterRecords) this.#spare = { kind: "following", disk };
+    const wasComplete = this.#spare.kind === "following" && state?.completeRun === local.identity.incarnation - 1;
+    this.#coverage = wasComplete && this.#coverage.kind === "unknown" ? { kind: "complete" } : fromStart("filling");
+    this.#asOfMs = state?.asOfMs;
+    this.#hasViewChanged = true;
+    return state;
+  }
+
   async #putBackLater(spare: Disk): Promise<void> {
-    try {
-      const files = await this.#copier.putBackLater(spare);
-      const message =
-        `the records are an old copy; later ones restored from the spare: ${files}. ` +
-        `Files and versions of up to 128 KiB may be old or missing, and deleted files may be back`;
-      if (files > 0) this.#options.events.notice("records.restored", message, { files });
-      this.#isAhead = false;
-    } catch (error) {
-      await this.#onFailure();
-      throw error;
-    }
+    const files = await this.#copier.putBackLater(spare);
+    const message =
+      `the records are an old copy; later ones restored from the spare: ${files}. ` +
+      `Files and versions of up to 128 KiB may be old or missing, and deleted files may be back`;
+    if (files > 0) this.#options.events.notice("records.restored", message, { files });
   }
 
-  get #progress(): StoreProgress {
-    return { starts: this.#options.local.identity.starts, commits: this.#options.disk.commits };
+  #onSpareDamage({ mayBeNeeded }: { readonly mayBeNeeded: boolean }): void {
+    if (this.#spare.kind === "unusable") return;
+    this.#options.log.warn("spare-records.damaged", { reason: "they are written anew from the records" });
+    this.#spare = { kind: "unusable", disk: this.#spare.disk, mayBeNeeded };
+    this.#worker.wakeWithin(copyAfterMs);
   }
 
-  #openSpare(): SpareState | undefined {
-    this.#spare = this.#options.directory.open(() => {
-      this.#isDamaged = true;
-      this.#worker.wake();
-    });
-    return parseState(new SealedTable(this.#spare.table("spare")).get(stateKey));
-  }
+  /** A store that has failed once takes no more commits, and nobody knows what it holds. */
+  readonly #onFailure = async (error: unknown): Promise<never> => {
+    await this.#closeSpare();
+    throw error;
+  };
 
   async #closeSpare(): Promise<void> {
     const spare = this.#spare;
-    this.#spare = undefined;
-    this.#isComplete = false;
-    await spare?.close().catch(noop);
+    this.#spare = spare.kind === "unusable" ? { ...spare, disk: undefined } : { kind: "closed" };
+    this.#coverage = fromStart("filling");
+    await spare.disk?.close().catch(noop);
+  }
+
+  async #dispose({ mayBeNeeded }: { readonly mayBeNeeded: boolean }): Promise<void> {
+    await this.#closeSpare();
+    if (mayBeNeeded) this.#options.directory.setAside();
+    else this.#options.directory.remove();
+    this.#spare = { kind: "closed" };
   }
 
   /** The other replicas have taken the spare's place. Another store's, or one that is ahead, may be needed. */
   async #discard(): Promise<void> {
-    const { directory } = this.#options;
-    let isOwn = this.#spare !== undefined && !this.#isAhead;
+    let mayBeNeeded = true;
     try {
-      const state = this.#spare ? undefined : this.#openSpare();
-      isOwn ||= state?.store === this.#storeId && !isAhead(state, this.#progress);
+      if (this.#spare.kind !== "closed" || this.#load()) mayBeNeeded = this.#spare.kind !== "following";
     } catch {
       // What cannot be read is kept for the operator.
     }
-    await this.#closeSpare();
+    await this.#dispose({ mayBeNeeded });
     this.#changed.clear();
-    this.#compareFrom = undefined;
-    if (isOwn) directory.remove();
-    else directory.setAside();
+    this.#coverage = { kind: "unknown" };
+  }
+
+  get #progress(): StoreProgress {
+    return { starts: this.#options.local.identity.starts, commits: this.#options.disk.commits };
   }
 
   get #storeId(): string {
@@ -353,58 +374,48 @@ export class SpareRecords implements RecordChanges {
 
   async #copyChanges(spare: Disk, { isLast = false } = {}): Promise<void> {
     const { local, replica, clock } = this.#options;
+    assert(this.#spare.kind !== "ahead", "nothing changes a spare that is ahead of its store");
     const [keys, hasViewChanged, wasComplete] = [[...this.#changed.values()], this.#hasViewChanged, this.#isComplete];
     const takenAtMs = clock.wallMs();
-    this.#changed = new Map();
+    this.#changed.clear();
     this.#hasViewChanged = false;
-    try {
-      await replica().settled();
-      const writes = [
-        ...(await this.#copier.copy(spare, keys)),
-        ...(hasViewChanged ? this.#copier.viewWrites(spare) : []),
-      ];
-      if (wasComplete) this.#asOfMs = takenAtMs;
-      if (writes.length === 0 && !hasViewChanged && !isLast) return;
-      const state: SpareState = {
-        store: this.#storeId,
-        asOfMs: this.#asOfMs,
-        ceiling: replica().repair.ceiling ?? 0,
-        completeRun: isLast && wasComplete && !this.#compareFrom ? local.identity.incarnation : undefined,
-        position: positionOf(this.#progress),
-      };
-      await spare.commit([...writes, stateWrite(spare, state)]);
-    } catch (error) {
-      await this.#onFailure();
-      throw error;
-    }
+    await replica().settled();
+    const rows = await this.#copier.copy(spare, keys);
+    if (wasComplete) this.#asOfMs = takenAtMs;
+    if (rows.length === 0 && !hasViewChanged && !isLast) return;
+    const state: SpareState = {
+      store: this.#storeId,
+      asOfMs: this.#asOfMs,
+      ceiling: replica().repair.ceiling ?? 0,
+      completeRun: isLast && wasComplete && !this.#coverage.from ? local.identity.incarnation : undefined,
+      position: positionOf(this.#progress),
+    };
+    await spare.commit([...rows, ...(hasViewChanged ? this.#copier.viewWrites(spare) : []), stateWrite(spare, state)]);
   }
 
-  /** A store that has failed once takes no more commits, and nobody knows what it holds. */
-  async #onFailure(): Promise<void> {
-    this.#compareFrom = wholeTable.start;
-    await this.#closeSpare();
-  }
-
-  async #compareSome(spare: Disk, start: Uint8Array): Promise<void> {
-    try {
-      const own = pageOf(this.#options.disk.table("records"), { start }, rowsPerStep);
-      const spared = pageOf(spare.table("records"), { start }, rowsPerStep);
-      const [last] = [own, spared].flatMap((page) => page[rowsPerStep - 1]?.key ?? []).sort((a, b) => a.compare(b));
-      const large = own.filter(({ key, value }) => isLarge(openRecord({ seed: keySeed(key) }, value)));
-      const keys = [...large, ...spared].map(({ key }) => key).filter((key) => !last || key.compare(last) <= 0);
-      this.#compareFrom = last && keyAfter(last);
-      const writes = await this.#copier.copy(spare, keys);
-      if (writes.length > 0) await spare.commit(writes);
-      this.#options.job.count({ items: own.length });
-    } catch (error) {
-      await this.#onFailure();
-      throw error;
+  async #compareSome(spare: Disk): Promise<void> {
+    const { disk, replica, job } = this.#options;
+    const coverage = this.#coverage;
+    assert(coverage.from !== undefined, "a comparison is owed");
+    const own = pageOf(disk.table("records"), { start: coverage.from }, rowsPerStep);
+    const spared = pageOf(spare.table("records"), { start: coverage.from }, rowsPerStep);
+    const [last] = [own, spared].flatMap((page) => page[rowsPerStep - 1]?.key ?? []).sort((a, b) => a.compare(b));
+    const keys = spared.flatMap(({ key, value }) => (classifyRow(rawKey(key), value).kind === "intact" ? [key] : []));
+    for (const { key, value } of own) {
+      const row = classifyRow(rawKey(key), value);
+      // The file of a misplaced row may look deleted, and would lose its row in the spare.
+      if (row.kind !== "intact" && value.length > 0) await replica().repair.rescue(key, this);
+      if (row.kind === "intact" && isLarge(row.record)) keys.push(key);
     }
-    if (this.#compareFrom) return;
-    this.#reportPutBack();
-    this.#isComplete = true;
+    const writes = await this.#copier.copy(spare, last ? keys.filter((key) => key.compare(last) <= 0) : keys);
+    if (writes.length > 0) await spare.commit(writes);
+    job.count({ items: own.length });
+    // Another comparison may have begun meanwhile.
+    if (this.#coverage !== coverage) return;
+    if (!last) this.#reportPutBack();
+    this.#coverage = last ? { ...coverage, from: keyAfter(last) } : { kind: "complete" };
     // So that the next commit says until when the spare is complete.
-    this.#hasViewChanged = true;
+    this.#hasViewChanged ||= !last;
   }
 
   #reportPutBack(): void {

@@ -6,13 +6,12 @@
  *     spare               "state" → a sealed row of JSON: {@link SpareState}
  */
 import { Buffer } from "node:buffer";
-import { type Content, type Disk, inlineBytesMax, type TableWrite } from "@quorumfs/core";
+import { type Disk, inlineBytesMax, type TableWrite } from "@quorumfs/core";
 import { Cluster, StoreHistory, type StorePosition } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { timeText } from "./adapters/time-text.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
-import { keySeed } from "../../store/records/record-key.js";
-import { openRecord, type StoredRecord } from "../../store/records/record.js";
+import type { StoredRecord } from "../../store/records/record.js";
 
 export interface SpareState {
   /** The id of the store that it copies, in hexadecimal. */
@@ -80,29 +79,4 @@ export function doubtText(asOfMs: number | undefined): string {
 
 export function isLarge(record: StoredRecord | undefined): boolean {
   return record !== undefined && record.size > inlineBytesMax;
-}
-
-/** A record with its verified content. */
-export interface WholeRecord {
-  readonly record: StoredRecord;
-  readonly content: Content;
-}
-
-/**
- * Verifies a record and its content.
- *
- * @param contentRow reads the row of the table `contents`, if there has to be one
- * @returns undefined if either is damaged
- */
-export function openWhole(
-  bytes: Buffer,
-  row: Uint8Array,
-  contentRow: () => Uint8Array | undefined,
-): WholeRecord | undefined {
-  const key = { bytes, seed: keySeed(bytes) };
-  const record = openRecord(key, asBuffer(row));
-  if (record?.isTombstone) return { record, content: { kind: "none" } };
-  const stored = record?.contentInTable ? contentRow() : record?.contentInRecord;
-  const content = stored && record?.checkedContent(key, stored);
-  return record && content && { record, content };
 }

@@ -5,18 +5,18 @@
 import { describePrincipal, noop, QuorumError, type Route, Semaphore, unaryRoute } from "@quorumfs/core";
 import { type DamageCounts, MaintenanceServiceService, ScrubState, type ScrubStatus } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
+import { bucketLabel } from "../../cluster/buckets.js";
 import type { Worker } from "../../jobs/worker.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
 import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import type { DamagedFile } from "../../store/records/file-table.js";
-import { recordKey } from "../../store/records/record-key.js";
+import { describeKey } from "../../store/records/record-key.js";
 import type { RecordRepair } from "../../damage/record-repair.js";
 import { isWorthRetrying } from "../reconcile/chunk-upkeep.js";
 import { type DamageEnd, DamageLedger } from "../../damage/damage-ledger.js";
 import { Scrub, type ScrubOptions, type ScrubReport } from "./scrub.js";
-import { chunkWalk, fileOfKey, promiseWalk, recordWalk } from "./walks.js";
+import { chunkWalk, promiseWalk, recordWalk } from "./walks.js";
 
 export interface DataIntegrityOptions extends Omit<ScrubOptions, "walks" | "periodMs"> {
   readonly chunks: ChunkStore;
@@ -65,7 +65,7 @@ export class DataIntegrity {
       chunks.owed.owe([key], "damaged").catch(noop);
       options.conditions.found("chunk", `chunk ${key.index} of ${this.#nameOf(key.owner)}`);
     });
-    const rows = { ...options, onDamage: (file: DamagedFile) => this.onRecordDamage(file) };
+    const rows = { ...options, onDamage: (key: Buffer) => this.onRecordDamage(key) };
     const walks = [recordWalk(rows), promiseWalk(rows), chunkWalk(chunks)];
     const scrub = (this.scrub = new Scrub({ ...options, walks, periodMs: options.scrubPeriodMs }));
     store.onInstalled((view, before) => {
@@ -82,12 +82,12 @@ export class DataIntegrity {
   }
 
   /** Called when a read, a vote or a listing finds a damaged record. */
-  onRecordDamage({ bucket, path }: DamagedFile): void {
-    const recorded = this.ledger.record("record", recordKey(bucket, path).bytes, "damaged");
+  onRecordDamage(key: Buffer): void {
+    const recorded = this.ledger.record("record", key, "damaged");
     if (!recorded) return;
     recorded.then(() => this.#recordRepairs.wake(), noop);
-    this.#options.log.error("record.damaged", { bucket, path });
-    this.#options.conditions.found("record", this.#nameOf({ bucket, path }));
+    this.#options.log.error("record.damaged", describeKey(key));
+    this.#options.conditions.found("record", this.#nameOf(describeKey(key)));
   }
 
   /** Tries all damaged records again, without waiting for the next retry. */
@@ -110,14 +110,14 @@ export class DataIntegrity {
   async #repairRecords(signal: AbortSignal): Promise<boolean> {
     const { recordRepair, conditions, jobs, log } = this.#options;
     const slots = new Semaphore({ unitsMax: recordRepairsAtOnce });
-    const repair = async (key: Buffer, file = fileOfKey(key)) => {
+    const repair = async (key: Buffer, file = describeKey(key)) => {
       try {
         if (signal.aborted) return;
-        const outcome = file ? await recordRepair.repair(file) : "gone";
+        const outcome = await recordRepair.repair(key);
         if (outcome === "failed") return;
         await this.ledger.record("record", key, outcome);
-        log.info(outcome === "gone" ? "record.repair-dropped" : "record.repaired", { ...file });
-        if (file && outcome === "repaired") conditions.repaired("record", this.#nameOf(file));
+        log.info(outcome === "gone" ? "record.repair-dropped" : "record.repaired", file);
+        if (outcome === "repaired") conditions.repaired("record", this.#nameOf(file));
         await jobs.get("damage").spend(0, signal);
       } catch (thrown) {
         const { message: reason } = QuorumError.from(thrown);
@@ -151,8 +151,8 @@ export class DataIntegrity {
   }
 
   /** The name shown to users. */
-  #nameOf({ bucket, path }: Pick<DamagedFile, "bucket" | "path">): string {
-    return `${this.#options.store.view.buckets.get(bucket)?.name ?? `#${bucket}`}/${path}`;
+  #nameOf({ bucket, path }: ReturnType<typeof describeKey>): string {
+    return `${bucketLabel(this.#options.store.view, bucket)}/${path}`;
   }
 }
 

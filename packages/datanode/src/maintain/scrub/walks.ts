@@ -1,12 +1,10 @@
 /** What a scrub reads: records, promises and chunks. */
 import { Buffer } from "node:buffer";
 import type { Clock, Disk } from "@quorumfs/core";
+import { classifyPromise, classifyRow } from "../../damage/classify.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
-import type { DamagedFile } from "../../store/records/file-table.js";
-import { openPromise } from "../../store/records/promise-row.js";
-import { bucketOfKey, keySeed, pathOfKey, rangeAfterKey, wholeRange } from "../../store/records/record-key.js";
-import { openRecord } from "../../store/records/record.js";
+import { rangeAfterKey, rawKey, wholeRange } from "../../store/records/record-key.js";
 
 // About a millisecond of work. A record with large content ends its step early.
 const stepRowsMax = 128;
@@ -18,9 +16,6 @@ const stepChunksMax = 32;
 
 // The sample size for estimating the total: accurate enough for a rate and a progress bar.
 const sampledRows = 64;
-
-// A key is a four-byte bucket id, which is never 0, followed by the path.
-const shortestKeyBytes = 5;
 
 /** What was checked in one step of a walk. */
 export interface WalkStep {
@@ -46,28 +41,26 @@ export interface ScrubWalk {
 export interface RowWalkOptions {
   readonly disk: Disk;
   readonly clock: Clock;
-  readonly onDamage: (file: DamagedFile) => void;
+  readonly onDamage: (key: Buffer) => void;
 }
 
 /** Verifies the headers and contents of all records on disk, bypassing the cache. */
 export function recordWalk(options: RowWalkOptions): ScrubWalk {
   const contents = options.disk.table("contents");
   return rowWalk(options, "records", (key, row) => {
-    const seed = keySeed(key);
-    const record = openRecord({ seed }, row);
-    const bytes = key.length + row.length;
-    if (!record) return { isIntact: false, bytes };
-    const inTable = record.contentInTable;
-    const content = inTable ? contents.get(key) : record.contentInRecord;
-    const isIntact = content !== undefined && record.checkedContent({ bytes: key, seed }, content) !== undefined;
-    return { isIntact, bytes: bytes + (inTable ? (content?.length ?? 0) : 0) };
+    const found = classifyRow(rawKey(key), row, { contents });
+    const inTable =
+      found.kind === "intact" && found.record.contentInTable && "bytes" in found.content
+        ? found.content.bytes.length
+        : 0;
+    return { isIntact: found.kind === "intact", bytes: key.length + row.length + inTable };
   });
 }
 
 /** Verifies the few promises that are higher than their records and therefore have rows of their own. */
 export function promiseWalk(options: RowWalkOptions): ScrubWalk {
   return rowWalk(options, "promises", (key, row) => ({
-    isIntact: openPromise({ bytes: key, seed: keySeed(key) }, row) !== undefined,
+    isIntact: classifyPromise(rawKey(key), row).kind === "intact",
     bytes: key.length + row.length,
   }));
 }
@@ -115,8 +108,8 @@ function rowWalk(
       // Check suspects again, because a record may have been rewritten between the reads of its two tables.
       if (suspects.length > 0) await new Promise<void>((resolve) => clock.endOfTurn(resolve));
       for (const key of suspects) {
-        const [row, file] = [table.get(key), fileOfKey(key)];
-        if (row && file && !check(key, asBuffer(row)).isIntact) onDamage(file);
+        const row = table.get(key);
+        if (row && !check(key, asBuffer(row)).isIntact) onDamage(key);
       }
       return { records: name === "records" ? rows : 0, chunks: 0, bytes, after: lastKey };
     },
@@ -143,10 +136,4 @@ export function chunkWalk(chunkStore: Pick<ChunkStore, "entries" | "verify" | "u
       return { records: 0, chunks, bytes, after: undefined };
     },
   };
-}
-
-/** The file that a record key names. @returns undefined for an invalid key, as a bad disk may produce */
-export function fileOfKey(key: Buffer): DamagedFile | undefined {
-  if (key.length < shortestKeyBytes || key.readUInt32BE(0) === 0) return undefined;
-  return { bucket: bucketOfKey(key), path: pathOfKey(key) };
 }

@@ -5,7 +5,7 @@ import { crc32 } from "node:zlib";
 import { type Disk, type Log, QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
 import { type DamagedStoreOptions, openLmdbDisk, rebuildStore } from "@quorumfs/storage";
-import { fileOfKey } from "../../maintain/scrub/walks.js";
+import { describeKey } from "../../store/records/record-key.js";
 import type { EarlierEvent } from "../../observe/event-outbox.js";
 import { voteRowChecks } from "../../store/records/row-checks.js";
 import { type IdentityCopy, identityCopyOf } from "../identity-copy.js";
@@ -41,9 +41,9 @@ export async function rebuildDamagedStore(
     throw new QuorumError({ code: "corrupt", message, cause });
   });
   const { lostKeys, lostRanges, isOnlyCopy, damage } = plan;
-  for (const key of lostKeys) log.error("record.lost", { ...fileOfKey(key) });
+  for (const key of lostKeys) log.error("record.lost", describeKey(key));
   for (const { start, end } of lostRanges)
-    log.error("records.range-lost", { from: fileOfKey(start), to: end && fileOfKey(end) });
+    log.error("records.range-lost", { from: describeKey(start), to: end && describeKey(end) });
   const counts = { files: lostKeys.length, ranges: lostRanges.length };
   const hasLoss = counts.files + counts.ranges > 0;
   const outcome = hasLoss ? "some records were destroyed" : "all records are intact";

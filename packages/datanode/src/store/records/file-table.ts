@@ -2,7 +2,6 @@ import type { Buffer } from "node:buffer";
 import {
   assert,
   type Ballot,
-  type BucketId,
   compareBallots,
   type Content,
   type Disk,
@@ -13,30 +12,19 @@ import {
   type TableWrite,
   zeroBallot,
 } from "@quorumfs/core";
+import { classifyRow, type Evidence } from "../../damage/classify.js";
+import { LostRanges } from "../../damage/lost-ranges.js";
+import type { RowEntry } from "../chunks/row-range.js";
 import { asBuffer } from "./as-buffer.js";
 import type { Ceiling } from "./ceiling.js";
 import type { FileState } from "./file-state.js";
 import { GenerationCache } from "./generation-cache.js";
-import { LostRanges } from "../../damage/lost-ranges.js";
-import {
-  type KnownKeys,
-  type MisplacedRow,
-  misplacedRows,
-  rowsNamed,
-  type StoredRow,
-} from "../../damage/misplaced-row.js";
 import { encodePromise, openPromise } from "./promise-row.js";
 import { noRecordListener, type RecordChanges } from "./record-changes.js";
-import { keySeed, type RecordKey, recordKey } from "./record-key.js";
-import { encodeRecord, openRecord, type ValuedRegister } from "./record.js";
+import { type RecordKey, recordKey } from "./record-key.js";
+import { encodeRecord, openRecord, type StoredRecord, type ValuedRegister } from "./record.js";
 import { RecordedValue } from "./recorded-value.js";
 import { TombstoneIndex } from "./tombstone-index.js";
-
-/** A file whose stored state is damaged on this replica. */
-export interface DamagedFile {
-  readonly bucket: BucketId;
-  readonly path: string;
-}
 
 /**
  * Large enough that an ACCEPT finds the state from its PREPARE, and that a busy directory is read from memory. Small
@@ -52,10 +40,12 @@ export class FileTable {
   /** What was accepted; see `record.ts`. */
   readonly records: Table;
   /** Contents that do not fit into their records. */
-  readonly #contents: Table;
+  readonly contents: Table;
   /** Promises above those in the records; see `promise-row.ts`. */
   readonly promises: Table;
   readonly lost: LostRanges;
+  /** Enough for a vote, which checks content only when it needs it. */
+  readonly #evidence: Evidence;
   /** An upper bound on the rows in `promises`, including pending ones. While it is 0, lookups are skipped. */
   #promiseCount: number;
   /** Files with unfinished batches are pinned, because the disk does not reflect their current state. */
@@ -65,19 +55,20 @@ export class FileTable {
   });
   readonly #tombstones: TombstoneIndex;
   readonly #ceiling: Ceiling;
-  readonly #onDamage: (file: DamagedFile) => void;
+  readonly #onDamage: (key: Buffer) => void;
   readonly #changes: RecordChanges;
 
   constructor(options: {
     readonly disk: Disk;
     readonly ceiling: Ceiling;
-    readonly onDamage: (file: DamagedFile) => void;
+    readonly onDamage: (key: Buffer) => void;
     readonly changes?: RecordChanges | undefined;
   }) {
     this.records = options.disk.table("records");
-    this.#contents = options.disk.table("contents");
+    this.contents = options.disk.table("contents");
     this.promises = options.disk.table("promises");
     this.lost = new LostRanges(options.disk);
+    this.#evidence = { lost: this.lost };
     this.#promiseCount = this.promises.count();
     this.#tombstones = new TombstoneIndex(options.disk);
     this.#ceiling = options.ceiling;
@@ -97,15 +88,14 @@ export class FileTable {
    */
   load(file: Pick<FileState, "name" | "bucket" | "path" | "partition">): FileState {
     const key = recordKey(file.bucket, file.path);
-    const bytes = this.records.get(key.bytes);
-    const record = bytes && openRecord(key, asBuffer(bytes));
+    const row = classifyRow(key, this.records.get(key.bytes), this.#evidence);
     const state: FileState = {
       name: file.name,
       bucket: file.bucket,
       path: file.path,
       partition: file.partition,
       key,
-      record,
+      record: "record" in row ? row.record : undefined,
       promise: "unread",
       forgotten: undefined,
       unsyncedContent: undefined,
@@ -113,9 +103,21 @@ export class FileTable {
       unsynced: 0,
       lastBatch: undefined,
     };
-    if (bytes && !record) this.#markForgotten(state);
-    else if (!bytes && this.lost.has(key.bytes)) state.forgotten = { ceiling: this.#ceiling.counter, hasNoRow: true };
-    else if (record && record.bytes.length <= cachedBytesMax) this.#cache.offer(state.name, state);
+    switch (row.kind) {
+      case "intact":
+      case "content lost":
+        if (!isLarge(state)) this.#cache.offer(state.name, state);
+        break;
+      case "forgotten":
+      case "misplaced":
+      case "stray":
+        this.#markForgotten(state);
+        break;
+      case "in lost range":
+        state.forgotten = { ceiling: this.#ceiling.counter, hasNoRow: true };
+        break;
+      case "absent":
+    }
     return state;
   }
 
@@ -147,10 +149,10 @@ export class FileTable {
     const { record, key } = file;
     assert(record !== undefined, "only a record that exists can have content");
     const bytes = record.contentInTable
-      ? (file.unsyncedContent ?? this.#contents.get(key.bytes))
+      ? (file.unsyncedContent ?? this.contents.get(key.bytes))
       : record.contentInRecord;
     const content = bytes && record.checkedContent(key, bytes);
-    if (!content) this.#onDamage(file);
+    if (!content) this.#onDamage(file.key.bytes);
     return content;
   }
 
@@ -180,47 +182,20 @@ export class FileTable {
     file.record = undefined;
     file.unsyncedContent = undefined;
     const writes: TableWrite[] = [{ table: this.records, key: key.bytes, value: undefined }];
-    if (record?.contentInTable === true) writes.push({ table: this.#contents, key: key.bytes, value: undefined });
+    if (record?.contentInTable === true) writes.push({ table: this.contents, key: key.bytes, value: undefined });
     this.#dropPromise(file, writes);
     this.#tombstones.update(key.bytes, record, undefined, writes);
     if (record) this.#changes.changed(file, record);
     return writes;
   }
 
-  /**
-   * Verifies a file's rows on disk against their checksums, ignoring the cache. Call it only when no write to the file
-   * is in progress.
-   */
-  check(key: RecordKey): "sound" | "damaged" | "absent" {
-    const row = this.records.get(key.bytes);
-    const promise = this.promises.get(key.bytes);
-    if (promise && !openPromise(key, asBuffer(promise))) return "damaged";
-    if (!row) return promise ? "sound" : "absent";
-    const record = openRecord(key, asBuffer(row));
-    if (!record) return "damaged";
-    const content = record.contentInTable ? this.#contents.get(key.bytes) : record.contentInRecord;
-    return content && record.checkedContent(key, content) ? "sound" : "damaged";
-  }
-
-  /** Rows stored under the key of `file` that belong to other files; see `misplaced-row.ts`. */
-  misplaced(file: DamagedFile, known?: KnownKeys): readonly MisplacedRow[] {
-    return [this.records, this.promises].flatMap((table) =>
-      misplacedRows(table, file, table === this.records ? isRecordOf : isPromiseOf, known),
-    );
-  }
-
-  /** Rows of `records` under the name of `file` that fail their checksum. */
-  unreadable(file: DamagedFile): readonly StoredRow[] {
-    return rowsNamed(this.records, file).filter(({ key, value }) => !openRecord({ seed: keySeed(key) }, value));
-  }
-
   /** Moves a row back to its `owner`, unless the owner has a newer one. @returns the writes to commit */
-  moveToOwner(owner: FileState, row: MisplacedRow): readonly TableWrite[] {
+  moveToOwner(owner: FileState, table: Table, row: RowEntry): readonly TableWrite[] {
     // Called only to load `owner.promise`.
     this.registerOf(owner, { withPromise: true });
-    const writes: TableWrite[] = [{ table: row.table, key: row.key, value: undefined }];
-    if (row.table === this.records) this.#moveRecordToOwner(owner, row, writes);
-    else this.#movePromiseToOwner(owner, row, writes);
+    const writes: TableWrite[] = [{ table, key: row.key, value: undefined }];
+    if (table === this.records) this.#moveRecordToOwner(owner, row.value, writes);
+    else this.#movePromiseToOwner(owner, row.value, writes);
     return writes;
   }
 
@@ -241,12 +216,11 @@ export class FileTable {
   }
 
   /** Drops a row of `records` whose cached state no longer matters. @returns the writes to commit */
-  dropRecord({ key, value }: StoredRow): readonly TableWrite[] {
+  dropRecord(key: Buffer, record?: StoredRecord): readonly TableWrite[] {
     const writes: TableWrite[] = [{ table: this.records, key, value: undefined }];
-    const record = openRecord({ seed: keySeed(key) }, value);
     this.#tombstones.update(key, record, undefined, writes);
     // An unreadable record may have had its content in the contents table.
-    if (record?.contentInTable !== false) writes.push({ table: this.#contents, key, value: undefined });
+    if (record?.contentInTable !== false) writes.push({ table: this.contents, key, value: undefined });
     return writes;
   }
 
@@ -297,11 +271,12 @@ export class FileTable {
     if (isLarge(file) || isUnlikelyToBeReused(file)) this.#cache.delete(file.name);
   }
 
-  #moveRecordToOwner(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
-    const record = openRecord(home, value);
+  #moveRecordToOwner(owner: FileState, value: Buffer, writes: TableWrite[]): void {
+    const record = openRecord(owner.key, value);
+    assert(record !== undefined, "a misplaced record passes under its owner's key");
     // A lookup may already have found the misplaced row by its checksum, although it is not under its owner's key yet.
     const hasNewer = owner.record !== undefined && !owner.record.bytes.equals(value);
-    if (!record || hasNewer || owner.forgotten) return;
+    if (hasNewer || owner.forgotten) return;
     owner.record = record;
     this.#changes.invalidated();
     writes.push({ table: this.records, key: owner.key.bytes, value });
@@ -311,12 +286,13 @@ export class FileTable {
     }
   }
 
-  #movePromiseToOwner(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
+  #movePromiseToOwner(owner: FileState, value: Buffer, writes: TableWrite[]): void {
     // `#promiseCount` is not lowered for the deleted row: a lookup may have found this row for its owner, and a high
     // count only costs lookups.
-    const promised = openPromise(home, value);
+    const promised = openPromise(owner.key, value);
     const register = this.registerOf(owner, { withPromise: true });
-    if (!promised || owner.forgotten) return;
+    assert(promised !== undefined, "a misplaced promise passes under its owner's key");
+    if (owner.forgotten) return;
     const isAlreadyLoaded = typeof owner.promise !== "string" && sameBallot(owner.promise, promised);
     if (!isAlreadyLoaded && register && compareBallots(register.promised, promised) >= 0) return;
     writes.push(...this.#storePromise(owner, promised));
@@ -334,7 +310,7 @@ export class FileTable {
     const writes: TableWrite[] = [{ table: this.records, key: key.bytes, value: record.bytes }];
     // A forgotten record may have had its content in the contents table.
     if (tableContent || before?.contentInTable === true || file.forgotten) {
-      writes.push({ table: this.#contents, key: key.bytes, value: tableContent });
+      writes.push({ table: this.contents, key: key.bytes, value: tableContent });
     }
     if (file.forgotten && !file.forgotten.hasNoRow) this.#changes.invalidated();
     file.record = record;
@@ -380,7 +356,7 @@ export class FileTable {
   #reportDamage(file: FileState): void {
     // Cache the file, so that the damage is reported once and not on every vote.
     this.keep(file);
-    this.#onDamage(file);
+    this.#onDamage(file.key.bytes);
   }
 }
 
@@ -389,14 +365,6 @@ function recordOf(key: RecordKey, register: ValuedRegister): ReturnType<typeof e
   const record = value instanceof RecordedValue ? value.record : undefined;
   const isAlreadyEncoded = record && sameBallot(record.promised, promised) && sameBallot(record.accepted, accepted);
   return isAlreadyEncoded ? { record, tableContent: undefined } : encodeRecord(key, register);
-}
-
-function isRecordOf(key: RecordKey, row: Buffer): boolean {
-  return openRecord(key, row) !== undefined;
-}
-
-function isPromiseOf(key: RecordKey, row: Buffer): boolean {
-  return openPromise(key, row) !== undefined;
 }
 
 function isLarge(file: FileState): boolean {

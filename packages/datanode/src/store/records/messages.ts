@@ -52,8 +52,8 @@ export interface SurveyRequest {
   readonly after?: { readonly bucket: BucketId; readonly path: string };
   /** Whether to include a row. Its `key` is the bucket and path as encoded in the record table. */
   readonly filter: (row: { readonly bucket: BucketId; readonly path: string; readonly key: Uint8Array }) => boolean;
-  /** Also includes the unreadable rows that the filter rejects. */
-  readonly withAllDamaged?: boolean;
+  /** Called for each unreadable row. If it is set, the rows that the filter rejects are checked too. */
+  readonly onUnreadable?: (() => void) | undefined;
 }
 
 /** A summary of a record. */

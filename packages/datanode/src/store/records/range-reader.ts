@@ -15,7 +15,7 @@ import {
   zeroBallot,
 } from "@quorumfs/core";
 import { asBuffer } from "./as-buffer.js";
-import type { DamagedFile } from "./file-table.js";
+import { classifyRow } from "../../damage/classify.js";
 import { type LostRanges, pathsOf } from "../../damage/lost-ranges.js";
 import {
   type RangeRequest,
@@ -30,14 +30,15 @@ import {
   rangeAfterKey,
   rangeAfterPath,
   rangeAfterPrefix,
-  bucketOfKey,
-  keySeed,
+  type FileId,
+  fileOfKey,
+  rawKey,
   type KeyRange,
   pathOfKey,
   prefixRange,
   wholeRange,
 } from "./record-key.js";
-import { openRecord, type StoredRecord } from "./record.js";
+import type { StoredRecord } from "./record.js";
 
 /** Records read before yielding to the event loop: about two milliseconds of work. */
 const stepRecordsMax = 512;
@@ -54,7 +55,7 @@ export interface RangeReaderOptions {
   readonly clock: Clock;
   /** Highest ballot known to be chosen for a file. */
   readonly committedOf: (bucket: BucketId, path: string) => Ballot | undefined;
-  readonly onDamage: (file: DamagedFile) => void;
+  readonly onDamage: (key: Buffer) => void;
   /** Resolves when everything that was written before is durable. */
   readonly settled: () => Promise<void>;
   /** The highest floor on the disk; undefined if any floor is damaged. */
@@ -63,13 +64,6 @@ export interface RangeReaderOptions {
 
 /** Rows of a common prefix to step over before seeking past it. A seek costs about as much as this many steps. */
 const skippedRowsMax = 8;
-
-interface Row {
-  readonly bucket: BucketId;
-  readonly path: string;
-  readonly key: Buffer;
-  readonly value: Buffer;
-}
 
 /** A page being read. */
 interface PageDraft {
@@ -123,28 +117,36 @@ export class RangeReader {
   }
 
   async *scan(): AsyncGenerator<readonly ScannedEntry[]> {
-    for await (const batch of this.#walk(wholeRange, (row) => this.#toScannedEntry(row)))
+    for await (const batch of this.#walk(wholeRange, (key, value) => this.#toScannedEntry(key, value)))
       if (batch.length > 0) yield batch;
   }
 
   /** Yields one batch per step; a batch is empty if the filter rejected all of its records. */
-  survey({ bucket, after, filter, withAllDamaged = false }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
+  survey({ bucket, after, filter, onUnreadable }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
     const scope = bucket === undefined ? wholeRange : prefixRange(bucket, "");
     const range = after ? rangeAfterPath(scope, after.bucket, after.path) : scope;
-    const isWanted = (row: Row) =>
-      filter(row) || (withAllDamaged && !openRecord({ seed: keySeed(row.key) }, row.value));
-    return this.#walk(range, (row) => (isWanted(row) ? this.#toSummary(row) : undefined));
+    return this.#walk(range, (key, value) => {
+      const file = fileOfKey(key);
+      const isWanted = file !== undefined && filter({ bucket: file.bucket, path: file.path, key });
+      if (file && !isWanted && !onUnreadable) return undefined;
+      const record = this.#open(key, value);
+      if (!record) onUnreadable?.();
+      return isWanted ? this.#toSummary(file, record) : undefined;
+    });
   }
 
   /** Yields the result of `pick` for the rows of each step. */
-  async *#walk<T>(fullRange: KeyRange, pick: (row: Row) => T | undefined): AsyncGenerator<readonly T[]> {
+  async *#walk<T>(
+    fullRange: KeyRange,
+    pick: (key: Buffer, value: Buffer) => T | undefined,
+  ): AsyncGenerator<readonly T[]> {
     for (let range = fullRange; ;) {
       const batch: T[] = [];
       let scanned = 0;
       let lastKey: Buffer | undefined;
       for (const row of this.#options.records.range(range)) {
         const key = asBuffer(row.key);
-        const item = pick({ bucket: bucketOfKey(key), path: pathOfKey(key), key, value: asBuffer(row.value) });
+        const item = pick(key, asBuffer(row.value));
         if (item) batch.push(item);
         scanned += 1;
         if (scanned === stepRecordsMax) {
@@ -202,8 +204,10 @@ export class RangeReader {
     throw new QuorumError({ code: "corrupt", message });
   }
 
-  #toScannedEntry({ bucket, path, key, value }: Row): ScannedEntry {
-    const record = this.#open(key, value);
+  #toScannedEntry(key: Buffer, value: Buffer): ScannedEntry | undefined {
+    const [file, record] = [fileOfKey(key), this.#open(key, value)];
+    if (!file) return undefined;
+    const { bucket, path } = file;
     if (!record) return { bucket, entry: { kind: "corrupt", path } };
     const committed = this.#committedOf(bucket, path);
     return {
@@ -212,8 +216,7 @@ export class RangeReader {
     };
   }
 
-  #toSummary({ bucket, path, key, value }: Row): SurveyedRecord {
-    const record = this.#open(key, value);
+  #toSummary({ bucket, path }: FileId, record: StoredRecord | undefined): SurveyedRecord {
     if (!record) return { kind: "corrupt", bucket, path };
     const { accepted, isTombstone, size, modifiedAtMs } = record;
     const committed = this.#committedOf(bucket, path);
@@ -222,9 +225,10 @@ export class RangeReader {
 
   /** @returns undefined if the record is damaged, which is reported */
   #open(key: Buffer, value: Buffer): StoredRecord | undefined {
-    const record = openRecord({ seed: keySeed(key) }, value);
-    if (!record) this.#options.onDamage({ bucket: bucketOfKey(key), path: pathOfKey(key) });
-    return record;
+    const row = classifyRow(rawKey(key), value);
+    if (row.kind === "intact") return row.record;
+    this.#options.onDamage(Buffer.from(key));
+    return undefined;
   }
 
   #committedOf(bucket: BucketId, path: string): Ballot {

@@ -1,4 +1,4 @@
-import { Buffer } from "node:buffer";
+import { Buffer, isUtf8 } from "node:buffer";
 import { assert, type BucketId, bucketId } from "@quorumfs/core";
 import { keyAfter, prefixRange as rowsWithPrefix } from "../chunks/row-range.js";
 
@@ -12,13 +12,22 @@ export interface RecordKey {
   readonly seed: number;
 }
 
+export interface FileId {
+  readonly bucket: BucketId;
+  readonly path: string;
+}
+
 /** Length of the bucket id at the start of a key. */
 export const bucketBytes = 4;
 const fnvOffset = 0x811c9dc5;
 const fnvPrime = 0x01000193;
 
 export function recordKey(bucket: BucketId, path: string): RecordKey {
-  const bytes = keyBytes(bucket, path);
+  return rawKey(keyBytes(bucket, path));
+}
+
+/** A key as it is stored, which may be damaged. */
+export function rawKey(bytes: Buffer): RecordKey {
   return { bytes, seed: keySeed(bytes) };
 }
 
@@ -29,6 +38,19 @@ export function keySeed(key: Uint8Array): number {
   return hash >>> 0;
 }
 
+/** The file that has exactly this key. Undefined if none can have it, as after damage. */
+export function fileOfKey(key: Buffer): FileId | undefined {
+  if (key.length <= bucketBytes || key.readUInt32BE(0) === 0) return undefined;
+  const path = pathOfKey(key);
+  return path.includes("\ufffd") && !isUtf8(key.subarray(bucketBytes)) ? undefined : { bucket: bucketOfKey(key), path };
+}
+
+/** What any key reads as, for logs and reports. It may not lead back to the key. */
+export function describeKey(key: Buffer): { readonly bucket: number; readonly path: string } {
+  return { bucket: key.length < bucketBytes ? 0 : key.readUInt32BE(0), path: pathOfKey(key) };
+}
+
+/** Only for the key of an intact row; otherwise see {@link fileOfKey}. */
 export function bucketOfKey(key: Buffer): BucketId {
   return bucketId(key.readUInt32BE(0));
 }

@@ -19,7 +19,6 @@ import {
 } from "@quorumfs/core";
 import { ScanPart } from "@quorumfs/proto";
 import { asBuffer } from "./as-buffer.js";
-import type { DamagedFile } from "./file-table.js";
 import {
   rangeAfterKey,
   rangeAfterPath,
@@ -53,7 +52,7 @@ const noAttributes: ReadonlyMap<string, string> = new Map();
 export interface WindowReaderOptions {
   readonly records: Table;
   readonly clock: Clock;
-  readonly onDamage: (file: DamagedFile) => void;
+  readonly onDamage: (key: Buffer) => void;
   /** Resolves when everything that was written before is durable. */
   readonly settled: () => Promise<void>;
 }
@@ -128,7 +127,7 @@ export class WindowReader {
     }
     if (!record) {
       draft.tallies.addDamaged(partition);
-      this.#options.onDamage({ bucket, path: pathOfKey(key) });
+      this.#options.onDamage(Buffer.from(key));
       return;
     }
     if (record.isTombstone) return;

@@ -1,14 +1,17 @@
-import { assert, type BucketId, bucketId, partitionCountOf, type Value, withContent } from "@quorumfs/core";
-import { type KeyRange, pageOf, rangeAfter, wholeTable } from "../../store/chunks/row-range.js";
-import { dropRows } from "../../store/records/partition-drop.js";
-import { bucketOfKey, pathOfKey } from "../../store/records/record-key.js";
+import { assert, bucketId, type TableWrite, type Value, withContent } from "@quorumfs/core";
+import { classifyPromise, classifyRow, type NodeFiles } from "../../damage/classify.js";
+import { pagesOf, type RowEntry } from "../../store/chunks/row-range.js";
+import { type FileId, fileOfKey, rawKey, recordKey } from "../../store/records/record-key.js";
 import type { ReplicaState, ReplicaStateOptions } from "./replica-state.js";
 
 /** Rows scanned per event loop turn: a millisecond or two. */
 const rowsPerTurn = 512;
 
+/** A misplaced row goes or stays with its own file, whether or not the node still holds that. */
+const anyFile: NodeFiles = { holds: () => true, hasBucket: () => true };
+
 interface StoredValue {
-  readonly file: { readonly bucket: BucketId; readonly path: string };
+  readonly file: FileId;
   readonly value: Value;
 }
 
@@ -26,22 +29,21 @@ export class ReplicaPartitions {
   async *values(partitions: ReadonlySet<number>): AsyncGenerator<StoredValue> {
     const state = this.#state;
     await state.batches.settled();
-    for (let range: KeyRange | undefined = wholeTable; range;) {
-      const page = pageOf(state.files.records, range, rowsPerTurn);
+    for (const page of pagesOf(state.files.records, rowsPerTurn)) {
       for (const { key } of page) {
-        const [bucket, path] = [bucketOfKey(key), pathOfKey(key)];
-        const file = partitions.has(state.partitionOf(bucket, path)) ? state.fileOf(bucket, path) : undefined;
+        const id = fileOfKey(key);
+        const file = id && this.#isIn(partitions, id) ? state.fileOf(id.bucket, id.path) : undefined;
         const content = file?.record && state.files.contentOf(file);
         if (file?.record && content) yield { file, value: withContent(file.record.decode().value, content) };
       }
-      range = rangeAfter(range, page, rowsPerTurn);
       await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
     }
   }
 
   /**
    * Deletes the records, contents, promises, floors and cached state of partitions that this node no longer holds.
-   * Resolves when that is durable, or early, with data left, if `signal` is aborted.
+   * Resolves when that is durable, or early, with data left, if `signal` is aborted. It scans all records, so many
+   * partitions take no longer than one.
    *
    * @param options.pause called between commits, each of a few hundred rows
    * @throws QuorumError `unavailable`: the disk failed
@@ -55,8 +57,14 @@ export class ReplicaPartitions {
       assert(!context.holds(partition), "a partition is dropped only when this node no longer holds it");
     // Wait for earlier votes. No new ones are accepted for these partitions.
     await this.#state.batches.settled();
-    const partitionCount = partitionCountOf(context.layout());
-    await dropRows({ disk, clock, files: this.#state.files, partitionCount, partitions, ...options });
+    for (const table of ["records", "promises"] as const) {
+      for (const page of pagesOf(this.#state.files[table], rowsPerTurn)) {
+        if (options.signal.aborted) return;
+        const writes = page.flatMap((row) => this.#dropRow(table, row, partitions));
+        if (writes.length > 0) await disk.commit(writes).then(options.pause);
+        else await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+      }
+    }
     if (options.signal.aborted) return;
     await disk.commit(this.#state.floors.drop(partitions));
     this.#state.floors.onDropped(partitions);
@@ -85,6 +93,41 @@ export class ReplicaPartitions {
       this.#state.erasures.noteAny(partition, floor);
       this.#state.floors.onDurable(partition, floor);
     }
+  }
+
+  /** @returns no writes if the row stays */
+  #dropRow(table: "records" | "promises", row: RowEntry, partitions: ReadonlySet<number>): readonly TableWrite[] {
+    const state = this.#state;
+    const { files } = state;
+    const classify = table === "records" ? classifyRow : classifyPromise;
+    const condition = classify(rawKey(row.key), row.value, { node: anyFile });
+    let file = fileOfKey(row.key);
+    switch (condition.kind) {
+      case "misplaced":
+        file = condition.home;
+        break;
+      case "forgotten":
+      case "stray":
+        // Its key may be what is damaged, so it may be the only record of a file that stays.
+        if (table === "records" && state.hasOnlyCopies) file = undefined;
+        break;
+      case "intact":
+      case "content lost":
+      case "in lost range":
+      case "absent":
+    }
+    if (!file || !this.#isIn(partitions, file)) {
+      if (condition.kind !== "intact") state.reportDamage(row.key);
+      return [];
+    }
+    const key = recordKey(file.bucket, file.path).bytes;
+    const record = "record" in condition ? condition.record : undefined;
+    const writes = table === "records" ? files.dropRecord(key, record) : files.dropPromiseOf(key);
+    return key.equals(row.key) ? writes : [...writes, { table: files[table], key: row.key, value: undefined }];
+  }
+
+  #isIn(partitions: ReadonlySet<number>, { bucket, path }: FileId): boolean {
+    return partitions.has(this.#state.partitionOf(bucket, path));
   }
 
   #partitionOfName(name: string): number {

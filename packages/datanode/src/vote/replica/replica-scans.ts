@@ -147,8 +147,10 @@ export class ReplicaScans {
   async *surveyForPeer(request: SurveyRequest): AsyncIterable<readonly SurveyedRecord[]> {
     // In a recovery, one bad row must not keep all other files from getting their copies back.
     const checksAll = this.#state.hasOnlyCopies && !isRecovering(this.#options.context.layout());
-    for await (const records of this.survey({ ...request, withAllDamaged: checksAll })) {
-      if (checksAll && records.some(({ kind }) => kind === "corrupt")) throw lostRecordsError();
+    let hasUnreadable = false;
+    const onUnreadable = checksAll ? () => (hasUnreadable = true) : undefined;
+    for await (const records of this.survey({ ...request, onUnreadable })) {
+      if (hasUnreadable) throw lostRecordsError();
       yield records;
     }
   }

@@ -1,3 +1,4 @@
+import type { Buffer } from "node:buffer";
 import {
   assignmentAt,
   assignmentsOf,
@@ -13,10 +14,11 @@ import {
 import { Ceiling } from "../../store/records/ceiling.js";
 import { nameOf } from "../../store/records/file-name.js";
 import type { FileState } from "../../store/records/file-state.js";
-import { type DamagedFile, FileTable } from "../../store/records/file-table.js";
+import { FileTable } from "../../store/records/file-table.js";
 import { Floors } from "../../store/records/floors.js";
 import { GenerationCache } from "../../store/records/generation-cache.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
+import { describeKey } from "../../store/records/record-key.js";
 import { type VoteBatch, VoteBatches } from "../../store/records/vote-batches.js";
 import { Erasures } from "./erasures.js";
 import type { ReplicaContext } from "./replica-context.js";
@@ -31,8 +33,8 @@ export interface ReplicaStateOptions {
   readonly log: Log;
   /** Called once if a disk write fails. Nothing is acknowledged after that, and the process must exit. */
   readonly onDiskFailure: (error: QuorumError) => void;
-  /** Reports a damaged file that other replicas could restore. May be called repeatedly for the same file. */
-  readonly onDamage?: (file: DamagedFile) => void;
+  /** Reports the raw key of a damaged row. May be called repeatedly for the same row. */
+  readonly onDamage?: (key: Buffer) => void;
   /** Called each time that votes have become durable. */
   readonly onVotesDurable?: () => void;
   /** Notified of each change to a record. */
@@ -59,7 +61,7 @@ export class ReplicaState {
     this.#options = options;
     this.floors = new Floors(disk);
     this.ceiling = new Ceiling({ disk, highestFloor: this.floors.highest });
-    this.files = new FileTable({ disk, ceiling: this.ceiling, onDamage: (file) => this.reportDamage(file), changes });
+    this.files = new FileTable({ disk, ceiling: this.ceiling, onDamage: (key) => this.reportDamage(key), changes });
     this.batches = new VoteBatches({
       disk,
       clock,
@@ -122,10 +124,10 @@ export class ReplicaState {
     return this.batches.write(file, writes);
   }
 
-  reportDamage(file: DamagedFile): void {
+  reportDamage(key: Buffer): void {
     this.#damageCount += 1;
-    this.#options.log.error("replica.record-damaged", { bucket: file.bucket, path: file.path });
-    this.#options.onDamage?.(file);
+    this.#options.log.error("replica.record-damaged", describeKey(key));
+    this.#options.onDamage?.(key);
   }
 
   #onDurable(batch: VoteBatch): void {

@@ -196,6 +196,25 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       assert.doesNotMatch(reports()[0]?.message ?? "may be", /may be/);
     }),
 
+  "a comparison gives garbled neighbors their names back, and passes over a garbled key of the spare": () =>
+    onCluster(1, async ({ spare, client, wait, stop, start }) => {
+      for (const [at, path] of ["a", "b", "c"].entries()) await client.write(path, at + 1, bytes);
+      await wait();
+      const unclosed = new MemoryDisk(spare.disk);
+      const disk = await stop();
+      spare.disk = unclosed;
+      for (const [path, store] of Object.entries({ a: disk, b: disk, c: unclosed })) {
+        const [table, key] = [store.table("records"), recordKey(owner.bucket, path).bytes];
+        await store.commit([
+          { table, key: Buffer.from(`\0\0\0\0${path.toUpperCase()}`), value: table.get(key) },
+          { table, key, value: undefined },
+        ]);
+      }
+      await start(disk, spare);
+      assert.deepEqual(spare.paths.slice(-3), ["a", "b", "c"], "the spare has lost a row");
+      for (const path of ["a", "b"]) assert.deepEqual(await client.read(path), Buffer.from(bytes));
+    }),
+
   "a record from a spare that may have lagged is reported as possibly old": () =>
     onCluster(1, async ({ spare, client, wait, stop, start, reports }) => {
       await client.write("a", 1, bytes);

@@ -6,8 +6,9 @@ import { Jobs } from "../../../src/jobs/jobs.js";
 import type { ChunkKey } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkEntry } from "../../../src/store/chunks/chunk.js";
 import { ClusterStore } from "../../../src/cluster/cluster-store.js";
-import type { DamagedFile } from "../../../src/store/records/file-table.js";
 import { DataIntegrity } from "../../../src/maintain/scrub/data-integrity.js";
+
+const garbledKey = Buffer.from("\0\0\0\0a\xff", "latin1");
 
 const chunkKey: ChunkKey = {
   owner: { bucket: bucketId(1), path: "large" },
@@ -60,7 +61,7 @@ let integrity: DataIntegrity;
 let jobs: Jobs;
 let channel: Channel;
 let scrubbed: number;
-let triedRecords: DamagedFile[];
+let triedRecords: Buffer[];
 let owedChunks: ChunkKey[];
 let outcome: "repaired" | "failed";
 /** The reported events. */
@@ -86,8 +87,8 @@ async function open(): Promise<void> {
     disk,
     chunks,
     recordRepair: {
-      repair: async (file) => {
-        triedRecords.push(file);
+      repair: async (key) => {
+        triedRecords.push(key);
         return outcome;
       },
     },
@@ -202,10 +203,10 @@ describe("repairs", () => {
     await pauseScrub();
     chunks.report(chunkKey);
     chunks.report(chunkKey);
-    integrity.onRecordDamage({ bucket: bucketId(1), path: "a/ü" });
+    integrity.onRecordDamage(garbledKey);
     await settle();
     expect(owedChunks).toHaveLength(1);
-    expect(triedRecords).toEqual([{ bucket: 1, path: "a/ü" }]);
+    expect(triedRecords).toEqual([garbledKey]);
     expect(integrity.ledger.counts).toEqual({
       recordsDamaged: 1,
       recordsRepaired: 1,
@@ -213,13 +214,13 @@ describe("repairs", () => {
       chunksRepaired: 0,
     });
     expect(reported.filter((text) => text.startsWith("found"))).toHaveLength(2);
-    expect(reported).toContain("repaired record: #1/a/ü");
+    expect(reported).toContain("repaired record: #0/a\ufffd");
   });
 
-  test("pending repairs survive a restart with their chunk keys and file paths intact", async () => {
+  test("pending repairs survive a restart with their keys intact", async () => {
     outcome = "failed";
     chunks.report(chunkKey);
-    integrity.onRecordDamage({ bucket: bucketId(1), path: "a/ü" });
+    integrity.onRecordDamage(garbledKey);
     await settle();
     await Promise.all([jobs.close(), integrity.scrub.close()]);
     owedChunks = [];
@@ -229,7 +230,7 @@ describe("repairs", () => {
     await open();
     await settle();
     expect(owedChunks).toEqual([{ ...chunkKey, upload: new Uint8Array(chunkKey.upload) }]);
-    expect(triedRecords).toEqual([{ bucket: 1, path: "a/ü" }]);
+    expect(triedRecords).toEqual([garbledKey]);
     expect(integrity.ledger.counts).toEqual({
       recordsDamaged: 1,
       recordsRepaired: 1,
@@ -242,7 +243,7 @@ describe("repairs", () => {
     await cluster.install(clusterWith(NodeState.NODE_STATE_DOWN, 1));
     outcome = "failed";
     chunks.report(chunkKey);
-    integrity.onRecordDamage({ bucket: bucketId(1), path: "a" });
+    integrity.onRecordDamage(garbledKey);
     await clock.advance(3_600_000);
     const before = triedRecords.length;
     outcome = "repaired";

@@ -1,8 +1,8 @@
 import { expect, test } from "@jest/globals";
-import type { BucketId, Disk } from "@quorumfs/core";
+import type { Disk } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { MemoryDisk, settle, VirtualClock } from "@quorumfs/test-support/fakes";
-import { recordKey } from "../../../src/store/records/record-key.js";
+import { pathOfKey, recordKey } from "../../../src/store/records/record-key.js";
 import { promiseWalk, recordWalk, type ScrubWalk } from "../../../src/maintain/scrub/walks.js";
 import { accept, ask, files, openReplica, prepare, tombstoneOf, valueOf } from "../../vote/replica/fixture.js";
 import { TestStore } from "../../vote/replica/lmdb.js";
@@ -21,7 +21,7 @@ interface Found {
 /** Walks over everything on `disk`. */
 async function walkOver(disk: Disk, kind: "records" | "promises" = "records"): Promise<Found> {
   const damaged: string[] = [];
-  const onDamage = ({ path }: { readonly bucket: BucketId; readonly path: string }) => damaged.push(path);
+  const onDamage = (key: Buffer) => damaged.push(pathOfKey(key));
   const walk: ScrubWalk =
     kind === "records"
       ? recordWalk({ disk, clock: new VirtualClock(), onDamage })

@@ -1,12 +1,13 @@
 import { describe, expect, test } from "@jest/globals";
-import { type BucketId, ceilingStride, type Disk } from "@quorumfs/core";
-import { bucketOfKey, pathOfKey, recordKey } from "../../../src/store/records/record-key.js";
+import { ceilingStride, type Disk } from "@quorumfs/core";
+import { pathOfKey, recordKey } from "../../../src/store/records/record-key.js";
 import {
   accept,
   ask,
   ballot,
   contentOf,
   files,
+  keyOf,
   openReplica,
   prepare,
   read,
@@ -73,12 +74,12 @@ describe("a flipped bit in a record", () => {
       byte: 30,
     });
     const { replica } = subject;
-    expect(await replica.repair.check({ bucket: files, path: "a" })).toBe("damaged");
+    expect(await replica.repair.check(keyOf("a"))).toBe("forgotten");
     expect(await ask(replica, "a", accept(ceilingStride))).toEqual(corrupt);
     expect(await ask(replica, "a", accept(ceilingStride + 1))).toEqual({ kind: "ok" });
     expect(contentOf(await ask(replica, "a", readContent))).toBe(`content ${ceilingStride + 1}`);
     expect(await ask(replica, "a", accept(4))).toMatchObject({ kind: "nack" });
-    expect(await replica.repair.check({ bucket: files, path: "a" })).toBe("sound");
+    expect(await replica.repair.check(keyOf("a"))).toBe("intact");
     // The lost record's content is deleted as well.
     expect(disk.table("contents").get(recordKey(files, "a").bytes)).toBeUndefined();
   });
@@ -130,9 +131,9 @@ describe("a flipped bit in a record", () => {
     await ask(replica, "a", accept(3));
     await replica.repair.abandon({ bucket: files, path: "a" });
     expect(await ask(replica, "a", read)).toEqual(corrupt);
-    expect(await replica.repair.check({ bucket: files, path: "a" })).toBe("sound");
+    expect(await replica.repair.check(keyOf("a"))).toBe("intact");
     expect(await ask(replica, "a", read)).toMatchObject({ accepted: ballot(3) });
-    expect(await replica.repair.check({ bucket: files, path: "other" })).toBe("absent");
+    expect(await replica.repair.check(keyOf("other"))).toBe("absent");
   });
 
   test("a listing page flags the damaged record and returns the others", async () => {
@@ -197,9 +198,9 @@ test("a damaged promise is treated as the highest that this node could have made
   expect(await ask(replica, "a", accept(ceilingStride))).toMatchObject({ kind: "nack" });
   expect(await ask(replica, "a", prepare(ceilingStride))).toMatchObject({ kind: "nack" });
   expect(damaged).toHaveLength(1);
-  expect(await replica.repair.check({ bucket: files, path: "a" })).toBe("damaged");
+  expect(await replica.repair.check(keyOf("a"))).toBe("forgotten");
   expect(await ask(replica, "a", prepare(ceilingStride + 1))).toMatchObject({ accepted: ballot(3) });
-  expect(await replica.repair.check({ bucket: files, path: "a" })).toBe("sound");
+  expect(await replica.repair.check(keyOf("a"))).toBe("intact");
 });
 
 test("a promise and its record are both replaced if each has a flipped bit", async () => {
@@ -216,7 +217,7 @@ test("a promise and its record are both replaced if each has a flipped bit", asy
   const { replica } = openReplica(disk);
   expect(await ask(replica, "a", accept(ceilingStride))).toEqual(corrupt);
   expect(await ask(replica, "a", accept(ceilingStride + 1))).toEqual({ kind: "ok" });
-  expect(await replica.repair.check({ bucket: files, path: "a" })).toBe("sound");
+  expect(await replica.repair.check(keyOf("a"))).toBe("intact");
   expect(disk.table("promises").count()).toBe(0);
 });
 
@@ -285,10 +286,7 @@ describe("a flipped bit in a row's key", () => {
   const path = "some/where";
 
   /** Simulates a flipped key bit: moves the row to another key and changes nothing else. */
-  async function misplace(
-    disk: Disk,
-    at: { table: string; byte: number; mask: number },
-  ): Promise<{ bucket: BucketId; path: string }> {
+  async function misplace(disk: Disk, at: { table: string; byte: number; mask: number }): Promise<Buffer> {
     const table = disk.table(at.table);
     const key = recordKey(files, path).bytes;
     const wrongKey = Buffer.from(key);
@@ -298,13 +296,14 @@ describe("a flipped bit in a row's key", () => {
       { table, key, value: undefined },
       { table, key: wrongKey, value },
     ]);
-    return { bucket: bucketOfKey(wrongKey), path: pathOfKey(wrongKey) };
+    return wrongKey;
   }
 
   test.each([
     ["of the path", 7, 1],
     ["that makes it invalid UTF-8", 9, 0x80],
     ["of the bucket", 2, 4],
+    ["that makes the bucket 0", 3, 1],
   ])("%s: the record is moved back to its key, and the misplaced row is deleted", async (_what, byte, mask) => {
     const disk = await store.reopen();
     const first = openReplica(disk);
@@ -316,7 +315,7 @@ describe("a flipped bit in a row's key", () => {
     expect(await replica.repair.rescue(found)).toBe(true);
     expect(contentOf(await ask(replica, path, readContent))).toBe("x".repeat(5000));
     expect(await ask(replica, path, prepare(5))).toMatchObject({ kind: "nack", promised: ballot(5) });
-    expect(await replica.repair.check({ bucket: files, path })).toBe("sound");
+    expect(await replica.repair.check(keyOf(path))).toBe("intact");
     expect(replica.recordCount).toBe(1);
     expect(await replica.repair.rescue(found)).toBe(false);
     await replica.close();
@@ -348,7 +347,7 @@ describe("a flipped bit in a row's key", () => {
     await first.replica.close();
     const found = await misplace(disk, { table: "promises", byte: 8, mask: 2 });
     const { replica } = openReplica(disk);
-    expect(await ask(replica, found.path, read)).toMatchObject({ value: undefined });
+    expect(await ask(replica, pathOfKey(found), read)).toMatchObject({ value: undefined });
     expect(await replica.repair.rescue(found)).toBe(true);
     expect(await ask(replica, path, accept(8))).toMatchObject({ kind: "nack", promised: ballot(9) });
     expect(await ask(replica, path, accept(9))).toEqual({ kind: "ok" });
@@ -388,7 +387,7 @@ describe("a flipped bit in a row's key", () => {
       path: "a",
       byte: 30,
     });
-    expect(await subject.replica.repair.rescue({ bucket: files, path: "a" })).toBe(false);
+    expect(await subject.replica.repair.rescue(keyOf("a"))).toBe(false);
     expect(await ask(subject.replica, "a", read)).toEqual(corrupt);
   });
 });

@@ -18,7 +18,7 @@ import {
   withContent,
 } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
-import type { DamagedFile } from "../../../src/store/records/file-table.js";
+import { describeKey, recordKey } from "../../../src/store/records/record-key.js";
 import { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import type { RecordChanges } from "../../../src/store/records/record-changes.js";
 import type { ReplicaBucket, ReplicaContext } from "../../../src/vote/replica/replica-context.js";
@@ -26,6 +26,8 @@ import type { ReplicaBucket, ReplicaContext } from "../../../src/vote/replica/re
 export const files = bucketId(1);
 export const scratch = bucketId(2);
 export const doomed = bucketId(3);
+
+export const keyOf = (path: string): Buffer => recordKey(files, path).bytes;
 
 export const layout: Layout = firstLayout(
   [1, 2, 3].map((id) => ({ id: nodeId(id), zone: "", weight: 1 })),
@@ -55,7 +57,7 @@ export const context: ReplicaContext = {
 export interface Subject {
   readonly replica: LocalReplica;
   readonly failures: QuorumError[];
-  readonly damaged: DamagedFile[];
+  readonly damaged: ReturnType<typeof describeKey>[];
 }
 
 export function openReplica(
@@ -68,14 +70,14 @@ export function openReplica(
   } = {},
 ): Subject {
   const failures: QuorumError[] = [];
-  const damaged: DamagedFile[] = [];
+  const damaged: ReturnType<typeof describeKey>[] = [];
   const replica = new LocalReplica({
     context: options.context ?? context,
     disk,
     clock: options.clock ?? systemClock(),
     log: silentLog,
     onDiskFailure: (error) => failures.push(error),
-    onDamage: ({ bucket, path }) => damaged.push({ bucket, path }),
+    onDamage: (key) => damaged.push(describeKey(key)),
     ...(options.isFull && { isFull: options.isFull }),
     ...(options.changes && { changes: options.changes }),
   });

@@ -1,6 +1,7 @@
 /** What becomes of files whose only records are lost (PROTOCOL.md, "Lost records"). */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { partitionOf } from "@quorumfs/core";
 import { LostRanges, planRebuild, recordKey } from "@quorumfs/test-support/datanode-internals";
 import { all, large, play } from "../recovery/disaster.js";
 
@@ -67,6 +68,40 @@ function pairAfterDamage({ writeQuorum = 2, first = "newest" }, check: (content:
     await disaster.read("box/a");
     await disaster.world.sleep(30_000);
     check(await disaster.read("box/a"));
+  });
+}
+
+/** Plays a story on the node that has the only record of `files/plan`. Keys are in Latin-1. */
+function withOnlyRecord(nodes: number, story): Promise<void> {
+  return play({ nodes, replicas: 1, partitions: 2, dataNode }, async (disaster) => {
+    const { fs, world } = disaster;
+    const { id } = await fs.buckets.info("files");
+    await fs.put("files/plan", "plan");
+    await world.sleep(2000);
+    const keyOf = (path: string) => recordKey(id, path).bytes.toString("latin1");
+    const rowOn = ({ volume }) => volume.rows("records").get(recordKey(id, "plan").bytes);
+    const holder = disaster.cluster.dataNodes.findIndex(rowOn) + 1;
+    const node = disaster.node(holder);
+    const row = Buffer.from(rowOn(node));
+    const other = [..."abcdefgh"].find((path) => partitionOf(id, path, 2) !== partitionOf(id, "plan", 2));
+    const damage = async ({ key = keyOf("plan"), value = row, ledgerKey = "" }) => {
+      await node.stop();
+      node.volume.rows("records").set(keyOf("plan"), undefined);
+      node.volume.rows("records").set(key, value);
+      if (ledgerKey) node.volume.rows("damaged").set(`r${ledgerKey}`, Buffer.alloc(0));
+      await disaster.restart(holder);
+    };
+    await story({ disaster, fs, row, keyOf, otherPartitionsKey: keyOf(other), damage });
+  });
+}
+
+function isReported(nodes: number, damageOf, kind = "missing"): Promise<void> {
+  return withOnlyRecord(nodes, async ({ disaster, fs, damage, ...record }) => {
+    await damage(damageOf(record));
+    assert.deepEqual(Object.values(await disaster.report()), [kind], "it is unreported");
+    await disaster.world.sleep(2000);
+    await fs.recovery.finish();
+    assert.deepEqual(await disaster.report(), {});
   });
 }
 
@@ -139,6 +174,79 @@ export const stories = {
       await fs.recovery.finish();
       const { file } = await fs.put("box/lost", "x", { ifAbsent: true });
       assert(file.version > lostVersion, "its version is used again");
+    }),
+
+  "an unreadable record is not reported as absent": () =>
+    withOnlyRecord(1, async ({ disaster, row, damage }) => {
+      await damage({ value: row.fill(0xff, 20, 24) });
+      assert.equal(await disaster.read("files/plan"), "corrupt", "it reads as absent");
+    }),
+
+  "lost content is reported": () => isReported(1, ({ row }) => ({ value: row.fill(0, row.length - 1) }), "unreadable"),
+
+  "a record of an unknown bucket is reported": () => isReported(1, () => ({ key: "\0\0ZZplan" })),
+
+  "a record under a name of another node is reported": () =>
+    isReported(2, ({ otherPartitionsKey }) => ({ key: otherPartitionsKey })),
+
+  "a record whose key is not UTF-8 is reported": () => isReported(1, ({ keyOf }) => ({ key: `${keyOf("pla")}\xff` })),
+
+  "the scrub gives a record its key back after a flipped bit has made its bucket 0": () =>
+    withOnlyRecord(1, async ({ disaster, fs, damage }) => {
+      await damage({ key: "\0\0\0\0plan" });
+      await fs.scrub.start();
+      await disaster.world.sleep(5000);
+      assert.equal(await disaster.read("files/plan"), "plan", "it is gone");
+    }),
+
+  "a stray stays lost, also if release 0.4.0 has noted it by name": () =>
+    withOnlyRecord(1, async ({ disaster, fs, keyOf, damage }) => {
+      await damage({ key: `${keyOf("pla")}\xff`, ledgerKey: keyOf("pla\ufffd") });
+      await disaster.world.sleep(3000);
+      assert.equal((await fs.nodes())[0].load.damage.lost, 1, "it is unreported");
+    }),
+
+  "a stray in bucket 0 holds up a drain until the loss is accepted": () =>
+    withOnlyRecord(1, async ({ disaster, fs, damage }) => {
+      await damage({ key: "\0\0\0\0PLAN" });
+      await disaster.add(1);
+      await fs.layout.drain(1);
+      await disaster.world.sleep(15_000);
+      assert.deepEqual(await disaster.report(), { "#0/PLAN": "missing" }, "it is unreported");
+      await fs.recovery.finish();
+      await disaster.untilLayoutSettled();
+    }),
+
+  "a record whose key is damaged after a handover is not dropped with that partition": () =>
+    play({ nodes: 1, replicas: 1, partitions: 2, dataNode }, async (disaster) => {
+      const { fs, world } = disaster;
+      for (const letter of "abcdefgh") await fs.put(`files/${letter.repeat(3)}`, letter);
+      const recordsOn = (id: number) => disaster.node(id).volume.rows("records");
+      await disaster.add(1);
+      await fs.layout.apply();
+      // The second node copies records only after the first has listed them all.
+      while (recordsOn(2).size === 0) await world.sleep(1);
+      // So that the first does not learn yet that the partition has moved.
+      const heal = disaster.separate(disaster.cluster.superNode, disaster.node(1));
+      await world.sleep(200);
+      disaster.node(1).kill("killed");
+      const partitionAt = (key: Buffer) => partitionOf(key.readUInt32BE(), key.toString("utf8", 4), 2);
+      const moved = Buffer.from(recordsOn(2).keyAt(0), "latin1");
+      const { key, value } = [...recordsOn(1).range({ start: Buffer.of(0) })].find(
+        (row) => partitionAt(Buffer.from(row.key)) !== partitionAt(moved),
+      );
+      const garbled = [..."stuvwxyz"]
+        .map((letter) => Buffer.from(key).fill(letter, 4))
+        .find((each) => partitionAt(each) === partitionAt(moved));
+      recordsOn(1).set(Buffer.from(key).toString("latin1"), undefined);
+      recordsOn(1).set(garbled.toString("latin1"), value);
+      assert(recordsOn(1).get(moved), "the partition was dropped too early for this story");
+      heal();
+      await disaster.restart(1);
+      await disaster.untilLayoutSettled();
+      await world.sleep(5000);
+      assert.equal(recordsOn(1).get(moved), undefined);
+      assert.equal((await fs.nodes())[0].load.damage.lost, 1, "it is unreported");
     }),
 
   "a replica that has lost records counts as an old copy": () =>

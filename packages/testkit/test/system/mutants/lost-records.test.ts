@@ -7,7 +7,8 @@ const records = "datanode/src/store/records";
 const replica = "datanode/src/vote/replica";
 const plan = "datanode/src/rebuild/rebuild-plan.ts";
 const electorate = "core/src/quorum/electorate.ts";
-const inRange = [`${records}/file-table.ts`, "!bytes && this.lost.has(key.bytes)", "false"] as const;
+const classify = "datanode/src/damage/classify.ts";
+const inRange = [classify, "evidence?.lost?.has(key.bytes)", "false"] as const;
 
 const mutants: Record<keyof typeof stories, readonly [file: string, find: string, replace: string]> = {
   "one of two replicas gets a damaged record back from the other": [electorate, ", promise: 0", ""],
@@ -45,6 +46,39 @@ const mutants: Record<keyof typeof stories, readonly [file: string, find: string
     "ceiling.counter ?? 0",
     "0",
   ],
+  "an unreadable record is not reported as absent": [classify, '? { kind: "forgotten" }', '? { kind: "absent" }'],
+  "lost content is reported": [
+    classify,
+    '{ kind: "content lost", record }',
+    '{ kind: "intact", record, content: omitted }',
+  ],
+  "the scrub gives a record its key back after a flipped bit has made its bucket 0": [
+    classify,
+    "node?.holds(home)",
+    "false",
+  ],
+  "a record of an unknown bucket is reported": [classify, "node.hasBucket(file.bucket)", "true"],
+  "a record under a name of another node is reported": [classify, "node.holds(file)", "true"],
+  "a record whose key is not UTF-8 is reported": [
+    `${records}/record-key.ts`,
+    "!isUtf8(key.subarray(bucketBytes))",
+    "false",
+  ],
+  "a stray stays lost, also if release 0.4.0 has noted it by name": [
+    "datanode/src/damage/lost-records.ts",
+    " || hasDecodedKey",
+    "",
+  ],
+  "a stray in bucket 0 holds up a drain until the loss is accepted": [
+    `${replica}/replica-scans.ts`,
+    "if (hasUnreadable)",
+    "if (false)",
+  ],
+  "a record whose key is damaged after a handover is not dropped with that partition": [
+    `${replica}/replica-partitions.ts`,
+    "state.hasOnlyCopies",
+    "false",
+  ],
   "a replica that has lost records counts as an old copy": [plan, "= ranges.length > 0 ||", "="],
   "a replica that has lost promises counts as an old copy": [plan, " || voteTables.some(hasLost)", ""],
   "the only copy goes on after it has lost records": [plan, " && !isOnlyCopy", ""],
@@ -62,5 +96,5 @@ const load = mutantLoader(
 test.each(cases)("$story", async ({ story, patches }) => {
   await stories[story]();
   const mutant = await load(patches);
-  await expect(mutant.stories[story]()).rejects.toThrow(/as absent|again|is gone|is refused/);
+  await expect(mutant.stories[story]()).rejects.toThrow(/as absent|again|is gone|is refused|unreported/);
 });

@@ -49,6 +49,14 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /not put back/,
   },
   {
+    rule: "a garbled key is looked for among the spare's",
+    story: "garbled neighbors",
+    file: "datanode/src/damage/classify.ts",
+    find: "node.vacantKeysNear?.(key)",
+    replace: "[]",
+    failure: /has lost a row/,
+  },
+  {
     rule: "a spare that may have lagged says so",
     story: "may have lagged",
     file: spare,
@@ -84,7 +92,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     rule: "a lost record is put back before a vote replaces it",
     story: "replaces a lost head",
     file: spare,
-    find: "this.#copier.putBack(this.#spare, key.bytes)",
+    find: "this.#copier.putBack(spare, key.bytes)",
     replace: "undefined",
     failure: /the version is lost/,
   },
