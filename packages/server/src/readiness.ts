@@ -8,6 +8,9 @@ import { addressAt, type Peer, portOffsets } from "./config.js";
 /** Long enough for a busy SuperNode, and short enough to notice a new leader quickly. */
 export const shortTimeout = { timeoutMs: 5000 };
 
+/** Comparing takes seconds. A peer that needs longer has trouble of its own, which must not keep this machine out of use. */
+const peersWaitMs = 20_000;
+
 /**
  * Uses the leader's view of the cluster. Other machines that are down do not make this one unready.
  *
@@ -52,6 +55,21 @@ export async function readinessObstacle(
   }
   // While another machine is down, its shards are missing whatever this one does.
   return countedNodes.every(({ state }) => state === "up") ? shardObstacle(status) : undefined;
+}
+
+/**
+ * A machine that has just returned may have votes that the others lack, so the next restart has to wait for those too.
+ *
+ * @returns a phrase that completes "waiting for ..."; undefined if they have compared their files with this machine's
+ */
+export function peerObstacle({ nodes }: ClusterStatus, self: Peer, wallMs: number): string | undefined {
+  const running = nodes.filter(({ state }) => state === "up");
+  const own = running.filter((node) => runsOnMachine(self, node));
+  if (!own.some(({ stateSince }) => Math.abs(wallMs - stateSince.getTime()) < peersWaitMs)) return undefined;
+  const obstacles = running
+    .filter((node) => !own.includes(node) && node.load?.sync?.state !== "in_sync" && !node.load?.sync?.obstacle)
+    .flatMap((node) => obstacleOf(node)?.what ?? []);
+  return obstacles.length > 0 ? `its peers: ${obstacles.join("; ")}` : undefined;
 }
 
 /**

@@ -26,7 +26,7 @@ import { prepareLaunch } from "./launcher.js";
 import { FolderBuckets } from "./minio/adapters/folder-buckets.js";
 import { isCurrentRoot, type RootUser } from "./minio/root-user.js";
 import { deliverEvents } from "./minio/webhooks.js";
-import { dataNodeObstacle, readinessObstacle, runsOnMachine, shortTimeout } from "./readiness.js";
+import { dataNodeObstacle, peerObstacle, readinessObstacle, runsOnMachine, shortTimeout } from "./readiness.js";
 import { rebalanceIfNew } from "./rebalance.js";
 import { sharedStorage } from "./storage/adapters/shared-storage.js";
 
@@ -311,7 +311,7 @@ export class Server {
   }
 
   async #obstacle(): Promise<string | undefined> {
-    const { config, log } = this.#options;
+    const { config, clock, log } = this.#options;
     const runs = (role: Role) => (this.#states.get(role) ?? "left") !== "left";
     try {
       const cluster = await this.#access.client();
@@ -330,6 +330,7 @@ export class Server {
       const obstacle =
         this.#processObstacle() ??
         (await readinessObstacle(cluster, status, localProcesses)) ??
+        peerObstacle(status, config.self, clock.wallMs()) ??
         (await this.#gatewayObstacle());
       if (obstacle !== undefined) return obstacle;
       // A process may have failed in the meantime.

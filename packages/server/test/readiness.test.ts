@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { dataNodeObstacle, readinessObstacle } from "../src/readiness.js";
+import { dataNodeObstacle, peerObstacle, readinessObstacle } from "../src/readiness.js";
 
 const inSync = { sync: { state: "in_sync", joiningPartitions: 0 }, coding: {} };
 const lacksChunks = { sync: { state: "catching_up", behindChunks: 2, behindRecords: 0, joiningPartitions: 0 } };
@@ -61,4 +61,14 @@ test("a machine stays ready when one of its DataNodes leaves the cluster, while 
   expect(await obstacleOf(1, 2, 3)).toBeUndefined();
   expect(await obstacleOf(2, 3)).toContain("its disk hangs");
   expect(await obstacleOf(3)).toContain("to join");
+});
+
+test("a machine that has returned waits for its peers to compare, but not for one with trouble of its own", () => {
+  const obstacleWith = (peer, wallMs = 2000) =>
+    peerObstacle({ nodes: [{ ...up(1), stateSince: new Date(0) }, peer] }, { host: "n1", port: 7000 }, wallMs);
+  const comparing = up(2, { sync: { state: "comparing" } });
+  expect(obstacleWith(comparing)).toContain("DataNode 2 is comparing");
+  expect(obstacleWith(comparing, 60_000)).toBeUndefined();
+  for (const peer of [up(2), down(2), up(2, { sync: { state: "catching_up", obstacle: "the disk is nearly full" } })])
+    expect(obstacleWith(peer)).toBeUndefined();
 });

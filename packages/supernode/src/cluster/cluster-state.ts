@@ -50,8 +50,6 @@ import { ForeignNodes } from "./foreign-nodes.js";
 interface Observation {
   readonly health: Health;
   readonly sinceMs: number;
-  /** The revision that published `health`. */
-  readonly sinceRevision: number;
   /** Why it is down although it has not stopped. */
   readonly fault?: string | undefined;
   readonly load: Load | undefined;
@@ -107,6 +105,8 @@ export class ClusterState {
   #superNodes: SuperNodeAddresses | undefined;
   #replicas: number;
   #revision: number;
+  /** The last revision that published a node as up. */
+  #returnRevision = 0;
   #cluster: Cluster | undefined;
   #sortedBuckets: readonly Bucket[] | undefined;
 
@@ -122,7 +122,7 @@ export class ClusterState {
     this.#wasConfirmed = !layout;
     for (const member of members) {
       this.#members.set(member.id, member);
-      this.#observations.set(member.id, { ...noHeartbeatYet, health: "suspect", sinceMs: wallMs, sinceRevision: 0 });
+      this.#observations.set(member.id, { ...noHeartbeatYet, health: "suspect", sinceMs: wallMs });
     }
     for (const former of formers) this.#formers.set(former.id, former);
     for (const change of changes) this.#layoutChanges.set(change.id, change);
@@ -379,8 +379,9 @@ export class ClusterState {
     if (!this.#members.has(id)) return;
     const before = this.#observations.get(id) ?? noHeartbeatYet;
     const load = health === "down" ? undefined : before.load;
-    if (health !== "up") this.#unreached.delete(id);
-    this.#observations.set(id, { ...before, health, sinceMs: wallMs, sinceRevision: this.#nextRevision, fault, load });
+    if (health === "up") this.#returnRevision = this.#nextRevision;
+    else this.#unreached.delete(id);
+    this.#observations.set(id, { ...before, health, sinceMs: wallMs, fault, load });
     this.#publish();
   }
 
@@ -408,13 +409,13 @@ export class ClusterState {
   loadOf(id: NodeId): Load | undefined {
     const observation = this.#observations.get(id);
     if (observation?.load?.sync?.state !== SyncState.SYNC_STATE_IN_SYNC) return observation?.load;
-    const { health, revision, sinceRevision, load } = observation;
+    const { health, revision, load } = observation;
     const comparing = (obstacle: string): Load => ({
       ...load,
       sync: load.sync && { ...load.sync, state: SyncState.SYNC_STATE_COMPARING, obstacle },
     });
-    // A node compares again once it learns that it was away.
-    if (health !== "up" || revision < sinceRevision) return comparing("");
+    // A node compares again once it learns that it, or a peer, was away.
+    if (health !== "up" || revision < this.#returnRevision) return comparing("");
     for (const [peer, { ranges }] of this.#unreached) {
       if (ranges.some(({ first, last }) => first <= id && id <= last))
         return comparing(`DataNode ${peer} cannot reach it`);

@@ -126,6 +126,18 @@ describe("health", () => {
     });
   });
 
+  test("a DataNode's claim to be in sync does not count before it knows that a peer has returned", async () => {
+    const node = fixture.node(2);
+    node.load = Load.fromPartial({ sync: { state: SyncState.SYNC_STATE_IN_SYNC } });
+    fixture.node(1).freeze();
+    await fixture.clock.advance(4000);
+    expect((await nodeTwo())?.load?.sync?.state).toBe(SyncState.SYNC_STATE_IN_SYNC);
+    node.reports = { revision: node.cluster?.revision };
+    fixture.node(1).beat();
+    await fixture.clock.advance(600);
+    expect((await nodeTwo())?.load?.sync?.state).toBe(SyncState.SYNC_STATE_COMPARING);
+  });
+
   test("the status reports the lost quorum when two of three nodes are down", async () => {
     await fixture.node(2).kill();
     await fixture.node(3).kill();

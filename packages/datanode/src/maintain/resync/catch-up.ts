@@ -7,8 +7,7 @@
  * pulled at once. All other comparisons pull a sub-range only if it differs twice, some seconds apart, because writes
  * in flight also show as differences. They run:
  *
- * - when a peer has returned (it is still catching up itself),
- * - when votes of a peer may have been missed, as before it connected; until then, this node is not in sync,
+ * - when votes of a peer may have been missed, as before it returned or connected; until then, this node is not in sync,
  * - after a comparison that fetched something, until nothing is missing,
  * - and once a minute.
  */
@@ -24,8 +23,8 @@ import { SeenDifferences } from "./seen-differences.js";
 /** Default interval between comparisons when nothing else triggers one. */
 export const compareEveryMsDefault = 60_000;
 
-/** Delay before comparing with a peer that has returned. It starts by comparing with all its peers itself. */
-const delayAfterReturnMs = 10_000;
+/** Delay before comparing with a peer whose heartbeat was late. It may be overloaded. */
+const delayAfterSuspicionMs = 10_000;
 
 /**
  * Delay before comparing with a peer that has connected. It resumes sending votes once its stream is answered, so only
@@ -55,7 +54,6 @@ interface ScheduledReplica extends ComparedReplica {
   extraNotBeforeMs: number;
   /** Whether the last comparison proves nothing any more, and the extra one has yet to start. */
   isOutdated: boolean;
-  returnedAtMs: number;
   failures: number;
 }
 
@@ -147,7 +145,6 @@ export class CatchUp {
         extraDueMs: Infinity,
         extraNotBeforeMs: -Infinity,
         isOutdated: false,
-        returnedAtMs: -Infinity,
         failures: 0,
       } as const;
       this.#replicas.set(node, { node, ...initialState, dueMs: clock.nowMs(), seenDifferences, chunks, ...options });
@@ -183,28 +180,27 @@ export class CatchUp {
 
   #onReturned(replica: ScheduledReplica, { wasOnlySuspect }: { readonly wasOnlySuspect: boolean }): void {
     const nowMs = this.#options.clock.nowMs();
-    const dueMs = replica.state === "unknown" ? nowMs : nowMs + delayAfterReturnMs;
     replica.failures = 0;
     // A peer whose heartbeat was late has gone on sending votes. What this node has found or missed still holds.
     if (wasOnlySuspect) {
+      const dueMs = replica.state === "unknown" ? nowMs : nowMs + delayAfterSuspicionMs;
       if (!replica.isRecheck) replica.dueMs = Math.min(replica.dueMs, dueMs);
       return;
     }
     replica.seenDifferences.forget();
     replica.chunks.seen.forget();
     replica.isRecheck = false;
-    replica.dueMs = dueMs;
-    replica.extraDueMs = Infinity;
-    replica.extraNotBeforeMs = replica.dueMs;
-    replica.isOutdated = false;
-    replica.returnedAtMs = nowMs;
+    // It may have votes that never got here. If it connects only after this comparison, the next one need not wait.
+    replica.isOutdated = true;
+    replica.extraDueMs = nowMs + delayAfterConnectMs;
+    replica.extraNotBeforeMs = -Infinity;
+    replica.dueMs = replica.state === "unknown" ? nowMs : replica.extraDueMs;
   }
 
   #onVotesMissed(node: NodeId): void {
     const replica = this.#replicas.get(node);
     if (!replica) return;
-    // A peer that has just returned connects anew, but it is the one that has missed votes.
-    if (this.#options.clock.nowMs() - replica.returnedAtMs >= delayAfterReturnMs) replica.isOutdated = true;
+    replica.isOutdated = true;
     if (replica.extraDueMs !== Infinity) return;
     replica.extraDueMs = Math.max(this.#options.clock.nowMs() + delayAfterConnectMs, replica.extraNotBeforeMs);
     replica.extraNotBeforeMs = replica.extraDueMs + connectIntervalMsMin;

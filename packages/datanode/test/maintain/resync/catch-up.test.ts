@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { NodeState, SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto";
 import { settle } from "@quorumfs/test-support/fakes";
-import { ballot, tombstoneOf } from "../../vote/replica/fixture.js";
+import { ballot, tombstoneOf, valueOf } from "../../vote/replica/fixture.js";
 import { askNode, recordsOf } from "../../support/node-records.js";
 import { filesBucket } from "../../support/fake-super-node.js";
 import { SmallCluster } from "../../support/small-cluster.js";
@@ -300,18 +300,27 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     expect(comparisons.count).toBeGreaterThan(0);
   });
 
-  test("a restarted peer gets time to catch up before others compare with it", async () => {
+  test("a node is not in sync until it has the votes that a returning peer alone had", async () => {
     await startAndSettle();
+    await askNode(cluster, 2, { path: "a", request: { kind: "accept", ballot: ballot(1), value: valueOf(1) } });
     await takeAway(2);
     await bringBack(2);
-    const comparisons = countComparisons({ by: 0, with: 2 });
+    await cluster.clock.advance(600);
+    while (!("a" in (await recordsOf(cluster, 0)))) {
+      expect(statusOf(0)?.state).not.toBe(SyncState.SYNC_STATE_IN_SYNC);
+      await cluster.clock.advance(250);
+    }
+    await cluster.clock.advance(5000);
+    expect(statusOf(0)?.state).toBe(SyncState.SYNC_STATE_IN_SYNC);
+  });
+
+  test("a node that has missed nothing is in sync two seconds after a peer's return", async () => {
+    await startAndSettle();
+    await takeAway(2);
+    await change(10, "a");
+    await bringBack(2);
     await cluster.clock.advance(2000);
-    // The peer's lane may connect before or after the SuperNode reports its return.
-    cluster.network.interrupt(addressOf(0));
-    await cluster.clock.advance(6000);
-    expect(comparisons.count).toBe(0);
-    await cluster.clock.advance(4000);
-    expect(comparisons.count).toBe(1);
+    expect(statusOf(0)?.state).toBe(SyncState.SYNC_STATE_IN_SYNC);
   });
 });
 
