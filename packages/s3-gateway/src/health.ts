@@ -4,7 +4,8 @@
  * - The DataNodes' answers over its own connections: they accept it, vote, and complete writes on their disks.
  * - A listing, which needs a coordinator that reaches a read quorum of every partition. It counts as a request, so it
  *   runs only for a health check of a cluster with several DataNodes, and after a read has failed.
- * - Its clients' writes. A probe that wrote would need a bucket of its own, and keep every disk busy.
+ * - Its clients' writes. A probe that wrote would need a bucket of its own, and keep every disk busy. Overload counts
+ *   like any other failure: only while no write at all succeeds.
  *
  * A full cluster is healthy: a load balancer must let the deletes through that make room. So is a gateway whose key
  * service is down: all gateways share that, and plain objects do not need it.
@@ -101,11 +102,12 @@ export class Health {
   }
 
   noteFailure(operation: string, object: { bucket: BucketInfo; path: string }, failure: S3Error): void {
-    const { code, cause } = failure;
-    if (failure instanceof KeyServiceError || code === "SlowDown" || code === "XMinioStorageFull") return;
-    if (!(cause instanceof QuorumError) || !outageCodes.includes(cause.code)) return;
+    const { cause } = failure;
+    if (failure instanceof KeyServiceError || !(cause instanceof QuorumError) || isLackOfSpace(cause)) return;
+    const isOverload = cause.code === "resource_exhausted";
+    if (!isOverload && !outageCodes.includes(cause.code)) return;
     const nowMs = this.#options.clock.nowMs();
-    if (reads.has(operation)) this.#readFailedAtMs = nowMs;
+    if (reads.has(operation) && !isOverload) this.#readFailedAtMs = nowMs;
     if (!writes.has(operation) || this.#isStricterThanAnother(object.bucket)) return;
     const failed = (this.#failedWrites ??= { objects: new Set(), sinceMs: nowMs, lastMs: nowMs, detail: "" });
     if (failed.objects.size < failedObjectsMin) failed.objects.add(`${object.bucket.name}/${object.path}`);
@@ -162,6 +164,13 @@ export class Health {
       return outageCodes.includes(code) ? faultOf("reads_fail", message) : undefined;
     }
   }
+}
+
+/** A refusal for lack of space names the nodes that lack it, also while they still expect to free some. */
+function isLackOfSpace({ code, details, cause }: QuorumError): boolean {
+  if (details.storageFull) return true;
+  if (code === "unknown_outcome") return cause instanceof QuorumError && isLackOfSpace(cause);
+  return code === "resource_exhausted" && Boolean(details.nodes?.length);
 }
 
 function faultOf(code: Fault["code"], detail: string): Fault {

@@ -5,7 +5,8 @@ import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Health } from "../src/health.js";
 import { S3Error } from "../src/s3-error.js";
 
-const errorOf = (code: ErrorCode) => new QuorumError({ code, message: code });
+const errorOf = (code: ErrorCode, more = {}) => new QuorumError({ code, message: code, ...more });
+const nearlyFull = errorOf("resource_exhausted", { details: { nodes: [{ node: 1, reason: "nearly full" }] } });
 const [usual, strict] = [2, 3].map(
   (writeQuorum) => ({ name: `w${writeQuorum}`, audit: "off", readQuorum: 2, writeQuorum }) as BucketInfo,
 );
@@ -31,9 +32,17 @@ function gateway({ hasSingleNode = false } = {}) {
     },
   };
   const health = new Health({ fs, clock, log: silentLog });
-  const failWrites = async (code: ErrorCode, pathOf: (second: number) => string, bucket = usual): Promise<void> => {
+  const failWrites = async (
+    error: ErrorCode | Error,
+    pathOf: (second: number) => string,
+    bucket = usual,
+  ): Promise<void> => {
     for (let second = 0; second < 7; second += 1) {
-      health.noteFailure("PutObject", { bucket, path: pathOf(second) }, S3Error.from(errorOf(code)));
+      health.noteFailure(
+        "PutObject",
+        { bucket, path: pathOf(second) },
+        S3Error.from(typeof error === "string" ? errorOf(error) : error),
+      );
       await clock.advance(1000);
     }
   };
@@ -87,8 +96,23 @@ test("writes that keep failing count although the probes succeed, until one work
   expect(await codes()).toEqual(healthy);
 });
 
+test.each([errorOf("resource_exhausted"), errorOf("unknown_outcome", { details: { retryAfterMs: 20 } })])(
+  "a gateway that answers every write with SlowDown is unhealthy until one works (%s)",
+  async (error) => {
+    const { health, failWrites, codes } = gateway();
+    expect(S3Error.from(error).code).toBe("SlowDown");
+    await failWrites(error, String);
+    expect(await codes()).toEqual([undefined, "writes_fail"]);
+    health.noteSuccess("PutObject");
+    expect(await codes()).toEqual(healthy);
+  },
+);
+
 test.each([
-  ["the disks are full", "resource_exhausted", String, usual],
+  ["the disks are full", errorOf("resource_exhausted", { details: { storageFull: true } }), String, usual],
+  ["the disks are nearly full", nearlyFull, String, usual],
+  ["retries meet disks that are nearly full", errorOf("unknown_outcome", { cause: nearlyFull }), String, usual],
+  ["a client has used up its share of uploads", new S3Error("SlowDown"), String, usual],
   ["some objects are damaged", "corrupt", String, usual],
   ["one object cannot be written", "quorum_unavailable", () => "a", usual],
   ["a bucket that needs more DataNodes than another cannot be written", "quorum_unavailable", String, strict],
