@@ -1,4 +1,4 @@
-import type { QuorumError } from "@quorumfs/core";
+import { QuorumError } from "@quorumfs/core";
 import { ErrorCode, type FileResponse } from "@quorumfs/proto";
 import type { CancelCall } from "@quorumfs/rpc";
 import type { Target, WaitingRequest } from "../routing/target.js";
@@ -21,7 +21,7 @@ export interface AttemptOwner {
   /** See {@link WaitingRequest}. Like `onSilence` and `onDown`, only called while the attempt runs. */
   onLate(attempt: Attempt): void;
   onSilence(attempt: Attempt, silentMs: number, usualMs: number): void;
-  onDown(): void;
+  onDown(attempt: Attempt): void;
 }
 
 /** The usual timeout of an attempt at this node. */
@@ -85,7 +85,7 @@ export class Attempt implements WaitingRequest {
   }
 
   onDown(): void {
-    if (this.isRunning) this.#owner.onDown();
+    if (this.isRunning) this.#owner.onDown(this);
   }
 
   /**
@@ -106,6 +106,15 @@ export class Attempt implements WaitingRequest {
     this.#owner.spec.tracer?.recordNoAnswer(this.target.id, this.sentAtMs, error);
     if (error.code === "unavailable") this.target.recordFailure(this);
     else this.target.stopWaitingFor(this);
+  }
+
+  /** Cancels it, and returns the error to go on with. @param reason completes a sentence that begins with the node */
+  abandon(reason: string): QuorumError {
+    const { id, address, session } = this.target;
+    // A request that is still waiting for a connection was not sent.
+    const details = { mayHaveRun: session.up };
+    this.cancel();
+    return new QuorumError({ code: "unavailable", message: `DataNode ${id} at ${address} ${reason}`, details });
   }
 
   /** Stops waiting for the answer. Does nothing once the attempt has ended. */

@@ -140,12 +140,15 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     if (mutation) mutation.mayHaveRun = this.#policy.mayHaveRun;
     spec.tracer?.recordAttempt(target.id, nowMs, spec.verb);
     this.#attempt = new Attempt(this, target, nowMs, timeoutMs, pinnedTarget !== undefined);
-    if (target.isDown) this.onDown();
+    if (target.isDown) this.#ticket.stall();
   }
 
-  /** A coordinator whose disk hangs keeps an attempt until its timeout. */
-  onDown(): void {
+  /** A coordinator whose disk hangs is not silent, and would keep a write until its timeout. Late reads are hedged. */
+  onDown(attempt: Attempt): void {
+    const { dataNodes, clock } = this.#deps;
+    const mayMoveOn = this.kind === "write" && dataNodes.hasRoom(this.spec.replicas, this.#tried, clock.nowMs());
     this.#ticket.stall();
+    if (mayMoveOn) this.#onUnanswered(attempt, attempt.abandon("is down"), false);
   }
 
   onEnd(attempt: Attempt, error: QuorumError | undefined, response: FileResponse | undefined): void {
@@ -201,13 +204,8 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
    */
   onSilence(attempt: Attempt, silentMs: number, usualMs: number): void {
     if (attempt === this.#hedge || silentMs < usualMs * 2 ** this.#slowAttempts) return;
-    const { id, address, session } = attempt.target;
-    // A request that is still waiting for a connection was not sent.
-    const details = { mayHaveRun: session.up };
-    attempt.cancel();
     this.#slowAttempts += 1;
-    const message = `DataNode ${id} at ${address} has not answered for ${Math.round(silentMs)} ms`;
-    this.#onUnanswered(attempt, new QuorumError({ code: "unavailable", message, details }), true);
+    this.#onUnanswered(attempt, attempt.abandon(`has not answered for ${Math.round(silentMs)} ms`), true);
   }
 
   #onUnanswered(attempt: Attempt, reason: QuorumError, timedOut: boolean): void {

@@ -110,6 +110,26 @@ describe("overload", () => {
     await cluster.clock.settle(writes);
   });
 
+  it.each([
+    ["moves on at once, under its request id", [], [false, true]],
+    ["stays there if the other nodes are in doubt too", [1, 2, 3], [false]],
+  ])("a write whose coordinator goes down %s", async (_title, suspects, mayHaveRun) => {
+    const cluster = new FakeCluster();
+    const fs = await open(cluster);
+    cluster.react = (_node, request) => ({ afterMs: 500, result: resultOf(request) });
+    const write = fs.put("files/a", "a");
+    await cluster.clock.advance(10);
+    for (const node of suspects) cluster.setState(node, NodeState.NODE_STATE_SUSPECT);
+    cluster.setState(cluster.operations[0].node, NodeState.NODE_STATE_DOWN);
+    await cluster.clock.advance(10);
+    const mutations = cluster.operations.map(({ request }) => request.operation.value.mutation);
+    expect(mutations).toMatchObject(
+      mayHaveRun.map((flag) => ({ mayHaveRun: flag, requestId: mutations[0].requestId })),
+    );
+    expect(new Set(cluster.operations.map(({ node }) => node)).size).toBe(mutations.length);
+    await cluster.clock.settle(write);
+  });
+
   it("immediately refuses an operation that would queue too long, with a retry-after hint", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
