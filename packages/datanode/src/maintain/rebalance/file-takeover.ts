@@ -10,6 +10,7 @@ import {
   type HeldState,
   isZeroBallot,
   type NodeId,
+  pause,
   QuorumError,
   reasonOf,
   type ReplicaReply,
@@ -31,6 +32,9 @@ const roundTimeoutMs = 10_000;
 /** The nodes of the new group may preempt each other's rounds, so a round is tried several times. */
 const roundsMax = 5;
 
+/** How long to wait for a writer's vote after the first lost round. It doubles with each round, to 1.6 s. */
+const voteWaitMs = 100;
+
 /** A file to take over. */
 export interface FileToTake {
   readonly bucket: BucketView;
@@ -42,6 +46,8 @@ export interface FileToTake {
   readonly localBallot: Ballot | undefined;
   /** Whether this node is also in the old group. */
   readonly isInOldGroup: boolean;
+  /** Ends the pauses between rounds. */
+  readonly signal: AbortSignal;
 }
 
 /** The bytes that were moved. `held`: nothing had to be, because this node already had the file, or there is none. */
@@ -131,15 +137,18 @@ export class FileTakeover {
 
   /** Has the new group vote for the file's current value at a new ballot. Used where a plain copy is not possible. */
   async #transfer(file: FileToTake): Promise<TakeoverResult> {
-    const { replica } = this.#options;
+    const { replica, clock } = this.#options;
     for (let round = 1; ; round += 1) {
       const watch = replica.watchVotes({ bucket: file.bucket.id, path: file.path, layout: file.layout });
       try {
         return await this.#transferOnce(file);
       } catch (thrown) {
-        // A slow node loses every round against a constant writer. A vote for that writer is just as good.
-        if (watch.hasVoted) return await replica.settled().then(() => "held" as const);
         const error = QuorumError.from(thrown);
+        // A slow node loses every round against a constant writer. A vote for that writer is just as good, but needs
+        // time to arrive: the promise of a new round would make this replica refuse it.
+        const isBusy = error.details.retryAfterMs !== undefined && !error.details.nodes?.length;
+        if (isBusy && !watch.hasVoted) await pause(clock, voteWaitMs * 2 ** (round - 1), file.signal);
+        if (watch.hasVoted) return await replica.settled().then(() => "held" as const);
         if (round >= roundsMax || !error.retryable) throw error;
       } finally {
         watch.end();

@@ -129,7 +129,7 @@ export class RecordTakeover {
         const partition = this.#remaining.get(file.partition);
         if (!partition) continue;
         try {
-          const bytes = await this.#take(file, partition, respondents);
+          const bytes = await this.#take(file, partition, respondents, signal);
           if (bytes === "held") continue;
           onFileCopied(bytes);
           await jobs.get("takeover").spend(bytes, signal);
@@ -142,7 +142,12 @@ export class RecordTakeover {
     await Promise.all(Array.from({ length: filesAtOnce }, runWorker));
   }
 
-  async #take(file: WindowFile, partition: WindowPartition, respondents: ReadonlySet<NodeId>): Promise<TakeoverResult> {
+  async #take(
+    file: WindowFile,
+    partition: WindowPartition,
+    respondents: ReadonlySet<NodeId>,
+    signal: AbortSignal,
+  ): Promise<TakeoverResult> {
     const { self } = this.#options;
     const { path } = file;
     const { sources, layout } = partition;
@@ -177,7 +182,15 @@ export class RecordTakeover {
     }
     const localState = states.get(self);
     const localBallot = localState?.kind === "record" ? localState.accepted : undefined;
-    return this.#files.take({ bucket, path, layout, takeover, localBallot, isInOldGroup: sources.includes(self) });
+    return this.#files.take({
+      bucket,
+      path,
+      layout,
+      takeover,
+      localBallot,
+      isInOldGroup: sources.includes(self),
+      signal,
+    });
   }
 
   async #bucketOf({ bucket }: FileName): Promise<BucketView | undefined> {
