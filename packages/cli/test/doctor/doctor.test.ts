@@ -205,7 +205,14 @@ describe("doctor: checks", () => {
     ]);
   });
 
-  it("does so too if the machine has lost power, so that its DataNodes seem to hang", () => {
+  it.each([undefined, "it has stopped answering"])("does not advise giving up a node after seconds (%s)", (fault) => {
+    const nodes = [nodeOf(1, { state: "down", fault, stateSince: new Date(nowMs - 5000) }), ...others];
+    const findings = JSON.stringify(examine(factsOf({ nodes })));
+    expect(findings).toContain("has been down");
+    expect(findings).not.toContain("--lost");
+  });
+
+  it("reports a dead machine once if it has lost power, so that its DataNodes seem to hang", () => {
     const silent = { state: "down", fault: "it has stopped answering" } as const;
     const nodes = [nodeOf(1, silent), ...others, nodeOf(4, { address: "n1:7002", ...silent })];
     const superNodes = [1, 2, 3].map((id) => ({ address: `n${id}:7000`, state: id === 1 ? "down" : "up" }));

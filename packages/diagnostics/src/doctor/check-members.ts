@@ -34,6 +34,10 @@ function downMachines({ status, superNodes = [] }: Facts) {
   return machines.filter(({ nodes }) => nodes.every(({ state }) => state === "down"));
 }
 
+/** A node cannot come back from being declared lost, and a restart or a slow election makes it seem down for a while. */
+const lostAdviceAfterSeconds = 60;
+const earlyAdvice = "start it again if it has stopped; if it stays down for a minute, run quorumfs doctor again";
+
 export function checkNodes(facts: Facts): readonly CheckResult[] {
   const { status, nowMs } = facts;
   const machines = downMachines(facts);
@@ -56,18 +60,24 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
       case "down": {
         // A machine that loses power closes no connection, so its nodes seem to hang.
         const machine = machines.find(({ nodes }) => nodes.includes(node));
+        const mayBeLost = secondsInState >= lostAdviceAfterSeconds;
         const why = node.fault === undefined ? "" : `: ${node.fault}`;
         if (!machine && why) {
           const advice =
             "check its machine and its disks, and the kernel's log there; it returns by itself once they work";
-          const lostAdvice = status.replicas > 1 ? `; if they never will: quorumfs node remove ${node.id} --lost` : "";
+          const lostAdvice =
+            mayBeLost && status.replicas > 1 ? `; if they never will: quorumfs node remove ${node.id} --lost` : "";
           return [error(`${nodeName(node)} has been down ${since}${why}`, advice + lostAdvice, node.id)];
         }
-        if (!machine)
-          return [error(`${nodeName(node)} has been down ${since}`, downAdvice(node, status.nodes), node.id)];
+        if (!machine) {
+          const advice = mayBeLost ? downAdvice(node, status.nodes) : earlyAdvice;
+          return [error(`${nodeName(node)} has been down ${since}`, advice, node.id)];
+        }
         if (machine.nodes[0] !== node) return [];
         const ids = machine.nodes.map(({ id }) => id).join(" ");
-        const advice = `start it again; if it will never come back: quorumfs node remove ${ids} --lost, and quorumfs supernode replace`;
+        const advice = mayBeLost
+          ? `start it again; if it will never come back: quorumfs node remove ${ids} --lost, and quorumfs supernode replace`
+          : earlyAdvice;
         return [
           error(`machine ${machine.host} has been down ${since}, with ${machine.partsText}${why}`, advice, node.id),
         ];

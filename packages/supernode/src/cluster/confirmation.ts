@@ -4,12 +4,12 @@ import type { ViewPosition } from "@quorumfs/proto";
 import type { ClusterState } from "./cluster-state.js";
 import { outdatedMessage } from "./identity.js";
 
-/** Why a leader that is not confirmed waits. */
+/** Why a leader that is not confirmed waits. Every new leader does for a moment, so this is no sign of a lost node. */
 export function unconfirmedMessage({ isOutdated }: ClusterState): string {
   return isOutdated
     ? outdatedMessage
     : "the SuperNode waits for the DataNodes of most machines to confirm that its store is up to date; " +
-        "start them or, if they are gone for good, use quorumfs node remove --lost";
+        "if this lasts, run quorumfs doctor";
 }
 
 /** @throws QuorumError `unavailable` */

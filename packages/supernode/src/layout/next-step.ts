@@ -237,7 +237,7 @@ function targetUnavailableText(view: StepView, node: NodeId): string {
 
 function sourceUnavailableText(view: StepView, node: NodeId): string {
   const how = view.healthOf(node) === "down" ? "is down" : "has not answered";
-  return `waiting for DataNode ${node}, which ${how}: too few replicas are left without it; start it, or declare it lost`;
+  return `waiting for DataNode ${node}, which ${how}: too few replicas are left without it; start it, or run quorumfs doctor`;
 }
 
 function layoutAfter(

@@ -33,9 +33,9 @@ function afterLoss({ nodes, dead }, mend) {
 test("a dead DataNode is replaced if two machines have two each", () =>
   afterLoss({ nodes: [{}, { machine: "node1" }, {}, { machine: "node3" }], dead: 1 }, () => undefined));
 
-test("a lost machine of two can be removed, as the error says", () =>
+test("a lost machine of two can be removed, but a leader that only waits does not advise that", () =>
   afterLoss({ nodes: [{}, { machine: "node1" }, {}], dead: 1 }, async (client, cluster) => {
-    await expect(client.lifecycle.run("files")).rejects.toThrow("node remove --lost");
+    await expect(client.lifecycle.run("files")).rejects.toThrow(/up to date; if this lasts, run quorumfs doctor/);
     await cluster.addDataNode().start();
     await cluster.world.sleep(1000);
     await client.layout.remove(3, { lost: true });
