@@ -36,8 +36,11 @@ export async function prepareUpgradeCheck(
   const upgradeAdvice = (processName: string) => `upgrade ${processName}, which runs an earlier release`;
   const followers = state.storeFormat >= format ? [] : roster.list().filter(({ leader }) => !leader);
   const superNodes = await Promise.all(
-    followers.map(async ({ address }) => {
-      const answer = await probe(address, options);
+    followers.map(async (follower) => {
+      const { address } = follower;
+      // A probe needs a new connection, which can take too long although the follower answers every heartbeat.
+      const storeFormat = roster.storeFormatOf(follower);
+      const answer = storeFormat === undefined ? await probe(address, options) : { storeFormat };
       if (!answer) return [`start or remove the SuperNode at ${address}, whose release is unknown`];
       return (answer.storeFormat ?? 0) < format ? [upgradeAdvice(`the SuperNode at ${address}`)] : [];
     }),

@@ -17,6 +17,9 @@ export interface ControlRoutesOptions {
   readonly clock: Clock;
 }
 
+/** The newest format that this release can open, not the format of this store. */
+const storeFormat = snapshotsFormat;
+
 const noKeys: KeyLookup = { isKnown: true, find: () => undefined, named: () => undefined, anonymousRules: [] };
 
 /**
@@ -39,22 +42,22 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
     unaryRoute(ControlServiceService.findLeader, async (_request, call): Promise<FindLeaderResponse> => {
       // Callers that have yet to log in or join may make this call, but not in plaintext if TLS is required.
       // `proved` is the result of the TLS handshake: undefined for plaintext, with a `fault` for a bad certificate.
-      if (!call.proved || call.proved.fault !== undefined) identify(call);
+      // The leader judges its dates, since it may renew it.
+      if (!call.proved || (call.proved.fault !== undefined && !call.proved.untimely)) identify(call);
       const { group } = voter.state;
-      // `storeFormat` is the newest format that this release can open, not the format of this store.
       return {
         clusterId: voter.clusterId,
         superNodes: { generation: group?.generation ?? 0, addresses: addressesOf(group) },
         leads: gate.term?.isFollowed ?? false,
         term: gate.term?.number ?? 0,
         ...(voter.isRejoining && { rejoining: true }),
-        storeFormat: snapshotsFormat,
+        storeFormat,
       };
     }),
     unaryRoute(ControlServiceService.controlVote, async (request, call) => {
       const principal = identify(call);
       if (tlsMode !== undefined && principal.kind !== "supernode") throw notAllowed(principal, "to do what nodes do");
-      return participant.vote(request);
+      return { ...(await participant.vote(request)), storeFormat };
     }),
   ];
 }

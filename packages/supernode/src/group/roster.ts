@@ -54,6 +54,11 @@ export class Roster {
     }));
   }
 
+  /** The newest format that a member can open; undefined if it is down, or its release does not say so in its votes. */
+  storeFormatOf({ address, up }: SuperNodeStatus): number | undefined {
+    return up ? this.#options.term.peers.storeFormatOf(address) : undefined;
+  }
+
   /** Resolves once the new member has a copy of the state, and a vote if it should have one. */
   async admit(newcomer: Newcomer): Promise<void> {
     const { term, changes, clock } = this.#options;

@@ -29,6 +29,8 @@ interface OpenListener {
 
 /** The network that all machines share. Each process uses it through its own {@link Network}. */
 export class SimulatedNetwork {
+  /** While false, as in an outage of DNS, new connections time out, and open ones go on working. */
+  resolvesNames = true;
   readonly links: Links;
   /** Called for every message that is received. */
   observe: Observer = () => undefined;
@@ -112,7 +114,7 @@ export class SimulatedNetwork {
     const cancelTimeout = from.clock.after(connectTimeoutMs, () => refuse(`no answer within ${connectTimeoutMs} ms`));
     this.links.transmit(from.machine, to, (outboundMs) => {
       this.#world.after(outboundMs, () => {
-        if (!to.isOn) return;
+        if (!to.isOn || !this.resolvesNames) return;
         const listener = this.#listeners.get(address);
         if (listener && !connection.client.broken) {
           connection.server.process = listener.process;

@@ -141,6 +141,8 @@ export interface ControlVoteResponse {
     | undefined;
   /** A majority has agreed to remove the sender. */
   senderRemoved: boolean;
+  /** The newest format of a store that this SuperNode can open; absent before 0.5.0. */
+  storeFormat?: number | undefined;
 }
 
 export interface JoinGroupRequest {
@@ -1223,7 +1225,7 @@ export const ControlVoteRequest: MessageFns<ControlVoteRequest> = {
 };
 
 function createBaseControlVoteResponse(): ControlVoteResponse {
-  return { granted: false, voter: undefined, senderRemoved: false };
+  return { granted: false, voter: undefined, senderRemoved: false, storeFormat: undefined };
 }
 
 export const ControlVoteResponse: MessageFns<ControlVoteResponse> = {
@@ -1236,6 +1238,9 @@ export const ControlVoteResponse: MessageFns<ControlVoteResponse> = {
     }
     if (message.senderRemoved !== false) {
       writer.uint32(24).bool(message.senderRemoved);
+    }
+    if (message.storeFormat !== undefined) {
+      writer.uint32(32).uint32(message.storeFormat);
     }
     return writer;
   },
@@ -1277,6 +1282,14 @@ export const ControlVoteResponse: MessageFns<ControlVoteResponse> = {
             message.senderRemoved = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.storeFormat = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1299,6 +1312,7 @@ export const ControlVoteResponse: MessageFns<ControlVoteResponse> = {
       ? VoterRecord.fromPartial(object.voter)
       : undefined;
     message.senderRemoved = object.senderRemoved ?? false;
+    message.storeFormat = object.storeFormat ?? undefined;
     return message;
   },
 };
