@@ -274,10 +274,10 @@ describe("an open stream", () => {
 });
 
 describe("when a clock may be wrong", () => {
-  function outcomeOf(call: CallContext, { isInDoubt = false, admitsPostdated = false } = {}): string {
+  function outcomeOf(call: CallContext, { isInDoubt = false, ...admits } = {}): string {
     const options = { clusterId: () => "c1", server: () => server, nodeOf: members, keys: { isKnown: true } };
     try {
-      return new Callers({ ...options, admitsPostdated, clock: { wallMs: now, isInDoubt } }).identify(call)().kind;
+      return new Callers({ ...options, ...admits, clock: { wallMs: now, isInDoubt } }).identify(call)().kind;
     } catch (thrown) {
       return QuorumError.from(thrown).code;
     }
@@ -289,6 +289,9 @@ describe("when a clock may be wrong", () => {
     ["datanode", 5, { isInDoubt: true }, "unavailable"],
     ["datanode", 5, { admitsPostdated: true }, "datanode"],
     ["datanode", -15, { admitsPostdated: true }, "permission_denied"],
+    ["datanode", -15, { admitsExpiredAfterMs: () => now() - 6 }, "datanode"],
+    ["datanode", -15, { admitsExpiredAfterMs: () => now() - 5 }, "permission_denied"],
+    ["supernode", -15, { admitsExpiredAfterMs: () => now() - 6 }, "permission_denied"],
     ["client", 5, { admitsPostdated: true }, "permission_denied"],
   ])("a %s's certificate that is valid from %d ms for 10 ms, with %j: %s", (role, inMs, options, outcome) => {
     const untimely = { name: { clusterId: "c1", role, id: "n2" }, fromMs: now() + inMs, toMs: now() + inMs + 10 };

@@ -122,6 +122,8 @@ export interface LeaderOptions {
   readonly processFacts?: () => ProcessFacts;
   readonly measureVolumes?: () => Promise<VolumeMeasurement[]>;
   readonly network: Network;
+  /** From `startRenewalGrace`, which outlasts a term. */
+  readonly admitsExpiredAfterMs: () => number;
   readonly clock: ReportedClock;
   readonly random: Random;
   readonly log: Log;
@@ -355,7 +357,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     relaysTo,
     routes: guardSuperNode(
       routes.map((route) => afterEvents(route, term, events)),
-      { state, keys: knownKeys, policies, refusals, clock },
+      { state, keys: knownKeys, policies, refusals, admitsExpiredAfterMs: options.admitsExpiredAfterMs, clock },
     ),
     start: (earlier) => {
       const isTakeover = (term.group?.members.length ?? 1) > 1;

@@ -16,6 +16,7 @@ import { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts, VolumeMeasurement } from "@quorumfs/service/process";
 import { watchedDisk } from "@quorumfs/storage";
 import type { Authority } from "./authority/authority.js";
+import { startRenewalGrace } from "./authority/renewal-grace.js";
 import type { TlsSetting } from "./authority/tls-setting.js";
 import { checkReplicas, ControlStore } from "./cluster/control-store.js";
 import type { SuperNodeConfig } from "./config.js";
@@ -195,6 +196,7 @@ class Server {
   readonly #tookOver = new Notifier();
   readonly #reseeded = new Notifier();
   readonly #stop = new AbortController();
+  readonly #admitsExpiredAfterMs: () => number;
   /** The address under which others reach it. */
   #address = "";
   #listener: Listener | undefined;
@@ -208,6 +210,7 @@ class Server {
   constructor(options: ServerOptions) {
     const { metrics, network, security } = options;
     this.#options = options;
+    this.#admitsExpiredAfterMs = startRenewalGrace(options.clock, this.#stop.signal);
     if (options.repair !== undefined) this.#earlierEvents.push({ kind: "supernode.repaired", message: options.repair });
     if (options.isReseeded) this.#earlierEvents.push(reseededEvent([]));
     const voter = (this.#voter = new Voter({ ...options, onRetired: (reason) => this.#leave(reason) }));
@@ -338,6 +341,7 @@ class Server {
       runLink: runSite && ((link, signal) => runSite(ownIdentity(), link, signal)),
       runPass: runLifecycle && ((bucket, pass) => runLifecycle(ownIdentity(), bucket, pass)),
       gauges: this.#gauges,
+      admitsExpiredAfterMs: this.#admitsExpiredAfterMs,
     }));
   }
 

@@ -55,6 +55,8 @@ export interface CallersOptions {
   readonly buckets?: Pick<Surroundings, "bucketPolicy" | "hasPublicBucket">;
   /** Admits DataNodes and gateways whose certificates are not valid yet, so that they can renew them. */
   readonly admitsPostdated?: boolean;
+  /** Likewise admits those whose certificates have expired after this time. */
+  readonly admitsExpiredAfterMs?: () => number;
   readonly clock: Pick<Clock, "wallMs" | "isInDoubt">;
 }
 
@@ -133,13 +135,15 @@ export class Callers {
 
   /** TLS judges dates by the machine's clock. The cluster's time overrules its refusal. */
   #despiteFault({ fault, untimely }: ProvedCaller): ProvedCaller {
-    const { clock, admitsPostdated = false } = this.#options;
+    const { clock, admitsPostdated = false, admitsExpiredAfterMs } = this.#options;
     const message = `the caller is refused: ${fault}`;
     if (!untimely) throw denied(message);
     const { name, fromMs, toMs } = untimely;
-    const mayBeEarly = admitsPostdated && (name?.role === "datanode" || name?.role === "gateway");
+    const isNode = name?.role === "datanode" || name?.role === "gateway";
     const wallMs = clock.wallMs();
-    if (wallMs < toMs && (wallMs >= fromMs || mayBeEarly)) return untimely;
+    const mayBeEarly = isNode && admitsPostdated;
+    const mayBeLate = isNode && admitsExpiredAfterMs !== undefined && toMs > admitsExpiredAfterMs();
+    if ((wallMs < toMs || mayBeLate) && (wallMs >= fromMs || mayBeEarly)) return untimely;
     throw refusalByTime(message, clock);
   }
 

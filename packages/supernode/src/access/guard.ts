@@ -104,10 +104,11 @@ export function guardSuperNode(
     readonly keys: KnownKeys;
     readonly policies: BucketPolicies;
     readonly refusals: RefusalAudit;
+    readonly admitsExpiredAfterMs: () => number;
     readonly clock: Clock;
   },
 ): readonly Route[] {
-  const { state, keys, policies, refusals, clock } = options;
+  const { state, keys, policies, refusals, admitsExpiredAfterMs, clock } = options;
   const callers = new Callers({
     clusterId: () => state.clusterId,
     tlsMode: () => state.tlsMode,
@@ -116,6 +117,7 @@ export function guardSuperNode(
     keys,
     buckets: policies,
     admitsPostdated: true,
+    admitsExpiredAfterMs,
     clock,
   });
   const guard = new Guard(callers, clock);
