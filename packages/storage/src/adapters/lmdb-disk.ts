@@ -30,6 +30,7 @@ import { appliedWrite, drainedWrite, replay, type ReplayResult, writesOf } from 
 import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
 import { resumeRebuild } from "./rebuild-store.js";
+import { requireSharedMappings } from "./shared-mappings.js";
 import { syncDirectory } from "./sync-directory.js";
 
 /** LMDB's limit with pages of 4 KiB. */
@@ -94,6 +95,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
   };
   try {
     const { keys, log, rowChecks } = options;
+    requireSharedMappings(directory);
     resumeRebuild(directory);
     tables = openTables({ directory, keys, log, rowChecks, onDamage });
     const start = replay(tables, { directory, keys, log });
