@@ -24,8 +24,9 @@ async function stepsFor(...states): Promise<string[]> {
   const steps: string[] = [];
   let text: string | undefined;
   const note = { read: async () => text, write: async (next: string) => void (text = next) };
+  const retireStore = async (disk, nodes) => steps.push(`retire ${nodes} on ${disk}`) > 0;
   for (const { events = [], writeQuorum = 2, risk, ...status } of states) {
-    await new Mirror({ note, signal: new AbortController().signal, log: silentLog }).tend({
+    await new Mirror({ note, retireStore, signal: new AbortController().signal, log: silentLog }).tend({
       status: async () => ({ replicas: 2, ...status }),
       events: async ({ kinds }) => ({ events: events.filter(({ kind }) => kinds.includes(kind)) }),
       buckets: { list: async () => [{ writeQuorum }] },
@@ -66,4 +67,15 @@ test("a disk gets lost records back from the other only if that one is whole", a
   expect(await stepsFor({ ...damaged, nodes: [node(1, "a", { lost: 1 }), node(2, "b", { lost: 1 })] })).toEqual([]);
   expect(await stepsFor({ ...damaged, writeQuorum: 1 })).toEqual([]);
   expect(await stepsFor({ ...damaged, ready: false })).toEqual([]);
+});
+
+test("a disk that comes back is reused only if the server itself has replaced it, and the other one is whole", async () => {
+  const down = { state: "down" };
+  const back = { ready: false, nodes: [node(1, "a"), node(3, "b", down)] };
+  expect(await stepsFor(swapped, refilled, back)).toEqual(["start", "finish", "retire 2 on b"]);
+  expect(await stepsFor(whole, back)).toEqual([]);
+  expect(await stepsFor(swapped, { ...back, events: [setback(1)] })).toEqual(["start"]);
+  expect(await stepsFor(swapped, { ...back, nodes: [node(1, "a", down), node(3, "b", down)] })).toEqual(["start"]);
+  // The server's own recovery has not taken effect.
+  expect(await stepsFor(swapped, whole, back)).toEqual(["start"]);
 });

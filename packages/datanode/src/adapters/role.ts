@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { addressOf, type Log, noop, QuorumError, type Tracer } from "@quorumfs/core";
 import { installedVersion, ownDirectory, systemClock, systemRandom } from "@quorumfs/platform";
@@ -25,7 +24,6 @@ import {
   openLmdbDisk,
   openVolumeProbe,
   setAsideStoresIn,
-  setStoreAside,
 } from "@quorumfs/storage";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertificate } from "@quorumfs/security";
@@ -34,6 +32,7 @@ import { type DataNode, startDataNode } from "../datanode.js";
 import { mainStore, spareStore } from "../machine/adapters/machine-directory.js";
 import { locateStore } from "../machine/adapters/metadata-directory.js";
 import type { Slot } from "../machine/adapters/node-process.js";
+import { setStoresAside } from "../machine/adapters/retire-store.js";
 import { startMachine } from "../machine/adapters/start-machine.js";
 import { rebuildDamagedStore, saveIdentityCopy } from "../rebuild/adapters/rebuild.js";
 import { restoreIfLost, spareDirectoryAt } from "../damage/spare/adapters/spare-directory.js";
@@ -45,6 +44,9 @@ import { openAuditFilesWithKeyCopy } from "../observe/audit/adapters/open-audit-
 import { StoreMeter } from "../observe/store-meter.js";
 import { openEncryption } from "../store/open-encryption.js";
 import { nodeVolumeMeter } from "./node-volumes.js";
+
+/** For `quorumfs-server`, which takes back a disk that it has replaced. */
+export { retireStore } from "../machine/adapters/retire-store.js";
 
 const version = installedVersion();
 
@@ -127,11 +129,7 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot, host: Hos
         certificate,
         onStarted,
       }),
-    setAside: () => {
-      // First, or the next run would restore the refused store from it.
-      if (existsSync(join(dataDirectory, spareStore))) setStoreAside({ dataDirectory, store: spareStore });
-      return setStoreAside({ dataDirectory: storesDirectory, store: mainStore }).directory;
-    },
+    setAside: () => setStoresAside({ dataDirectory, storesDirectory }),
     rebuild: (cause) =>
       rebuildDamagedStore({ directory: join(storesDirectory, mainStore), keys: keyRing?.keys, cause, log }),
     log,

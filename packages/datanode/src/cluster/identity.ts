@@ -181,7 +181,11 @@ function readIncarnation(table: SealedTable): number {
 
 function readMember(table: SealedTable): Member | undefined {
   const stored = table.get(keys.member);
-  if (!stored) return undefined;
+  return stored && decodeMember(stored);
+}
+
+/** @throws QuorumError `corrupt` */
+export function decodeMember(stored: Uint8Array): Member {
   const [, id, clusterId] = /^([1-9]\d*) (\S+)$/.exec(new TextDecoder().decode(stored)) ?? [];
   if (id === undefined || clusterId === undefined) throw corruptError("membership");
   return { clusterId, nodeId: nodeId(Number(id)) };

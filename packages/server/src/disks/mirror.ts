@@ -6,6 +6,10 @@
  *
  * A DataNode tells of such a loss only once, in an event, and events do not outlast a working directory. So the server
  * keeps a note of them, which is copied to the disks.
+ *
+ * A container cannot tell a new disk from the empty folder that it gets if the host boots without the disk. So a disk
+ * that was replaced may come back, and is then refilled in turn. The note also names those nodes: after a recovery that
+ * an operator has started, the old disk may have last copies, and must be left alone.
  */
 import type { ClusterStatus, NodeInfo, QuorumFs, RecoveryRisk } from "@quorumfs/client";
 import type { Log } from "@quorumfs/core";
@@ -13,6 +17,8 @@ import { shortTimeout } from "../readiness.js";
 
 export interface MirrorOptions {
   readonly note: { read(): Promise<string | undefined>; write(text: string): Promise<void> };
+  /** Makes the disk count as empty if it has the store of one of these nodes. @returns whether it had */
+  readonly retireStore: (disk: string, nodes: readonly number[]) => Promise<boolean>;
   readonly signal: AbortSignal;
   readonly log: Log;
 }
@@ -29,7 +35,7 @@ export class Mirror {
 
   /** Takes the next step, if there is one. */
   async tend(cluster: QuorumFs): Promise<void> {
-    const { signal, log } = this.#options;
+    const { note, signal, log } = this.#options;
     const status = await cluster.status({ ...shortTimeout, signal });
     const { replicas, ready, change, nodes } = status;
     if (replicas !== 2) return;
@@ -43,14 +49,27 @@ export class Mirror {
       hasLostRange && (await cluster.buckets.list({ signal })).every(({ writeQuorum }) => writeQuorum === 2);
     if (hasRefilled || mayRefillRanges) await cluster.recovery.finish({ signal });
     const swapped = ready ? undefined : nodes.find((node) => isSwapped(node, nodes));
-    if (!swapped) return;
+    if (!swapped) return doubted.length === 0 ? this.#takeBack(nodes) : undefined;
     const plan = await cluster.recovery.plan([swapped.id], { signal });
     if (plan.partitionsWithoutSurvivor > 0 || !isHarmless(plan)) return;
     // Only the plan proves that the survivor has joined, which is when it tells of a setback.
     const [survivor] = await this.#doubtedNodes(cluster, await cluster.status({ signal }), { mayCatchUp: false });
     if (survivor) return this.#warn(swapped, survivor);
+    await note.write(`${(await note.read()) ?? ""}${replacedLine(swapped.id)}`);
     await cluster.recovery.start(plan, { signal });
     log.info("server.disk-recovered", { disk: swapped.disk, node: swapped.id });
+  }
+
+  /** Looks for a replaced store at the path of each node that is down. */
+  async #takeBack(nodes: readonly NodeInfo[]): Promise<void> {
+    const { note, retireStore, log } = this.#options;
+    // Only a heartbeat shows that the other disk has no setback to tell of.
+    if (!nodes.some(({ state, load }) => state === "up" && load)) return;
+    for (const { state, role, disk } of nodes) {
+      if (state !== "down" || role !== "active" || disk === undefined) continue;
+      const replaced = replacedNodes((await note.read()) ?? "", nodes);
+      if (replaced.length > 0 && (await retireStore(disk, replaced))) log.warn("server.disk-returned", { disk });
+    }
   }
 
   /** Brings the note up to date. @returns the running nodes that may lack acknowledged writes */
@@ -72,6 +91,7 @@ export class Mirror {
       // The status is older than an event that is new.
       return `${id} ${last} ${last === noted && (verdict === "whole" || hasCaughtUp) ? "whole" : "behind"}\n`;
     });
+    lines.push(...replacedNodes(before, nodes).map(replacedLine));
     if (lines.join("") !== before) await note.write(lines.join(""));
     const isBehind = (id: number) => lines.some((line) => line.startsWith(`${id} `) && line.endsWith("behind\n"));
     return nodes.filter(({ id, state, load }) => state !== "down" && (isBehind(id) || Boolean(load?.damage.lost)));
@@ -85,6 +105,16 @@ export class Mirror {
       `for quorumfs salvage and accept the loss with: quorumfs recover start ${swapped.id}`;
     this.#options.log.error("server.disk-not-recovered", { disk: swapped.disk, node: swapped.id, reason });
   }
+}
+
+function replacedLine(node: number): string {
+  return `replaced ${node}\n`;
+}
+
+/** The line is written before the recovery starts, which may then fail. */
+function replacedNodes(note: string, members: readonly NodeInfo[]): readonly number[] {
+  const noted = [...note.matchAll(/^replaced (\d+)$/gm)].map(([, node]) => Number(node));
+  return noted.filter((node) => !members.some(({ id, role }) => id === node && role !== "lost"));
 }
 
 function isSwapped(old: NodeInfo, nodes: readonly NodeInfo[]): boolean {

@@ -18,7 +18,6 @@ export interface TendOptions {
 /** Runs until the signal is aborted. Never rejects. */
 export async function tendDisks(options: TendOptions): Promise<void> {
   const { disks, access, signal, clock, log } = options;
-  const mirror = new Mirror({ note: disks.mirrorNote, signal, log });
   const token = async (): Promise<string | undefined> => {
     const cluster = await access.client();
     // With one copy there is nothing to refill a disk from, and the old one may yet come back.
@@ -26,6 +25,14 @@ export async function tendDisks(options: TendOptions): Promise<void> {
     const { token } = await cluster.security.createJoinToken(shortTimeout);
     return `${token}@${cluster.superNodes.known().join(",")}`;
   };
+  const { mirrorNote } = disks;
+  const mirror = new Mirror({
+    // The next container may have nothing but the disks.
+    note: { read: () => mirrorNote.read(), write: (text) => mirrorNote.write(text).then(() => disks.tend(token, log)) },
+    retireStore: (disk, nodes) => disks.retireStore(disk, nodes),
+    signal,
+    log,
+  });
   for (; !signal.aborted; await pause(clock, tendEveryMs, signal)) {
     await disks.tend(token, log);
     // The next round tries again, and `status` tells what is missing meanwhile.

@@ -169,20 +169,26 @@ describe("four drives", () => {
   });
 });
 
-test("of two drives, an emptied one refills by itself", async () => {
+test("of two drives, an empty one refills by itself, and so does the one that it stood in for", async () => {
   await stop();
   await startAnew("mirror{1...2}");
   await untilTolerance("2 disks, 2 copies of each file: if 1 disk fails, nothing is lost");
   await fill();
-  for (const disk of ["mirror1", "mirror2"]) {
+  const disk = pathOf("mirror2");
+  for (const change of [
+    () => empty("mirror1"),
+    () => rename(disk, pathOf("unmounted")).then(() => mkdir(disk)),
+    () => rm(disk, { recursive: true }).then(() => rename(pathOf("unmounted"), disk)),
+  ]) {
     await stop();
-    await empty(disk);
+    await change();
     await startAnew("mirror{1...2}");
     await untilTolerance("if 1 disk fails, nothing is lost");
     await untilWhole();
     await until("the recovery is finished", async () => (await cluster.recovery.status()) === undefined);
     await expectAllServed();
   }
+  expect(await readdir(disk)).toContain("set-aside-1");
 });
 
 test("of two drives, one with bad sectors gets its records back from the other", async () => {

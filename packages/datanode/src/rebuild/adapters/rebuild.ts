@@ -82,7 +82,7 @@ async function opens(options: Pick<DamagedStoreOptions, "directory" | "keys">): 
 }
 
 /** @returns undefined if it is missing or damaged */
-async function readIdentityCopy(directory: string): Promise<IdentityCopy | undefined> {
+export async function readIdentityCopy(directory: string): Promise<IdentityCopy | undefined> {
   const content = await readFile(join(directory, identityFile), "utf8").catch(() => "");
   const [, checksum, text = ""] = /^(\d+) (.*)$/.exec(content) ?? [];
   return Number(checksum) === crc32(text) ? (JSON.parse(text) as IdentityCopy) : undefined;

@@ -107,6 +107,18 @@ export class DiskSet {
     return this.#rounds.run(() => this.#tend(token, log));
   }
 
+  /** See {@link MirrorOptions.retireStore}. False also while a DataNode has the disk open. */
+  async retireStore(path: string, nodes: readonly number[]): Promise<boolean> {
+    const clusterId = this.#copy?.clusterId;
+    if (clusterId === undefined || !this.#config.disks.includes(path)) return false;
+    // Loaded late, since the DataNodes of disks run in other processes.
+    const { retireStore } = await import("@quorumfs/datanode/role");
+    const results = await this.#rounds.run(() =>
+      this.#onEach([{ path }], () => retireStore(path, { clusterId, nodes })),
+    );
+    return results.includes(true);
+  }
+
   async #tend(token: () => Promise<string | undefined>, log: Log): Promise<void> {
     const copy = await this.#currentCopy().catch((thrown: unknown) =>
       this.#warn(this.#config.dataDirectory, thrown, log),
