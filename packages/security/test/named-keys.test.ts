@@ -17,7 +17,7 @@ const first = `main:${"01".repeat(32)}`;
 const use = { keyName: "main", context: "a" };
 const dataKey = Buffer.alloc(32, 7);
 
-function open(text: string, mode = 0o600) {
+function open(text: string | Buffer, mode = 0o600) {
   writeFileSync(file, text);
   chmodSync(file, mode);
   return openKeyService({ kind: "local", keys: { file } }, { clock, random: systemRandom(), log: silentLog });
@@ -49,6 +49,14 @@ test("a changed file takes effect within a second, unless it is not valid", asyn
     expect(await keys.unwrap(before, use)).toEqual(dataKey);
   }
 });
+
+test.each(["utf8", "utf16le"] as const)(
+  "a file in %s may have a byte-order mark, blanks and empty lines",
+  async (encoding) => {
+    const keys = await open(Buffer.from(`\uFEFF${first} \r\n\r\n`, encoding));
+    expect(await keys.currentVersion("main")).toBe("6757468e5ebe");
+  },
+);
 
 test("a file is refused if it is empty, malformed or readable by others, and its content is not shown", async () => {
   await expect(open("")).rejects.toThrow("no line with NAME:KEY");

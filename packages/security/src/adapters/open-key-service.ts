@@ -8,7 +8,7 @@ import {
   type Random,
   type SecretSource,
 } from "@quorumfs/core";
-import { readKeyFile, readSmallFile } from "@quorumfs/platform";
+import { decodeText, readKeyFile, readSmallFile } from "@quorumfs/platform";
 import { localKeys, parseLocalKeys } from "../kms/local-keys.js";
 
 interface Ports {
@@ -69,7 +69,7 @@ async function follow<Value>(
     return () => fixed;
   }
   const { file } = source;
-  const load = async (): Promise<Value> => parse((await read(file)).toString(), file);
+  const load = async (): Promise<Value> => parse(decodeText(await read(file)), file);
   let value: Promise<Value> = Promise.resolve(await load());
   let dueMs = clock.nowMs() + rereadMs;
   let lastError: string | undefined;
