@@ -113,6 +113,8 @@ interface ErrorDetails {
   readonly quotaExceeded?: true;
   /** With `resource_exhausted` or `unknown_outcome`: the disks are full, and no space is about to be freed. */
   readonly storageFull?: true;
+  /** With `permission_denied`: the object needs a version of a named key that a rewrap has called unneeded. */
+  readonly keyUnneeded?: true;
   /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
   readonly deleteMarker?: string;
   /** With `permission_denied`: a retention or a legal hold protects the version. */
@@ -1771,7 +1773,7 @@ interface UploadedPart {
   readonly number: number;
   /** Bytes. */
   readonly size: number;
-  /** SHA-256 of the part, 64 lower-case hexadecimal digits. */
+  /** SHA-256 of the part, 64 lower-case hexadecimal digits. If that was skipped, 16 zeros and 48 random digits. */
   readonly etag: string;
   /**
    * An opaque description of where the part is stored. Its format may change between releases; older formats stay
@@ -1956,6 +1958,8 @@ interface UploadPartOptions extends UploadOptions {
   readonly size?: number;
   /** The content is encrypted, and may be 4 MiB larger. */
   readonly ciphertext?: boolean | undefined;
+  /** False saves CPU time: a part that is known to be above 128 KiB then gets a random etag. Default: true. */
+  readonly sha256?: boolean | undefined;
 }
 interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   /** The file's parts, in order. Parts that are left out are deleted later. */
@@ -3788,6 +3792,13 @@ interface Recovery {
    * Idempotent.
    */
   finish(options?: OperationOptions): Promise<void>;
+  /**
+   * For `quorumfs kms rewrap`: has every DataNode obey the present record of named keys, and decide the writes that a
+   * failure has left undecided. A listing then finds all objects under the versions that the record has fenced.
+   *
+   * @throws QuorumError if a DataNode is down, or runs 0.4.0 or earlier
+   */
+  settleEncryptedWrites(options?: OperationOptions): Promise<void>;
 }
 interface RecoveryRisk {
   readonly lostNodes: readonly number[];

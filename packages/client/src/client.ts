@@ -34,7 +34,6 @@ import type { FeedContext } from "./feed/feed-calls.js";
 import { currentCursor, watchChanges } from "./feed/watch.js";
 import type { Watch } from "./model/change.js";
 import { explainFile } from "./files/explain.js";
-import { followSourceWrapping } from "./keys/copied-wrapping.js";
 import type { Explanation } from "./model/explanation.js";
 import { expectAnswer, FileCalls } from "./files/file-calls.js";
 import type {
@@ -323,9 +322,7 @@ export class Client implements QuorumFs {
       .catch((thrown: unknown) => Promise.reject(errorOfRepeatedPut(to, QuorumError.from(thrown), options)));
     const checkedOptions = this.#checkPut(to, { attributes: source.file.attributes, ...options });
     const copying = this.#transfers.copy(source, to, checkedOptions);
-    const copied = await (checkedOptions.tracer ? checkedOptions.tracer.record(copying) : copying);
-    await followSourceWrapping(this, { from, copy: copied.file }, options);
-    return copied;
+    return await (checkedOptions.tracer ? checkedOptions.tracer.record(copying) : copying);
   }
 
   async share(name: string, options: ShareOptions = {}): Promise<ShareLink> {

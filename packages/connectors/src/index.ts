@@ -7,7 +7,7 @@ export { restoreSnapshot } from "./backup/restore.js";
 export type { BackupRun } from "./backup/run.js";
 export { type Damage, verifySnapshots } from "./backup/verify.js";
 export { Import, type ImportEvent } from "./import/import.js";
-export { forgetKey, keyStatus } from "./keys/key-status.js";
+export { forgetKey, keepKey, keyStatus } from "./keys/key-status.js";
 export { type KeyVersionUse, rewrapObjects } from "./keys/rewrap.js";
 export { ReplicationFile } from "./replicate/adapters/replication-file.js";
 export { completeUntilMs } from "./replicate/checkpoint.js";

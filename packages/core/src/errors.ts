@@ -60,6 +60,8 @@ export interface ErrorDetails {
   readonly quotaExceeded?: true;
   /** With `resource_exhausted` or `unknown_outcome`: the disks are full, and no space is about to be freed. */
   readonly storageFull?: true;
+  /** With `permission_denied`: the object needs a version of a named key that a rewrap has called unneeded. */
+  readonly keyUnneeded?: true;
   /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
   readonly deleteMarker?: string;
   /** With `permission_denied`: a retention or a legal hold protects the version. */

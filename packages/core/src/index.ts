@@ -22,6 +22,7 @@ export * from "./access/access-keys.js";
 export * from "./access/access-rule.js";
 export * from "./access/bucket-policy.js";
 export * from "./access/bucket-settings.js";
+export * from "./access/key-record.js";
 export * from "./access/named-keys.js";
 export * from "./access/certificate-name.js";
 export { isRecord } from "./access/document-checks.js";

@@ -15,7 +15,7 @@ const s3CodeOf: Partial<Record<ErrorCode, S3ErrorCode>> = {
   resource_exhausted: "SlowDown",
 };
 
-export type GatewayKeyService = KeyService & Pick<AcceptedKeys, "renew" | "confirm">;
+export type GatewayKeyService = KeyService & Pick<AcceptedKeys, "renew">;
 
 export function withS3Errors(keys: AcceptedKeys): GatewayKeyService {
   return {
@@ -24,14 +24,14 @@ export function withS3Errors(keys: AcceptedKeys): GatewayKeyService {
     unwrap: (wrapped, use) => keys.unwrap(wrapped, use).catch(rethrow),
     currentVersion: (keyName) => keys.currentVersion(keyName).catch(rethrow),
     renew: (envelope, dataKey) => keys.renew(envelope, dataKey).catch(rethrow),
-    confirm: (file, dataKey) => keys.confirm(file, dataKey).catch(rethrow),
     close: () => keys.close(),
   };
 }
 
 function rethrow(cause: unknown): never {
-  const { code, message } = QuorumError.from(cause);
-  const s3Code = s3CodeOf[code];
+  const { code, message, details } = QuorumError.from(cause);
+  // The record of named keys needs room too.
+  const s3Code = !details.storageFull && s3CodeOf[code];
   throw s3Code
     ? new KeyServiceError(s3Code, `${message.charAt(0).toUpperCase()}${message.slice(1)}.`, { cause })
     : cause;

@@ -163,6 +163,8 @@ function isOverload({ cause, details }: QuorumError): boolean {
 /** Maps a cluster error to the code that makes SDKs react correctly: they retry only 500 and 503. */
 function codeOf(error: QuorumError): S3ErrorCode {
   if (error.details.storageFull) return "XMinioStorageFull";
+  // A rotation has overtaken the write. The next attempt gets the current version of the key.
+  if (error.details.keyUnneeded) return "ServiceUnavailable";
   switch (error.code) {
     case "invalid_argument":
       return "InvalidArgument";

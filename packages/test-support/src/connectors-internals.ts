@@ -3,6 +3,8 @@ export { pruneSnapshots } from "../../connectors/src/backup/prune.js";
 export { listSnapshots, Repository } from "../../connectors/src/backup/repository.js";
 export { accountPolicyOf } from "../../connectors/src/import/policies.js";
 export { SettingsImport } from "../../connectors/src/import/settings.js";
+export { keepKey } from "../../connectors/src/keys/key-status.js";
+export { rewrapObjects } from "../../connectors/src/keys/rewrap.js";
 export { startingPoint } from "../../connectors/src/replicate/checkpoint.js";
 export { ClusterBucket } from "../../connectors/src/replicate/cluster-bucket.js";
 export { clusterTarget } from "../../connectors/src/replicate/cluster-target.js";

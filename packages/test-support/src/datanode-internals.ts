@@ -20,3 +20,4 @@ export { ReceiptIssuer } from "../../datanode/src/store/chunks/retention/receipt
 export { receiptsIn } from "../../datanode/src/store/chunks/retention/receipt.js";
 export { LostRanges } from "../../datanode/src/damage/lost-ranges.js";
 export { recordKey } from "../../datanode/src/store/records/record-key.js";
+export { KeyFence } from "../../datanode/src/content/files/key-fence.js";

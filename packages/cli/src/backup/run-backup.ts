@@ -134,7 +134,7 @@ export async function restore(
     ...result.keys.map((name) => `${verb} access key ${name}`),
     `${verb} ${countText(restored, "file")} (${formatBytes(bytes)}); ${unchanged} unchanged` +
       `${conflicts > 0 ? `, ${conflicts} different and left alone` : ""}${damaged > 0 ? `, ${damaged} damaged` : ""}` +
-      (refused > 0 ? `, ${refused} not encrypted and left out` : ""),
+      (refused > 0 ? `, ${refused} refused and left out` : ""),
   ];
   await context.printer.one({ ...result, dryRun }, lines.join("\n"));
   if (conflicts + damaged + refused === 0) return;

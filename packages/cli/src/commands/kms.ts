@@ -39,6 +39,24 @@ const status = command({
   },
 });
 
+const keep = command({
+  names: ["keep"],
+  operands: "<key> <kept>",
+  shape: "KEY VERSION",
+  describe: "Accept objects again under a version of a named key that a rewrap has called unneeded",
+  details: "Give the gateways that version again, and keep it until another rewrap calls it unneeded.",
+  options: {},
+  examples: [["$0 kms keep main 3f9a1c0b77de", "Before objects come back from an earlier replica"]],
+  async run({ operands: [key = "", version = ""] }, context) {
+    const { keepKey } = await import("@quorumfs/connectors");
+    await keepKey(await openRecord(context), { key, version });
+    await context.printer.one(
+      { key, version },
+      `${keyVersionText({ key, version })} is needed; all gateways must hold it`,
+    );
+  },
+});
+
 const forget = command({
   names: ["forget"],
   operands: "<key> <lost>",
@@ -139,5 +157,5 @@ function keyTable(keys: readonly KeyVersionUse[]): string {
 export const kms = group({
   name: "kms",
   describe: "Check and rotate the named keys of SSE-KMS and SSE-S3",
-  commands: [status, rewrap, forget],
+  commands: [status, rewrap, keep, forget],
 });

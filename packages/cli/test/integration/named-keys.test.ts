@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { type ByteSource, connect } from "@quorumfs/client";
+import type { ByteSource } from "@quorumfs/client";
 import {
   AccessKeys,
   attributeOfEnvelope,
@@ -12,7 +12,6 @@ import {
   withAddedWrapping,
 } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
-import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { S3 } from "@aws-sdk/client-s3";
 import { startCluster } from "@quorumfs/test-support";
@@ -132,7 +131,7 @@ test("a restore into a bucket with a default names the unencrypted files, and re
   ]) {
     expect(await run(`backup restore ${bench.path("mixed")} mixed --to strict${flags}`)).toMatchObject({
       code,
-      out: expect.stringMatching(/2 files.*3 not encrypted/),
+      out: expect.stringMatching(/2 files.*3 refused/),
       err: expect.stringContaining("strict/a was not restored: it is not encrypted"),
     });
   }
@@ -289,8 +288,9 @@ test.each(["current", "older", "deleted"])(
   },
 );
 
-test("a write whose vote comes after the old key was called unneeded is rewrapped before its answer", async () => {
+test("a write whose vote comes after the old key was called unneeded gets 503, and replaces nothing", async () => {
   const flag = await addVersion();
+  await s3.putObject({ Bucket: "files", Key: "late", Body: "late", ...kms });
   const put = fs.put.bind(fs);
   let rewrap: ReturnType<typeof run> | undefined;
   const delayed = jest.spyOn(fs, "put").mockImplementation(async (name, content: ByteSource, options) => {
@@ -301,7 +301,8 @@ test("a write whose vote comes after the old key was called unneeded is rewrappe
     };
     return put(name, { writeTo }, options);
   });
-  await s3.putObject({ Bucket: "files", Key: "late", Body: "late", ...kms }).finally(() => delayed.mockRestore());
+  const late = s3.putObject({ Bucket: "files", Key: "late", Body: "too late", ...kms });
+  await expect(late.finally(() => delayed.mockRestore())).rejects.toMatchObject({ name: "ServiceUnavailable" });
   expect(rewrap).toMatchObject({ code: 0 });
   await useKeys([held.at(-1), main, other]);
   expect(await read({ Bucket: "files", Key: "late" })).toBe("late");
@@ -313,27 +314,6 @@ test("a rewrap goes neither back to an unneeded version, nor past a gateway that
   await fs.gateways.report({ ...report, stopping: false });
   expect((await run(`kms rewrap --kms-key-file ${keyFile(...held)}`)).err).toContain("the gateway at old:9000");
   await fs.gateways.report({ ...report, stopping: true });
-});
-
-test.each(["files", "locked"])("a copy in %s that outlasts a rewrap does without the unneeded key", async (Bucket) => {
-  const flag = await addVersion();
-  const Body = "x".repeat(300_000);
-  await s3.putObject({ Bucket, Key: "original", Body, ...kms });
-  let rewrap: ReturnType<typeof run> | undefined;
-  const network = grpcNetwork({ clock: systemClock(), random: systemRandom(), log: silentLog });
-  const connectDelayed = (options) => {
-    const channel = network.connect(options);
-    const unary = async (method, request, call) => {
-      if (method.path.endsWith("/CopyChunk")) await (rewrap ??= run(`kms rewrap ${flag}`));
-      return channel.unary(method, request, call);
-    };
-    return new Proxy(channel, { get: (_, name) => (name === "unary" ? unary : channel[name]?.bind(channel)) });
-  };
-  await using slow = await connect({ endpoints: cluster.endpoints, network: { connect: connectDelayed } });
-  await slow.copy(`${Bucket}/original`, `${Bucket}/copy`, { timeoutMs: 100_000 });
-  expect(await rewrap).toMatchObject({ code: 0 });
-  await useKeys([held.at(-1), other]);
-  expect(await read({ Bucket, Key: "copy" })).toBe(Body);
 });
 
 test("a rewrap that has missed the gateways' new version says to keep the present one", async () => {
@@ -361,25 +341,6 @@ test("a version that was declared lost and has turned up is rewrapped like any o
 test.each(["--dry-run", "files"])("kms rewrap %s has not checked enough to call a version unneeded", async (more) => {
   const { out } = await run(`kms rewrap ${more} --kms-key-file ${keyFile(...held)} -o json`);
   expect(JSON.parse(out).unneeded).toEqual([]);
-});
-
-test("a rewrap finds what is restored from a snapshot that is deleted during its listing", async () => {
-  const flag = await addVersion();
-  const { readAs } = await fs.snapshots.create("files", { name: "then" });
-  await fs.delete("files/late");
-  const client = await cluster.client();
-  const versions = client.versions.bind(client);
-  jest.spyOn(client, "versions").mockImplementation(async function* (bucket, options) {
-    if (bucket === readAs) {
-      const { undo } = await fs.snapshots.restore("files", "then");
-      for (const name of ["then", undo.name]) await fs.snapshots.delete("files", name);
-    } else yield* versions(bucket, options);
-  });
-  const line = ["kms", "rewrap", flag];
-  expect(await bench.run(line, { connectTo: async () => client, clock: systemClock() })).toMatchObject({
-    code: 4,
-    out: expect.stringContaining("left that need an old"),
-  });
 });
 
 test("kms status counts each snapshot once", async () => {

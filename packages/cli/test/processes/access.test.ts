@@ -247,6 +247,28 @@ test("a key that may not take or read snapshots still makes a backup, and cannot
   expect(await snapshots.list("ledger")).toHaveLength(1);
 });
 
+test("only an operator's restore brings back a version of a named key that is unneeded, and it says so", async () => {
+  const version = "0123456789ab";
+  const attributes = { "s3:envelope": JSON.stringify({ kind: "kms", key: "main", wrapped: `local:${version}:AAAA` }) };
+  for (const name of ["sealed", ".named-keys"]) await cluster.admin.buckets.create(name);
+  await cluster.admin.put("sealed/a", "x", { attributes, ciphertext: true });
+  await output(`backup create ${bench.path("sealed")} sealed`);
+  await cluster.admin.delete("sealed/a");
+  const versions = [{ key: "main", version, state: "unneeded" }];
+  await cluster.admin.put(".named-keys/record", JSON.stringify({ format: 1, isComplete: true, versions }));
+  await cluster.admin.recovery.settleEncryptedWrites();
+
+  const login = { ...(await loginIn(bench.path("admin.json"))), key: await cluster.keyFor("owner", "all:sealed") };
+  const connectTo = () => connect({ endpoints: [cluster.endpoint], login, timeoutMs: 60_000 });
+  const restore = `backup restore ${bench.path("sealed")} sealed`;
+  expect(await bench.run(restore.split(" "), { connectTo })).toMatchObject({
+    code: 4,
+    err: expect.stringContaining(`kms keep main ${version}`),
+  });
+  expect(await admin(restore)).toMatchObject({ code: 0, err: expect.stringContaining("is needed again") });
+  await cluster.admin.delete(".named-keys/record");
+});
+
 test("a token is sent only to a known cluster, and its session can be revoked while no SuperNode is up", async () => {
   await output(
     `role create ci --issuer ${provider.issuer} --audience ${client.audience} --subject job-* --allow all:docs`,

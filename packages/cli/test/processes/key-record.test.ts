@@ -1,11 +1,14 @@
 /** No slip with a named key loses an object: real gateways, whose files the tests change while they run. */
 import { createHmac, randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { cpSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { S3 } from "@aws-sdk/client-s3";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { attributeOfEnvelope, envelopeOf, keyVersionOf } from "@quorumfs/core";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { connect } from "@quorumfs/client";
+import { attributeOfEnvelope, envelopeOf, keyVersionOf, silentLog } from "@quorumfs/core";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { grpcNetwork } from "@quorumfs/rpc";
 import {
   binary,
   buildTimeoutMs,
@@ -15,6 +18,8 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
+import { CliBench } from "@quorumfs/test-support/cli";
+import { smallVolume } from "@quorumfs/test-support/disks";
 import { send } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(240_000);
@@ -193,6 +198,128 @@ test("a restore and a replication to a site without the key say so, until it is 
   expect(await gateway.read("anew")).toBe("anew");
 });
 
+describe("in a cluster that has rotated away from a key", () => {
+  const [third, fourth, fifth] = [newKey(), newKey(), newKey()];
+  const large = "x".repeat(300_000);
+  let site: Cluster<"processes">;
+  let gateway, volume;
+  const run = (line: string) => quorumfs(line, site);
+  const retire = async (old, next) =>
+    expect(await run(rewrapWith(next, old))).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(`${old.version} .* is unneeded`),
+    });
+
+  beforeAll(async () => {
+    volume = smallVolume({ bytes: 272 * 2 ** 20 });
+    site = await startCluster({ kind: "processes", s3: true, nodes: 1, dataDir: volume?.path ?? at("rotated") });
+    await site.gateway.stop();
+    await site.superNode.stop();
+    cpSync(join(volume?.path ?? at("rotated"), "supernode"), at("before-the-record"), { recursive: true });
+    await site.superNode.start();
+    gateway = await startGateway("d", [second, third, fourth, fifth], site);
+    await gateway.send("PutObject", { ...encrypted, Key: "large", Body: large });
+    await gateway.put("small");
+    const { file, content } = await site.admin.get("files/small", { ciphertext: true });
+    await cluster.admin.buckets.create("replica");
+    await cluster.admin.put("replica/a", content, { ciphertext: true, attributes: file.attributes });
+  });
+
+  afterAll(async () => {
+    await site?.close();
+    volume?.remove();
+  });
+
+  test("a copy that outlasts the rewrap replaces nothing, and can be repeated", async () => {
+    let rewrap;
+    const network = grpcNetwork({ clock: systemClock(), random: systemRandom(), log: silentLog });
+    const connectDelayed = (options) => {
+      const channel = network.connect(options);
+      const unary = async (method, request, call) => {
+        if (method.path.endsWith("/CopyChunk")) await (rewrap ??= retire(second, third));
+        return channel.unary(method, request, call);
+      };
+      return new Proxy(channel, { get: (_, name) => (name === "unary" ? unary : channel[name]?.bind(channel)) });
+    };
+    await using slow = await connect({ endpoints: site.endpoints, network: { connect: connectDelayed } });
+    const copy = () => slow.copy("files/large", "files/copy", { timeoutMs: 200_000 });
+    await gateway.put("copy");
+    await expect(copy()).rejects.toMatchObject({ code: "permission_denied", details: { keyUnneeded: true } });
+    expect(await gateway.read("copy")).toBe("copy");
+    await copy();
+    expect(await gateway.read("copy")).toBe(large);
+  });
+
+  test("replicate brings nothing under the unneeded version, until an operator keeps it", async () => {
+    await site.admin.buckets.create("mirror");
+    const line = `replicate replica quorumfs://${site.endpoints[0]}/mirror --state-file ${at("mirror.json")}`;
+    await using replicator = new Program(binary("client"), [...line.split(" "), "-e", cluster.endpoints.join()]);
+    const keep = `kms keep main ${second.version}`;
+    await until("it names the way out", async () => replicator.stderr.includes(keep));
+    await expect(site.admin.stat("mirror/a")).rejects.toMatchObject({ code: "not_found" });
+    expect(await run(keep)).toMatchObject({ code: 0 });
+    await until("it arrives", async () => (await gateway.read("a", { Bucket: "mirror" }).catch(String)) === "small");
+  });
+
+  test("a rewrap does not put the old key back after a copy onto itself", async () => {
+    const client = await site.client();
+    const setAttributes = client.setAttributes.bind(client);
+    const object = { Bucket: "mirror", Key: "a" };
+    jest.spyOn(client, "setAttributes").mockImplementationOnce(async (...args) => {
+      await gateway.send("CopyObject", {
+        ...object,
+        CopySource: "mirror/a",
+        ServerSideEncryption: "aws:kms",
+        SSEKMSEncryptionContext: btoa('{"a":"b"}'),
+      });
+      return setAttributes(...args);
+    });
+    const bench = new CliBench(client);
+    const rewrap = bench.run(rewrapWith(third, second).split(" "), {
+      connectTo: async () => client,
+      clock: systemClock(),
+    });
+    expect(await rewrap.finally(() => bench.close())).toMatchObject({ code: 0 });
+    expect(envelopeOf((await site.admin.stat("mirror/a")).file)).toHaveProperty("context");
+  });
+
+  test("a reseed from before the record keeps it, and the next rotation works", async () => {
+    const store = join(volume?.path ?? at("rotated"), "supernode");
+    await site.superNode.stop();
+    rmSync(store, { recursive: true });
+    cpSync(at("before-the-record"), store, { recursive: true });
+    await site.superNode.start();
+    await until("the SuperNode finds that it went back", async () => Boolean((await site.admin.status()).outdated));
+    expect(await run("supernode reseed")).toMatchObject({ code: 0 });
+    await gateway.give(wrong);
+    await expect(gateway.put("refused")).rejects.toThrow(`needs version ${third.version}`);
+    await gateway.give(third, fourth, fifth);
+    await retire(third, fourth);
+  });
+
+  test("on a full disk, objects are read, and a rotation fails harmlessly until there is room", async () => {
+    if (!volume) return console.warn("SKIPPED: named keys on a full disk. This needs the right to mount a tmpfs.");
+    const untilFull = (full) =>
+      until("the node notices", async () => (await site.admin.nodes())[0].load?.full === full);
+    const readAll = async () =>
+      expect([await gateway.read("small"), await gateway.read("large")]).toEqual(["small", large]);
+    const [filler, { bavail, bsize }] = [join(volume.path, "filler"), statfsSync(volume.path)];
+    writeFileSync(filler, Buffer.alloc(bavail * bsize - 2 * 2 ** 20));
+    await untilFull(true);
+    await gateway.program.stop();
+    gateway = await startGateway("d", [fifth, fourth], site);
+    await expect(gateway.put("more")).rejects.toMatchObject({ name: "XMinioStorageFull" });
+    expect(await run(rewrapWith(fifth, fourth))).toMatchObject({ out: "", err: expect.stringContaining("full") });
+    expect((await run("kms status")).out).toMatch(new RegExp(`${fourth.version} +current`));
+    await readAll();
+    rmSync(filler);
+    await untilFull(false);
+    await retire(fourth, fifth);
+    await gateway.give(fifth);
+    await readAll();
+  });
+});
+
 test("a gateway that has crashed holds up a rewrap to a version that it did not have", async () => {
   await a.program.stop("SIGKILL");
   const third = newKey();
@@ -203,9 +330,9 @@ test("a gateway that has crashed holds up a rewrap to a version that it did not 
   });
 });
 
-test("MINIO_KMS_SECRET_KEY_FILE is followed while the server runs, even if others may read it", async () => {
+test("MINIO_KMS_SECRET_KEY_FILE is followed while the server runs, even as UTF-16 that others may read", async () => {
   const [file, port] = [at("minio.keys"), await localPorts(183)];
-  writeFileSync(file, first.line, { mode: 0o644 });
+  writeFileSync(file, `\uFEFF${first.line}\r\n`, { mode: 0o644, encoding: "utf16le" });
   const address = `127.0.0.1:${port + 181}`;
   const args = ["server", at("minio"), `--port=${port}`, `--address=${address}`];
   await using server = new Program(binary("server"), args, { MINIO_KMS_SECRET_KEY_FILE: file, MINIO_BROWSER: "off" });

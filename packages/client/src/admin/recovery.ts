@@ -28,6 +28,8 @@ import { ClusterConflicts } from "./conflicts.js";
 
 // The timeout is long because a DataNode scans a whole bucket, or all of its chunks, in one call.
 const scanTimeoutMs = 24 * 3_600_000;
+// A DataNode waits for its running votes, or compares digests, which it may first have to compute.
+const settleTimeoutMs = 120_000;
 
 export class ClusterRecovery implements Recovery {
   readonly conflicts = new ClusterConflicts(async (options) =>
@@ -130,6 +132,36 @@ export class ClusterRecovery implements Recovery {
       RecoveryServiceService.finishRecovery,
       {},
       { title: "finishing the recovery", ...toCallOptions(options) },
+    );
+  }
+
+  async settleEncryptedWrites(options: OperationOptions = {}): Promise<void> {
+    const { followKeyRecord, settleBucket } = RecoveryServiceService;
+    const call = toCallOptions({ ...options, timeoutMs: settleTimeoutMs });
+    await this.#askEveryNode(await this.#fetchCluster(options), (node) => node.unary(followKeyRecord, {}, call));
+    // Until now, a write under an old version could still go to a new bucket or node.
+    const cluster = await this.#fetchCluster(options);
+    for (const { name: bucket } of cluster.buckets) {
+      await this.#askEveryNode(cluster, (node) =>
+        node.unary(settleBucket, { bucket }, call).catch((thrown: unknown) => {
+          if (QuorumError.from(thrown).code !== "not_found") throw thrown;
+        }),
+      );
+    }
+  }
+
+  /** Also those without partitions, since any DataNode can coordinate a write. */
+  async #askEveryNode({ nodes }: Cluster, ask: (node: Channel) => Promise<unknown>): Promise<void> {
+    const members = nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
+    await Promise.all(
+      members.map(async ({ id, state }) => {
+        const channel = state !== NodeState.NODE_STATE_DOWN && this.#nodes().get(id)?.channel;
+        if (!channel) throw new QuorumError({ code: "unavailable", message: `DataNode ${id} is down` });
+        await ask(channel).catch((cause: unknown) => {
+          const { code, message } = QuorumError.from(cause);
+          throw new QuorumError({ code, message: `DataNode ${id}: ${message}`, cause });
+        });
+      }),
     );
   }
 

@@ -1,7 +1,7 @@
 /** A key service that wraps only under the versions that the cluster has accepted (PROTOCOL.md, "Named keys"). */
 import {
   type Envelope,
-  envelopeOf,
+  findVersion,
   type KeyService,
   keySourceOf,
   type KeyUse,
@@ -11,20 +11,13 @@ import {
   noop,
   pause,
   QuorumError,
-} from "@quorumfs/core";
-import { gatewaysBehind } from "./holders.js";
-import {
-  checkOf,
-  findVersion,
-  ignore,
-  isNeeded,
-  type KeyRecord,
   type RecordedKeys,
   type RecordedVersion,
   versionIn,
-  withVersion,
-} from "./key-record.js";
-import { completeRecord, replaceWrapping, type WrappedObject } from "./wrapped-objects.js";
+} from "@quorumfs/core";
+import { gatewaysBehind } from "./holders.js";
+import { checkOf, ignore, isNeeded, type KeyRecord, withVersion } from "./key-record.js";
+import { completeRecord } from "./wrapped-objects.js";
 
 /** For how long Vault's answer about a version holds. */
 const checkedMs = 10_000;
@@ -80,20 +73,6 @@ export class AcceptedKeys implements KeyService {
     const used = versionIn(envelope);
     if (!used || findVersion((await this.record.read()).versions, used)?.state === "current") return envelope;
     return { ...envelope, wrapped: await this.wrap(dataKey, { keyName: used.key, context: envelope.context ?? "" }) };
-  }
-
-  /** Call this between the vote on an object and its acknowledgement, since a rewrap may have overtaken the vote. */
-  async confirm(file: WrappedObject["file"], dataKey: Uint8Array): Promise<void> {
-    const envelope = envelopeOf(file);
-    const used = envelope && versionIn(envelope);
-    const state = used && findVersion((await this.record.read()).versions, used)?.state;
-    if (!used || state === "current") return;
-    await this.record.note(envelope);
-    const renewed = await this.renew(envelope, dataKey);
-    const isReplaced = await replaceWrapping(this.record.options, { file, envelope }, renewed);
-    await this.record.note(renewed);
-    if (isReplaced || state === "needed") return;
-    throw new QuorumError({ code: "unavailable", message: `the key ${used.key} was rotated meanwhile; try again` });
   }
 
   /** Like `completeRecord`, but callers share one scan. */

@@ -14,7 +14,6 @@ import {
   sealChecksums,
   sealedAttributeOf,
 } from "@quorumfs/platform";
-import type { FileInfo } from "../model/file.js";
 import type { AcceptedKeys } from "./accepted-keys.js";
 
 export interface NamedEncryption {
@@ -34,8 +33,6 @@ interface EncryptedContent {
   readonly putOptions: { readonly ciphertext: true; readonly keepOnFailure: false; readonly size?: number };
   /** Call it once all bytes have been read. @param checksums JSON, which is stored encrypted */
   attributes(checksums?: string): Record<string, string>;
-  /** Call it before the put counts as done; see {@link AcceptedKeys.confirm}. */
-  confirm(file: FileInfo): Promise<void>;
 }
 
 /** @returns undefined if the file needs no key of its own */
@@ -78,6 +75,5 @@ export async function encryptContent(
       const sums = checksums && sealChecksums(checksums, dataKey, random);
       return { ...attributeOfEnvelope(envelope), ...sealedAttributeOf(partsKeyOf(dataKey), { parts: [part], sums }) };
     },
-    confirm: (file) => keys.confirm(file, dataKey),
   };
 }

@@ -9,13 +9,5 @@ export {
   missingKeys,
   reportedKeys,
 } from "./holders.js";
-export {
-  findVersion,
-  hasKeyRecord,
-  isNeeded,
-  KeyRecord,
-  type RecordedVersion,
-  versionIn,
-  withVersion,
-} from "./key-record.js";
+export { asNeeded, hasKeyRecord, isNeeded, KeyRecord, withVersion } from "./key-record.js";
 export { completeRecord, replaceWrapping, type WrappedObject, wrappedObjects } from "./wrapped-objects.js";

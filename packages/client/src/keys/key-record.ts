@@ -5,35 +5,22 @@
 import {
   type Clock,
   type Envelope,
-  isKmsKeyName,
-  jsonFieldsOf,
+  findVersion,
+  keyRecordFile,
+  keyRecordText,
   keySourceOf,
-  type KeyVersion,
   keyVersionOf,
   noop,
+  parseKeyRecord,
   pause,
   QuorumError,
+  type RecordedKeys,
+  type RecordedVersion,
   Semaphore,
+  versionIn,
 } from "@quorumfs/core";
 import type { OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
-
-export interface RecordedVersion extends KeyVersion {
-  /** Only the `current` one wraps. An operator has given up a `lost` one. */
-  readonly state: "current" | "needed" | "unneeded" | "lost";
-  /** Something that it has wrapped. Only for Vault, whose version numbers do not tell two keys apart. */
-  readonly check?: { readonly wrapped: string; readonly context: string } | undefined;
-  /** The rewrap that is counting its objects. A writer that stores another one clears this. */
-  readonly retiringBy?: string | undefined;
-  /** The buckets with a second site in which it was seen. */
-  readonly siteBuckets?: readonly string[] | undefined;
-}
-
-export interface RecordedKeys {
-  /** Whether all objects from before the record have been looked at. */
-  readonly isComplete: boolean;
-  readonly versions: readonly RecordedVersion[];
-}
 
 export interface KeyRecordOptions {
   readonly cluster: QuorumFs;
@@ -41,9 +28,7 @@ export interface KeyRecordOptions {
   readonly call?: OperationOptions;
 }
 
-const bucket = ".named-keys";
-const fileName = `${bucket}/record`;
-const format = 1;
+const { bucket, name: fileName } = keyRecordFile;
 /** For how long after its start a read stands for the record. */
 const leaseMs = 1000;
 /** Anybody who may write can make up envelopes, and must not be able to grow the record without end. */
@@ -90,21 +75,31 @@ export class KeyRecord {
     });
   }
 
-  /** Records that an object has this envelope. Call it after the object is stored, and before that is acknowledged. */
-  async note(envelope: Envelope | undefined, siteBucket?: string): Promise<void> {
+  /** Records that an object has this envelope, so that its version is needed, whatever a rewrap has said. */
+  note(envelope: Envelope | undefined, siteBucket?: string): Promise<void> {
+    return this.#note(envelope, siteBucket, asNeeded);
+  }
+
+  /** Like `note`, for an object that is about to arrive. A version that is already recorded keeps its state. */
+  expect(envelope: Envelope | undefined, siteBucket: string): Promise<void> {
+    return this.#note(envelope, siteBucket, (known) => known);
+  }
+
+  async #note(
+    envelope: Envelope | undefined,
+    siteBucket: string | undefined,
+    change: (known: RecordedVersion) => RecordedVersion,
+  ): Promise<void> {
     const used = envelope && versionIn(envelope);
     if (!used) return;
     const noting = (keys: RecordedKeys): RecordedKeys => {
       const known = findVersion(keys.versions, used);
       if (known ? known.state === "lost" : keys.versions.length >= notedMax) return keys;
-      const isNewBucket = siteBucket !== undefined && !known?.siteBuckets?.includes(siteBucket);
-      if (known && isNeeded(known) && !known.retiringBy && !isNewBucket) return keys;
-      return withVersion(keys, {
-        ...used,
-        state: known?.state === "current" ? "current" : "needed",
-        check: known?.check ?? checkOf(envelope),
-        siteBuckets: isNewBucket ? [...(known?.siteBuckets ?? []), siteBucket] : known?.siteBuckets,
-      });
+      const noted: RecordedVersion = known ? change(known) : { ...used, state: "needed", check: checkOf(envelope) };
+      const { siteBuckets = [] } = noted;
+      if (siteBucket !== undefined && !siteBuckets.includes(siteBucket))
+        return withVersion(keys, { ...noted, siteBuckets: [...siteBuckets, siteBucket] });
+      return noted === known ? keys : withVersion(keys, noted);
     };
     const keys = await this.read();
     if (noting(keys) !== keys) await this.update(noting);
@@ -114,13 +109,7 @@ export class KeyRecord {
     const { cluster, call } = this.options;
     const found = await cluster.get(fileName, call).catch(ignore("not_found"));
     if (!found) return { keys: { isComplete: false, versions: [] } };
-    const fields = jsonFieldsOf(Buffer.from(found.content).toString());
-    if (fields["format"] !== format || !Array.isArray(fields["versions"])) {
-      const message = `${fileName} is damaged, or from a later release; if you delete it, the gateways rebuild it`;
-      throw new QuorumError({ code: "corrupt", message });
-    }
-    const keys = { isComplete: fields["isComplete"] === true, versions: fields["versions"] as RecordedVersion[] };
-    return { keys, fileVersion: found.file.version };
+    return { keys: parseKeyRecord(Buffer.from(found.content).toString()), fileVersion: found.file.version };
   }
 
   /** @returns false if another process has changed it */
@@ -129,7 +118,7 @@ export class KeyRecord {
     if (!hasKeyRecord(cluster)) await cluster.buckets.create(bucket, call).catch(ignore("precondition_failed"));
     const condition = ifVersion === undefined ? { ifAbsent: true } : { ifVersion };
     const stored = await cluster
-      .put(fileName, JSON.stringify({ format, ...keys }), { ...call, ...condition })
+      .put(fileName, keyRecordText(keys), { ...call, ...condition })
       .catch(ignore("precondition_failed", "unknown_outcome"));
     // Only so that the gateways' reports follow sooner.
     if (stored) void cluster.gateways.keys({ refresh: true, timeoutMs: leaseMs }).catch(noop);
@@ -146,24 +135,15 @@ export function isNeeded({ state }: RecordedVersion): boolean {
   return state === "current" || state === "needed";
 }
 
-export function findVersion<One extends KeyVersion>(
-  all: readonly One[],
-  { key, version }: KeyVersion,
-): One | undefined {
-  return all.find((one) => one.key === key && one.version === version);
+/** Takes back what a rewrap has said about a version, or is about to say. */
+export function asNeeded(known: RecordedVersion): RecordedVersion {
+  return isNeeded(known) && !known.retiringBy ? known : { ...known, state: "needed", retiringBy: undefined };
 }
 
 export function withVersion(keys: RecordedKeys, wanted: RecordedVersion): RecordedKeys {
   const known = findVersion(keys.versions, wanted);
   const versions = known ? keys.versions.map((one) => (one === known ? wanted : one)) : [...keys.versions, wanted];
   return { ...keys, versions };
-}
-
-/** @returns undefined for a customer's key, and for what no key service can have made */
-export function versionIn({ key, wrapped }: Envelope): KeyVersion | undefined {
-  const isValid =
-    key !== undefined && isKmsKeyName(key) && /^(local:[\da-f]{12}|vault:v\d{1,9}):.{1,200}$/.test(wrapped);
-  return isValid ? { key, version: keyVersionOf(wrapped) } : undefined;
 }
 
 export function checkOf({ wrapped, context = "" }: Pick<Envelope, "wrapped" | "context">): RecordedVersion["check"] {

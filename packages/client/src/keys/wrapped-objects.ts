@@ -31,9 +31,11 @@ interface Access {
 interface Search {
   /** Default: all. */
   readonly buckets?: readonly string[];
-  /** `first` also finds what is restored from a snapshot that is then deleted. New snapshots always come last. */
+  /** They are the likeliest to need an old version, so `first` ends its fence sooner. New snapshots always come last. */
   readonly snapshots: "first" | "last" | "none";
   readonly onListed?: () => void;
+  /** Waits for the snapshots that are being taken, which may have preserved what the listing has missed. */
+  readonly awaitSnapshots?: () => Promise<void>;
 }
 
 /** The rewrap of a file's current version can fail the condition for its null version once. */
@@ -42,7 +44,7 @@ const nullVersionAttempts = 2;
 /** Open uploads come before objects, and new snapshots after them, so that what moves on is still found. */
 export async function* wrappedObjects(
   { cluster, call }: Access,
-  { buckets = [], snapshots, onListed }: Search,
+  { buckets = [], snapshots, onListed, awaitSnapshots }: Search,
 ): AsyncGenerator<WrappedObject> {
   const named = await Promise.all(buckets.map((name) => cluster.buckets.info(name, call)));
   const list = () => cluster.buckets.list({ ...call, internal: true });
@@ -83,6 +85,7 @@ export async function* wrappedObjects(
   }
   if (snapshots === "first") yield* inUnseenSnapshots(chosen);
   for (const bucket of [...all.filter(isUploads), ...chosen]) yield* objectsIn(bucket);
+  await awaitSnapshots?.();
   if (snapshots !== "none") yield* inUnseenSnapshots((await list()).filter(isChosen));
 }
 

@@ -49,6 +49,13 @@ export interface Recovery {
    * Idempotent.
    */
   finish(options?: OperationOptions): Promise<void>;
+  /**
+   * For `quorumfs kms rewrap`: has every DataNode obey the present record of named keys, and decide the writes that a
+   * failure has left undecided. A listing then finds all objects under the versions that the record has fenced.
+   *
+   * @throws QuorumError if a DataNode is down, or runs 0.4.0 or earlier
+   */
+  settleEncryptedWrites(options?: OperationOptions): Promise<void>;
 }
 
 export interface RecoveryRisk {

@@ -7,19 +7,32 @@ import {
   type KeyRecord,
   replaceWrapping,
   reportedKeys,
-  versionIn,
 } from "@quorumfs/client/keys";
-import { assert, envelopeOf, type KeyVersion, keyVersionText, QuorumError } from "@quorumfs/core";
+import {
+  assert,
+  envelopeOf,
+  findVersion,
+  type KeyVersion,
+  keyVersionText,
+  QuorumError,
+  versionIn,
+} from "@quorumfs/core";
 
 type HasAttributes = Pick<FileInfo, "attributes">;
 
 export class RestoredKeys {
   readonly #record: KeyRecord;
   readonly #needed = new Map<string, KeyVersion>();
+  readonly #tell: (text: string) => void;
+  readonly #told = new Set<string>();
   #gateways: Promise<readonly GatewayKeys[] | undefined> | undefined;
   #mayRecord: boolean;
 
-  constructor(record: KeyRecord, { dryRun }: { readonly dryRun: boolean }) {
+  constructor(
+    record: KeyRecord,
+    { dryRun, tell }: { readonly dryRun: boolean; readonly tell: (text: string) => void },
+  ) {
+    this.#tell = tell;
     this.#record = record;
     this.#mayRecord = !dryRun;
   }
@@ -30,15 +43,26 @@ export class RestoredKeys {
     if (version) this.#needed.set(keyVersionText(version), version);
   }
 
-  /** For an object that is in the cluster now. */
+  /** For an object that is in the cluster, or about to be stored. DataNodes refuse it while its version is unneeded. */
   async note(object: HasAttributes): Promise<void> {
     this.expect(object);
-    if (!this.#mayRecord) return;
-    await this.#record.note(envelopeOf(object)).catch((thrown: unknown) => {
+    const version = versionOf(object);
+    if (!version || !this.#mayRecord) return;
+    try {
+      const before = findVersion((await this.#record.read()).versions, version);
+      await this.#record.note(envelopeOf(object));
+      if (before?.state === "unneeded")
+        this.#tellOnce(`${keyVersionText(version)} was unneeded, and is needed again; keep it until the next rewrap`);
+    } catch (thrown) {
       // Only operators may. The next `kms status` or rewrap records it.
       if (QuorumError.from(thrown).code !== "permission_denied") throw thrown;
       this.#mayRecord = false;
-    });
+    }
+  }
+
+  #tellOnce(text: string): void {
+    if (!this.#told.has(text)) this.#tell(text);
+    this.#told.add(text);
   }
 
   /** Whether gateways can open the saved wrapping of an object, and none the one that it has now. */
@@ -51,9 +75,10 @@ export class RestoredKeys {
   }
 
   /** @returns false if the object has changed meanwhile */
-  restoreWrapping(saved: HasAttributes, file: FileInfo): Promise<boolean> {
+  async restoreWrapping(saved: HasAttributes, file: FileInfo): Promise<boolean> {
     const [envelope, wrapped] = [envelopeOf(file), envelopeOf(saved)?.wrapped];
     assert(envelope !== undefined && wrapped !== undefined, "only an encrypted object needs its saved wrapping");
+    await this.note(saved);
     return replaceWrapping(this.#record.options, { file, envelope }, { wrapped });
   }
 

@@ -79,7 +79,7 @@ export interface RestoreResult {
   conflicts: number;
   /** Files that are damaged or missing in the backup. */
   damaged: number;
-  /** Files that are not encrypted, while their bucket takes only encrypted content. */
+  /** Files that are not encrypted, while their bucket takes only encrypted content, or whose key is unneeded. */
   refused: number;
   /** The named keys that the files need, and that the gateways lack or are not known to hold. Absent if none. */
   missingKeys?: readonly KeyVersion[];
@@ -129,7 +129,10 @@ export async function restoreSnapshot(
       buckets.flatMap(({ pages }) => pages),
       "bytes",
     );
-  const namedKeys = new RestoredKeys(new KeyRecord({ cluster, clock: run.clock, call: run.call }), { dryRun });
+  const namedKeys = new RestoredKeys(new KeyRecord({ cluster, clock: run.clock, call: run.call }), {
+    dryRun,
+    tell: (text) => run.reporter.note(text),
+  });
   for (const { name, settings, documents = {}, pages } of buckets) {
     const bucket = part?.to ?? name;
     const before = await unlessMissing(cluster.buckets.info(bucket, run.call));
@@ -421,7 +424,7 @@ class BucketRestorer {
           conflict("the cluster has it under a key that no gateway holds; --overwrite mends that"),
         );
       } else if (options.dryRun || (await namedKeys.restoreWrapping(saved, existing))) {
-        await namedKeys.note(saved);
+        namedKeys.expect(saved);
         this.#countRestored(saved, options.dryRun ? "would restore" : "restored");
       } else this.#reportFailure(saved, conflict("it was written during the restore"));
     }
@@ -526,14 +529,15 @@ class BucketRestorer {
         file.version = undefined;
       } else {
         const details = { ...(lock && { lock }), size: entry.size, attributes: attributesOf(entry), ciphertext: true };
-        file.version = (await cluster.put(name, content, { ...callOptions, ...details })).file.version;
         await this.#deps.namedKeys.note(entry);
+        file.version = (await cluster.put(name, content, { ...callOptions, ...details })).file.version;
       }
       this.#countRestored(entry, "restored");
     } catch (thrown) {
-      const { code, cause } = QuorumError.from(thrown);
-      if (code === "precondition_failed") {
-        this.#reportFailure(entry, conflict("it was written during the restore"));
+      const error = QuorumError.from(thrown);
+      const { code, cause } = error;
+      if (code === "precondition_failed" || error.details.keyUnneeded) {
+        this.#reportFailure(entry, error.details.keyUnneeded ? error : conflict("it was written during the restore"));
         // Give up the file's later versions too.
         file.entries = [];
       } else

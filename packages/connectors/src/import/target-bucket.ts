@@ -112,7 +112,6 @@ export class TargetBucket extends ClusterVersions<TargetOptions> {
         ...attributesOfContent(etag),
       }),
     });
-    await encrypted?.confirm(file);
     return { ifVersion: file.version };
   }
 

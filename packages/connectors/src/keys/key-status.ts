@@ -1,15 +1,21 @@
 /** What needs each version of a named key, and who holds it. */
 import {
-  findVersion,
+  asNeeded,
   freshlyReportedKeys,
   gatewaysLacking,
   holdsVersion,
   type KeyRecord,
-  type RecordedVersion,
   withVersion,
   wrappedObjects,
 } from "@quorumfs/client/keys";
-import { type KeyVersion, keyVersionOf, keyVersionText, QuorumError } from "@quorumfs/core";
+import {
+  findVersion,
+  type KeyVersion,
+  keyVersionOf,
+  keyVersionText,
+  QuorumError,
+  type RecordedVersion,
+} from "@quorumfs/core";
 
 export interface KeyVersionCount extends KeyVersion {
   /** The versions of objects, their copies in snapshots and the open uploads that cannot be read without it. */
@@ -33,7 +39,12 @@ const noUse = { neededBy: 0, inSnapshots: 0, alsoOpens: 0 };
 /** Lists all objects. Unless it is a dry run, the record learns of each version that they need. */
 export async function countKeyUse(
   record: KeyRecord,
-  options: { readonly buckets?: readonly string[]; readonly dryRun?: boolean; readonly onListed: () => void },
+  options: {
+    readonly buckets?: readonly string[];
+    readonly dryRun?: boolean;
+    readonly onListed: () => void;
+    readonly awaitSnapshots?: () => Promise<void>;
+  },
 ): Promise<readonly KeyVersionCount[]> {
   const counts = new Map<string, KeyVersionCount>();
   const countOf = (key: string, wrapped: string): KeyVersionCount => {
@@ -82,11 +93,24 @@ export async function forgetKey(record: KeyRecord, lost: KeyVersion): Promise<vo
     const message = `${keyVersionText(lost)} is not lost: the gateway at ${holder.address} holds it`;
     throw new QuorumError({ code: "precondition_failed", message });
   }
+  await changeVersion(record, lost, (known) => ({ ...known, state: "lost", retiringBy: undefined }));
+  await record.awaitReaders();
+}
+
+/** Lets objects be stored under a version again, until the next rewrap. @throws QuorumError `not_found` */
+export function keepKey(record: KeyRecord, kept: KeyVersion): Promise<void> {
+  return changeVersion(record, kept, asNeeded);
+}
+
+async function changeVersion(
+  record: KeyRecord,
+  wanted: KeyVersion,
+  change: (known: RecordedVersion) => RecordedVersion,
+): Promise<void> {
   await record.update((keys) => {
-    const known = findVersion(keys.versions, lost);
-    if (known) return withVersion(keys, { ...known, state: "lost", retiringBy: undefined });
-    const message = `the cluster knows no ${keyVersionText(lost)}; see quorumfs kms status`;
+    const known = findVersion(keys.versions, wanted);
+    if (known) return withVersion(keys, change(known));
+    const message = `the cluster knows no ${keyVersionText(wanted)}; see quorumfs kms status`;
     throw new QuorumError({ code: "not_found", message });
   });
-  await record.awaitReaders();
 }

@@ -4,26 +4,28 @@
  */
 import {
   AcceptedKeys,
-  findVersion,
   freshlyReportedKeys,
   gatewaysBehind,
   holdsVersion,
   isNeeded,
-  type KeyRecord,
-  type RecordedVersion,
+  KeyRecord,
   replaceWrapping,
   reportedKeys,
   type WrappedObject,
   wrappedObjects,
 } from "@quorumfs/client/keys";
 import {
+  findVersion,
   type KeyService,
   keySourceOf,
   type KeyVersion,
   keyVersionOf,
   keyVersionText,
+  noop,
   QuorumError,
   type Random,
+  type RecordedKeys,
+  type RecordedVersion,
 } from "@quorumfs/core";
 import { unwrapWithNamedKey } from "@quorumfs/platform";
 import { inParallel } from "../in-parallel.js";
@@ -63,22 +65,12 @@ const batchSize = 1000;
 
 /** @throws QuorumError `precondition_failed` before any object has changed, if a gateway could not read the result */
 export async function rewrapObjects(options: RewrapOptions): Promise<RewrapResult> {
-  const { record, kms, buckets, dryRun, random, progress } = options;
+  const { record, kms, buckets, dryRun, progress } = options;
   const search = { buckets, dryRun, onListed: () => void (progress.listed += 1) };
   if (!dryRun) await rewrapAll(await acceptTargets(options), options);
-  const run = Buffer.from(random.bytes(8)).toString("hex");
-  const changeEach = (change: (one: RecordedVersion) => RecordedVersion) =>
-    record.update((keys) => ({ ...keys, versions: keys.versions.map(change) }));
   const retires = !dryRun && buckets.length === 0 && progress.failed === 0;
-  if (retires) {
-    await changeEach((one) => (one.state === "needed" ? { ...one, retiringBy: run } : one));
-    await record.awaitReaders();
-  }
-  // Each object that this finds, or that is stored meanwhile, takes the mark off its version.
-  const counts = await countKeyUse(record, search);
-  const { versions } = await changeEach((one) =>
-    one.retiringBy === run ? { ...one, state: "unneeded", retiringBy: undefined, siteBuckets: undefined } : one,
-  );
+  const counts = await (retires ? countAndRetire(options, search.onListed) : countKeyUse(record, search));
+  const { versions } = await record.readNow();
   const keys: KeyVersionUse[] = [];
   const isLost = (one: KeyVersion) => findVersion(versions, one)?.state === "lost";
   for (const count of counts) {
@@ -97,6 +89,45 @@ export async function rewrapObjects(options: RewrapOptions): Promise<RewrapResul
     needed: versions.filter(isNeeded).map(({ key, version }) => ({ key, version })),
     unused: await unusedVersions(record, versions),
   };
+}
+
+/** Marks the old versions, which fences them. The count unmarks each that it finds; the rest are unneeded. */
+async function countAndRetire(
+  { record, random }: RewrapOptions,
+  onListed: () => void,
+): Promise<readonly KeyVersionCount[]> {
+  const { cluster, clock, call } = record.options;
+  const run = Buffer.from(random.bytes(8)).toString("hex");
+  const changingEach = (change: (one: RecordedVersion) => RecordedVersion) => (keys: RecordedKeys) => ({
+    ...keys,
+    versions: keys.versions.map(change),
+  });
+  const unmarking = (outcome: Partial<RecordedVersion>) =>
+    changingEach((one) => (one.retiringBy === run ? { ...one, ...outcome, retiringBy: undefined } : one));
+  try {
+    const { versions } = await record.update(
+      changingEach((one) => (one.state === "needed" ? { ...one, retiringBy: run } : one)),
+    );
+    const settle = async () => {
+      if (versions.some(({ retiringBy }) => retiringBy))
+        await cluster.recovery.settleEncryptedWrites(call).catch(rethrowUnsettled);
+    };
+    await settle();
+    const counts = await countKeyUse(record, { onListed, awaitSnapshots: settle });
+    await record.update(unmarking({ state: "unneeded", siteBuckets: undefined }));
+    return counts;
+  } catch (thrown) {
+    // Without the caller's signal, which may be the reason.
+    await new KeyRecord({ cluster, clock }).update(unmarking({})).catch(noop);
+    throw thrown;
+  }
+}
+
+function rethrowUnsettled(cause: unknown): never {
+  const error = QuorumError.from(cause);
+  if (error.code === "cancelled") throw error;
+  const message = `keep the old keys, and repeat this later: to call one unneeded, all DataNodes must be running and upgraded, and confirm it (${error.message})`;
+  throw new QuorumError({ code: "unavailable", message, cause });
 }
 
 async function unusedVersions({ options }: KeyRecord, recorded: readonly KeyVersion[]): Promise<readonly KeyVersion[]> {
@@ -183,7 +214,6 @@ async function rewrap(object: WrappedObject, version: string, options: RewrapOpt
       return opened !== undefined && Buffer.compare(opened, dataKey) === 0;
     };
     if (await replaceWrapping(record.options, object, { wrapped, isNeedless })) progress.rewrapped += 1;
-    await record.note({ ...envelope, wrapped });
   } catch (thrown) {
     const isLost = findVersion(versions, { key, version: before })?.state === "lost";
     if (isLost && QuorumError.from(thrown).code === "precondition_failed") return;

@@ -140,12 +140,10 @@ export class SiteBucket extends ClusterVersions {
     if (!hasSameAttributes(copy, version)) await set(false);
   }
 
-  /** Before the write in case this process dies, and after it in case a rewrap is counting. */
+  /** The record comes first, in case this process dies. */
   async #notingKey<Result>(version: Copy, write: () => Promise<Result>): Promise<Result> {
-    await this.#keys?.note(envelopeOf(version), this.options.name);
-    const result = await write();
-    await this.#keys?.note(envelopeOf(version), this.options.name);
-    return result;
+    await this.#keys?.expect(envelopeOf(version), this.options.name);
+    return write();
   }
 
   /** Saves a version for the operator, under a name that no other version has. A marker becomes an empty file. */

@@ -62,9 +62,7 @@ export class NamedKeys {
       const plaintext = { bytes, size: options.size };
       const content = await encryptContent(plaintext, wanted, { keys, random }).catch(rethrowAsUnavailable);
       const attributes = () => ({ ...options.attributes, ...content.attributes() });
-      const stored = await client.put(name, content.bytes, { ...options, ...content.putOptions, attributes });
-      await content.confirm(stored.file).catch(rethrowAsUnavailable);
-      return stored;
+      return client.put(name, content.bytes, { ...options, ...content.putOptions, attributes });
     });
   }
 

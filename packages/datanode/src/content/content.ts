@@ -10,6 +10,7 @@ import type { Voting } from "../vote/vote.js";
 import { CurrentFiles } from "./files/current-file.js";
 import { VersionHistory } from "./files/history.js";
 import { KeepNotices } from "./files/keep-notices.js";
+import { KeyFence } from "./files/key-fence.js";
 import { ManifestPages } from "./files/manifest-pages.js";
 import { NeededChunks } from "./files/needed-chunks.js";
 import { OwnerWalks } from "./files/owner-walks.js";
@@ -40,7 +41,7 @@ export type Content = Readonly<ReturnType<typeof createContent>>;
 /** The caller drains `notices`. */
 export function createContent(options: ContentOptions) {
   const { chunks, owedFiles, store, clock, random, log } = options;
-  const { peers, refresh, follow } = options.cluster;
+  const { peers, buckets, refresh, follow } = options.cluster;
   const { context, replica, coordinator, epochs, isLocal } = options.vote;
 
   const places = new ChunkPlaces({ store, isLocal });
@@ -55,7 +56,9 @@ export function createContent(options: ContentOptions) {
   const history = new VersionHistory({ coordinator, lister });
   // A disk failure stops this node anyway.
   const onChunksRemoved = (owner: FileOwner) => void owedFiles.owe([owner], "removed").catch(noop);
+  const keyFence = new KeyFence({ buckets, store, current, assembler, clock });
   const versions = new VersionedChanges({
+    keyFence,
     checkRoomToRestore: (file) => {
       if (chunks.isReserveSpent && !coordinator.hasRoomWithout(isLocal, file)) throw storageFullError();
     },
@@ -71,5 +74,18 @@ export function createContent(options: ContentOptions) {
   const neededChunks = new NeededChunks({ coordinator, history, current, clock });
   const notices = new KeepNotices({ pieces, store, clock, log });
   const ownerWalks = new OwnerWalks({ ...options, neededChunks, notices, refresh });
-  return { places, pieces, assembler, lister, pages, current, history, versions, neededChunks, notices, ownerWalks };
+  return {
+    places,
+    pieces,
+    assembler,
+    lister,
+    pages,
+    current,
+    history,
+    versions,
+    keyFence,
+    neededChunks,
+    notices,
+    ownerWalks,
+  };
 }

@@ -28,6 +28,7 @@ import { RecordCatchUp } from "./resync/record-catch-up.js";
 import { RecordSource } from "./resync/record-source.js";
 import { resyncRoutes, syncStatusOf } from "./resync/resync.js";
 import { DataIntegrity } from "./scrub/data-integrity.js";
+import { keyFenceRoutes } from "./key-fence-routes.js";
 import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
 import type { SpareRecords } from "../damage/spare/spare-records.js";
 
@@ -119,6 +120,7 @@ export class Maintenance {
       ...chunkUpkeep.routes,
       ...recoveryRoutes({ ...shared, quarantine, lostRecords }),
       ...snapshotRoutes({ ...shared, epochs: options.vote.epochs, undecided: options.vote.undecided }),
+      ...keyFenceRoutes({ ...shared, buckets: options.cluster.buckets, undecided: options.vote.undecided }),
       pullChunksRoute(shared),
       quarantine.route,
     ];

@@ -7,7 +7,6 @@ import type { AuditLog } from "../observe/audit/audit-log.js";
 import type { Observability } from "../observe/observe.js";
 import type { ChunkStore } from "../store/chunks/chunk-store.js";
 import type { Conflicts } from "../store/records/conflicts.js";
-import type { Coordinator } from "../vote/coordinator/coordinator.js";
 import type { Voting } from "../vote/vote.js";
 import { Admission, type AdmissionLimits } from "./admission/admission.js";
 import { LoadMeter, type LoadMeterOptions } from "./admission/load-meter.js";
@@ -83,12 +82,12 @@ export class Serving {
     const receipts = new ReceiptCheck({ pieces, store, clock, validityMs: chunks.receiptValidityMs });
     const durability = new DurabilityCheck({ pieces, receipts, store, clock });
     const check = new UploadCheck({ durability, pages, current, history });
-    const mutate: Coordinator["mutate"] = (request, done) => {
+    const mutate = options.keyFence.guardPuts((request, done) => {
       if (request.origin?.snapshot !== undefined) return versions.mutate(request, done);
       const { versioning, snapshots } = epochs.current(request.bucket);
       const keepsPast = versioning !== undefined || (snapshots !== undefined && snapshots.list.length > 0);
       return keepsPast ? versions.mutate(request, done) : coordinator.mutate(request, done);
-    };
+    });
     const snapshots = new SnapshotReads({ epochs, history, lister, refresh: follow });
     const largePuts = new LargePuts({ coordinator, mutate, check, clock });
     const changes = new FileChanges({

@@ -3,16 +3,17 @@
  * It reads the record when the SuperNode says so, and otherwise rarely, since each read ends an unused server's rest.
  */
 import type { HeldKeys } from "@quorumfs/client";
+import { type AcceptedKeys, hasKeyRecord, isNeeded, type KeyRecord, withVersion } from "@quorumfs/client/keys";
 import {
-  type AcceptedKeys,
+  type Clock,
   findVersion,
-  hasKeyRecord,
-  isNeeded,
-  type KeyRecord,
+  type KeyService,
+  keyVersionText,
+  type Log,
+  pause,
+  QuorumError,
   type RecordedVersion,
-  withVersion,
-} from "@quorumfs/client/keys";
-import { type Clock, type KeyService, keyVersionText, type Log, pause, QuorumError } from "@quorumfs/core";
+} from "@quorumfs/core";
 
 interface KeyWatchOptions {
   readonly record: KeyRecord;

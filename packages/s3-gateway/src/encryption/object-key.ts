@@ -77,11 +77,6 @@ export class ObjectKey {
     if (kms) this.#envelope = await kms.renew(this.#envelope, this.#dataKey);
   }
 
-  /** Call between the vote and the answer, so that no rotation can miss the object. */
-  async confirm({ kms }: Call["context"], file: FileInfo): Promise<void> {
-    await kms?.confirm(file, this.#dataKey);
-  }
-
   get envelope(): Envelope {
     return this.#envelope;
   }

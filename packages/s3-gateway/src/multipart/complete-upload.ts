@@ -266,7 +266,6 @@ async function commitObject(call: Call, { upload, key, parts, facts }: Completio
         }),
       }),
   });
-  await key?.confirm(call.context, file);
   return file;
 }
 

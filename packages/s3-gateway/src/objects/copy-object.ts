@@ -186,7 +186,6 @@ function copyInPlace(
     const facts = await factsInPlace(call, file, algorithm);
     const shown = key?.factsOf(file) ?? facts;
     const copied = await replaceAttributes(call, file, { ...attributes, ...rewrapped }, facts);
-    await key?.confirm(call.context, copied);
     return { file: copied, facts: shown };
   });
 }

@@ -46,7 +46,6 @@ export async function putEncrypted(
     signal,
     attributes: ({ etag }) => ({ ...attributes, ...key.attributesOf(etag, facts(), body.check().size) }),
   });
-  await key.confirm(context, file);
   return { file, facts: facts() };
 }
 

@@ -97,7 +97,6 @@ async function storeEncrypted(
   const key = await (earlier ? keyOf(earlier) : ObjectKey.wrap(call, wrapping));
   const body = object.openBody({ isSha256Given: false });
   if (earlier) {
-    await key.confirm(call.context, earlier);
     await body.writeTo(noop);
     return asEarlierAttempt(earlier, key, body);
   }

@@ -208,7 +208,8 @@ describeProgram("vault")("Vault", () => {
 
   async function renewToken(): Promise<void> {
     token = (await post("auth/token/create", { policies: ["gateway"] })).auth.client_token;
-    writeFileSync(at("token"), `${token}\n`);
+    // As PowerShell saves it.
+    writeFileSync(at("token"), `\uFEFF${token}\r\n`, "utf16le");
   }
 
   const read = async () => (await send(s3, "GetObject", object)).Body.transformToString();

@@ -233,9 +233,11 @@ export const routePermissions = {
   "/quorumfs.v1.RecoveryService/AcceptLostRecords": operate,
   "/quorumfs.v1.RecoveryService/CheckFiles": operate,
   "/quorumfs.v1.RecoveryService/DropConflict": operate,
+  "/quorumfs.v1.RecoveryService/FollowKeyRecord": operate,
   "/quorumfs.v1.RecoveryService/ListConflicts": operate,
   // This right can create a key that reads any file.
   "/quorumfs.v1.RecoveryService/ReadConflict": operate,
+  "/quorumfs.v1.RecoveryService/SettleBucket": operate,
   "/quorumfs.v1.RecoveryService/FinishRecovery": operate,
   "/quorumfs.v1.RecoveryService/ListLostVersions": operate,
   "/quorumfs.v1.RecoveryService/PlanRecovery": operate,

@@ -116,6 +116,7 @@ export class Node {
     const history = (this.#history = new VersionHistory({ coordinator, lister }));
     const sharedDeps = { coordinator, history, clock, log: silentLog, onChunksRemoved: () => undefined };
     this.#changes = new VersionedChanges({
+      keyFence: { guard: (_, vote) => vote() },
       isAtRisk: () => false,
       ...sharedDeps,
       epochs: { current: (bucket) => bucket, pauseOf: () => undefined },

@@ -1,5 +1,6 @@
 import {
   type CancelSignal,
+  CancelSource,
   type ChunkRange,
   chunkRangesOf,
   type Extent,
@@ -80,4 +81,17 @@ export function asPromise<Result>(
     if (signal.aborted) cancel();
     else signal.addEventListener("abort", onAbort, { once: true });
   });
+}
+
+/** The inverse of {@link asPromise}. */
+export function startCancellable<Result>(
+  run: (signal: CancelSignal) => Promise<Result>,
+  done: Done<Result>,
+): CancelOperation {
+  const cancelSource = new CancelSource();
+  run(cancelSource).then(
+    (result) => done(undefined, result),
+    (thrown: unknown) => done(QuorumError.from(thrown), undefined),
+  );
+  return () => cancelSource.abort(undefined);
 }

@@ -11,7 +11,6 @@
 import {
   blockOf,
   type CancelSignal,
-  CancelSource,
   type ChangePlan,
   type ChangeRefusal,
   checkRetentionEnd,
@@ -62,13 +61,16 @@ import {
   type UpdateResult,
 } from "../../vote/coordinator/operations.js";
 import { conditionError, errorOfOutcome, deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
-import { asPromise } from "./current-file.js";
+import { asPromise, startCancellable } from "./current-file.js";
 import { checkVersioningIsKnown, entryOf, type VersionHistory } from "./history.js";
+import type { KeyFence } from "./key-fence.js";
 
 export interface VersionedChangesOptions {
   readonly coordinator: Pick<Coordinator, "update" | "settle" | "guess" | "noRoomErrorFor">;
   readonly epochs: Pick<Epochs, "current" | "pauseOf">;
   readonly history: VersionHistory;
+  /** For restores and rewraps. The caller guards puts. */
+  readonly keyFence: Pick<KeyFence, "guard">;
   /** Whether a recovery may have set this file back. */
   readonly isAtRisk: (file: FileRequest) => boolean;
   /** Throws if a small file, whose content is part of its record, has no room to be restored. */
@@ -143,12 +145,7 @@ export class VersionedChanges {
     // A version from elsewhere has the lock that it had there.
     const settings = origin ? {} : bucket;
     const change = intent.kind === "put" ? { ...intent, lock: this.lockOfNewVersion(settings, lock) } : intent;
-    const cancelSource = new CancelSource();
-    this.change({ ...request, change }, cancelSource).then(
-      (changed) => done(undefined, changed),
-      (thrown: unknown) => done(QuorumError.from(thrown), undefined),
-    );
-    return () => cancelSource.abort(undefined);
+    return startCancellable<MutateResult>((signal) => this.change({ ...request, change }, signal), done);
   }
 
   /** Adds the bucket's default retention, unless the writer has specified one. */
@@ -298,7 +295,7 @@ export class VersionedChanges {
     head: Value | undefined,
     { plan, target }: { readonly plan: ChangePlan; readonly target: Value | undefined },
   ): Promise<VersionChangeResult | undefined> {
-    const { coordinator, onChunksRemoved } = this.#options;
+    const { coordinator, keyFence, onChunksRemoved } = this.#options;
     const { bucket, path, condition, signal } = run;
     const source = conditionHolds(condition, head) ? plan.preserves : undefined;
     if (source && !(await this.#writeEntry(run, { source, revision: blockOf(head).revision }, signal)))
@@ -308,9 +305,8 @@ export class VersionedChanges {
     if (needsCopy && !(await this.#writeEntry(run, { source: head, revision: blockOf(head).revision }, signal))) {
       return undefined;
     }
-    const outcome = await asPromise<UpdateResult>(
-      (done) => coordinator.update({ ...run, intent: plan.update }, done),
-      signal,
+    const outcome = await keyFence.guard(attributesWithNewEnvelope(run.change, target), () =>
+      asPromise<UpdateResult>((done) => coordinator.update({ ...run, intent: plan.update }, done), signal),
     );
     if (outcome.kind === "outdated") {
       run.mayHaveRun = outcome.mayHaveRun;
@@ -468,6 +464,11 @@ async function asPreparatoryRound<Result>(round: Promise<Result>): Promise<Resul
     if (error.code !== "unknown_outcome") throw error;
     throw unavailable("too few replicas answered while the change was being prepared; try again", error);
   }
+}
+
+function attributesWithNewEnvelope(change: VersionChange, target: Value | undefined): Value["attributes"] | undefined {
+  if (change.kind === "restore") return target?.attributes;
+  return change.kind === "amend" && change.rewrap ? change.attributes : undefined;
 }
 
 function requestedRetention(change: VersionChange): VersionLock["retention"] {

@@ -26,7 +26,7 @@ import type {
   SettleResult,
 } from "../../vote/coordinator/operations.js";
 import { conditionError } from "../../vote/coordinator/outcome-errors.js";
-import { asPromise } from "../../content/files/current-file.js";
+import { asPromise, startCancellable } from "../../content/files/current-file.js";
 import type { UploadCheck, UploadVerdict } from "./upload-check.js";
 
 export interface LargePutRequest extends MutateRequest {
@@ -71,7 +71,7 @@ export class LargePuts {
       this.#running.delete(request);
       onEnd(...outcome);
     };
-    if (!ranges) return start((signal) => this.#put(request, modifiedAtMs, signal), done);
+    if (!ranges) return startCancellable((signal) => this.#put(request, modifiedAtMs, signal), done);
     return mutate({ ...request, modifiedAtMs }, (error, result) =>
       result ? done(undefined, { ...result, ranges }) : done(error, undefined),
     );
@@ -79,7 +79,7 @@ export class LargePuts {
 
   /** For a put of any size that must not run now: reports the outcome of an earlier attempt, or else `error`. */
   refuseUnlessApplied(request: MutateRequest, error: QuorumError, done: Done<LargePut>): CancelOperation {
-    return start((signal) => this.#outcomeOfOtherAttempt(request, error, signal), done);
+    return startCancellable((signal) => this.#outcomeOfOtherAttempt(request, error, signal), done);
   }
 
   async #put(request: LargePutRequest, modifiedAtMs: number, signal: CancelSignal): Promise<LargePut> {
@@ -162,15 +162,6 @@ export interface LargePutsOptions {
   readonly mutate: Coordinator["mutate"];
   readonly check: Pick<UploadCheck, "check" | "checkReceipts">;
   readonly clock: Clock;
-}
-
-function start(run: (signal: CancelSignal) => Promise<LargePut>, done: Done<LargePut>): CancelOperation {
-  const cancelSource = new CancelSource();
-  run(cancelSource).then(
-    (result) => done(undefined, result),
-    (thrown: unknown) => done(QuorumError.from(thrown), undefined),
-  );
-  return () => cancelSource.abort(undefined);
 }
 
 function missingBaseError(

@@ -31,7 +31,7 @@ async function takeOver(a, b, world): Promise<void> {
 }
 
 /** Returns while the snapshot `half` is on its way. */
-async function halfWay(a, b): Promise<void> {
+export async function halfWay(a, b): Promise<void> {
   const all = (text) => Object.fromEntries(Array.from({ length: 40 }, (_, index) => [index, text]));
   const heal = a.cutFrom(b);
   await a.write(all("then"));

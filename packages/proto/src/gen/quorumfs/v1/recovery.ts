@@ -189,6 +189,19 @@ export interface KeptVersion {
   attributesLine?: string | undefined;
 }
 
+export interface FollowKeyRecordRequest {
+}
+
+export interface FollowKeyRecordResponse {
+}
+
+export interface SettleBucketRequest {
+  bucket: string;
+}
+
+export interface SettleBucketResponse {
+}
+
 function createBasePlanRecoveryRequest(): PlanRecoveryRequest {
   return { lostNodes: [] };
 }
@@ -1936,6 +1949,190 @@ export const KeptVersion: MessageFns<KeptVersion> = {
   },
 };
 
+function createBaseFollowKeyRecordRequest(): FollowKeyRecordRequest {
+  return {};
+}
+
+export const FollowKeyRecordRequest: MessageFns<FollowKeyRecordRequest> = {
+  encode(_: FollowKeyRecordRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FollowKeyRecordRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFollowKeyRecordRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FollowKeyRecordRequest>, I>>(base?: I): FollowKeyRecordRequest {
+    return FollowKeyRecordRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FollowKeyRecordRequest>, I>>(_: I): FollowKeyRecordRequest {
+    const message = createBaseFollowKeyRecordRequest();
+    return message;
+  },
+};
+
+function createBaseFollowKeyRecordResponse(): FollowKeyRecordResponse {
+  return {};
+}
+
+export const FollowKeyRecordResponse: MessageFns<FollowKeyRecordResponse> = {
+  encode(_: FollowKeyRecordResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FollowKeyRecordResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFollowKeyRecordResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FollowKeyRecordResponse>, I>>(base?: I): FollowKeyRecordResponse {
+    return FollowKeyRecordResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FollowKeyRecordResponse>, I>>(_: I): FollowKeyRecordResponse {
+    const message = createBaseFollowKeyRecordResponse();
+    return message;
+  },
+};
+
+function createBaseSettleBucketRequest(): SettleBucketRequest {
+  return { bucket: "" };
+}
+
+export const SettleBucketRequest: MessageFns<SettleBucketRequest> = {
+  encode(message: SettleBucketRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SettleBucketRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSettleBucketRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SettleBucketRequest>, I>>(base?: I): SettleBucketRequest {
+    return SettleBucketRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SettleBucketRequest>, I>>(object: I): SettleBucketRequest {
+    const message = createBaseSettleBucketRequest();
+    message.bucket = object.bucket ?? "";
+    return message;
+  },
+};
+
+function createBaseSettleBucketResponse(): SettleBucketResponse {
+  return {};
+}
+
+export const SettleBucketResponse: MessageFns<SettleBucketResponse> = {
+  encode(_: SettleBucketResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SettleBucketResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSettleBucketResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SettleBucketResponse>, I>>(base?: I): SettleBucketResponse {
+    return SettleBucketResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SettleBucketResponse>, I>>(_: I): SettleBucketResponse {
+    const message = createBaseSettleBucketResponse();
+    return message;
+  },
+};
+
 /** Recovery from the loss of more DataNodes than the quorums allow (PROTOCOL.md, "Recovery"). */
 export type RecoveryServiceService = typeof RecoveryServiceService;
 export const RecoveryServiceService = {
@@ -2064,6 +2261,32 @@ export const RecoveryServiceService = {
       asBuffer(DropConflictResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DropConflictResponse => DropConflictResponse.decode(value),
   },
+  /** Served by DataNodes. Answers once every write that the node coordinates obeys the present record of named keys. */
+  followKeyRecord: {
+    path: "/quorumfs.v1.RecoveryService/FollowKeyRecord" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: FollowKeyRecordRequest): Buffer =>
+      asBuffer(FollowKeyRecordRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): FollowKeyRecordRequest => FollowKeyRecordRequest.decode(value),
+    responseSerialize: (value: FollowKeyRecordResponse): Buffer =>
+      asBuffer(FollowKeyRecordResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FollowKeyRecordResponse => FollowKeyRecordResponse.decode(value),
+  },
+  /**
+   * Served by DataNodes. Decides the node's undecided votes in a bucket, so that a later listing misses nothing. Waits
+   * for a snapshot that is being taken, and fails while one arrives from another site, since neither can be listed.
+   */
+  settleBucket: {
+    path: "/quorumfs.v1.RecoveryService/SettleBucket" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SettleBucketRequest): Buffer => asBuffer(SettleBucketRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SettleBucketRequest => SettleBucketRequest.decode(value),
+    responseSerialize: (value: SettleBucketResponse): Buffer =>
+      asBuffer(SettleBucketResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SettleBucketResponse => SettleBucketResponse.decode(value),
+  },
 } as const;
 
 export interface RecoveryServiceServer extends UntypedServiceImplementation {
@@ -2099,6 +2322,13 @@ export interface RecoveryServiceServer extends UntypedServiceImplementation {
   readConflict: handleServerStreamingCall<ReadConflictRequest, ReadConflictResponse>;
   /** Served by DataNodes. Deletes such a version. Idempotent. */
   dropConflict: handleUnaryCall<DropConflictRequest, DropConflictResponse>;
+  /** Served by DataNodes. Answers once every write that the node coordinates obeys the present record of named keys. */
+  followKeyRecord: handleUnaryCall<FollowKeyRecordRequest, FollowKeyRecordResponse>;
+  /**
+   * Served by DataNodes. Decides the node's undecided votes in a bucket, so that a later listing misses nothing. Waits
+   * for a snapshot that is being taken, and fails while one arrives from another site, since neither can be listed.
+   */
+  settleBucket: handleUnaryCall<SettleBucketRequest, SettleBucketResponse>;
 }
 
 export interface RecoveryServiceClient extends Client {
@@ -2246,6 +2476,41 @@ export interface RecoveryServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DropConflictResponse) => void,
+  ): ClientUnaryCall;
+  /** Served by DataNodes. Answers once every write that the node coordinates obeys the present record of named keys. */
+  followKeyRecord(
+    request: FollowKeyRecordRequest,
+    callback: (error: ServiceError | null, response: FollowKeyRecordResponse) => void,
+  ): ClientUnaryCall;
+  followKeyRecord(
+    request: FollowKeyRecordRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: FollowKeyRecordResponse) => void,
+  ): ClientUnaryCall;
+  followKeyRecord(
+    request: FollowKeyRecordRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: FollowKeyRecordResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Served by DataNodes. Decides the node's undecided votes in a bucket, so that a later listing misses nothing. Waits
+   * for a snapshot that is being taken, and fails while one arrives from another site, since neither can be listed.
+   */
+  settleBucket(
+    request: SettleBucketRequest,
+    callback: (error: ServiceError | null, response: SettleBucketResponse) => void,
+  ): ClientUnaryCall;
+  settleBucket(
+    request: SettleBucketRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SettleBucketResponse) => void,
+  ): ClientUnaryCall;
+  settleBucket(
+    request: SettleBucketRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SettleBucketResponse) => void,
   ): ClientUnaryCall;
 }
 

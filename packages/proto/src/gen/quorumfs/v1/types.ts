@@ -453,7 +453,11 @@ export interface ErrorDetail {
     | boolean
     | undefined;
   /** With RESOURCE_EXHAUSTED: the disks are full, and no space is about to be freed. */
-  storageFull?: boolean | undefined;
+  storageFull?:
+    | boolean
+    | undefined;
+  /** With PERMISSION_DENIED: the object needs a version of a named key that a rewrap has called unneeded. */
+  keyUnneeded?: boolean | undefined;
 }
 
 /** A moment in the life of a DataNode's store. For the fields, see JoinRequest. */
@@ -2537,6 +2541,7 @@ function createBaseErrorDetail(): ErrorDetail {
     locked: undefined,
     clockDiffers: undefined,
     storageFull: undefined,
+    keyUnneeded: undefined,
   };
 }
 
@@ -2586,6 +2591,9 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
     if (message.storageFull !== undefined) {
       writer.uint32(640).bool(message.storageFull);
+    }
+    if (message.keyUnneeded !== undefined) {
+      writer.uint32(680).bool(message.keyUnneeded);
     }
     return writer;
   },
@@ -2723,6 +2731,14 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
             message.storageFull = reader.bool();
             continue;
           }
+          case 85: {
+            if (tag !== 680) {
+              break;
+            }
+
+            message.keyUnneeded = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2755,6 +2771,7 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.locked = object.locked ?? undefined;
     message.clockDiffers = object.clockDiffers ?? undefined;
     message.storageFull = object.storageFull ?? undefined;
+    message.keyUnneeded = object.keyUnneeded ?? undefined;
     return message;
   },
 };

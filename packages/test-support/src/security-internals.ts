@@ -1,0 +1,1 @@
+export { localKeys } from "../../security/src/kms/local-keys.js";

@@ -1,0 +1,97 @@
+/** No rotation of a named key loses an object, and each rule that ensures this is needed. */
+import { expect, jest, test } from "@jest/globals";
+import { mutantLoader } from "../../patched-sources.js";
+import { stories } from "../keys/stories.js";
+
+jest.setTimeout(120_000);
+
+const writer = "client/src/keys/accepted-keys.ts";
+const record = "client/src/keys/key-record.ts";
+const objects = "client/src/keys/wrapped-objects.ts";
+const rewrap = "connectors/src/keys/rewrap.ts";
+const fence = "datanode/src/content/files/key-fence.ts";
+const changes = "datanode/src/content/files/versioned-changes.ts";
+const routes = "datanode/src/maintain/key-fence-routes.ts";
+
+/** The rules that each story needs: the rule, its file, its text, and what replaces that. */
+const rules = {
+  "a wrong key wraps nothing": [["a writer holds the current version", writer, "if (candidates[0])", "if (false)"]],
+  "nor does it in a store without a record": [
+    ["the first write waits for the listing", writer, "!keys.isComplete", "false"],
+    ["without a current version, a writer holds a needed one", writer, "[required] : needed", "[required] : []"],
+  ],
+  "a gateway with an old file follows a rotation": [
+    ["a writer wraps under the current version", writer, "version === preferred.version", "true"],
+    ["a writer's read of the record expires", record, "nowMs() + leaseMs", "nowMs() + Infinity"],
+    ["a writer checks again before the vote", writer, "!used ||", "true ||"],
+    ["a writer never goes back", writer, "return !known ||", "return true ||"],
+  ],
+  "nothing moves to a version that a gateway lacks": [
+    ["a writer asks who holds the next version", writer, "await this.#isHeldByAll(preferred)", "true"],
+    ["a rewrap asks who holds the next version", rewrap, "await requireHeldByAll(record, targets);", ""],
+  ],
+  "a rewrap with a wrong or old file is refused": [
+    ["a rewrap holds the current version", writer, "await this.#requireAgreement(keys, wanted);", ""],
+    ["a rewrap never goes back to an unneeded version", writer, 'known?.state !== "unneeded"', "true"],
+  ],
+  "a rewrap does not undo a change of the null version's key": [
+    ["the rewrap of a null version is conditional", objects, 'versionId !== "null"', "true"],
+  ],
+  "a late write replaces nothing, until an operator keeps its key": [
+    ["puts are fenced", fence, 'intent.kind !== "put"', "true"],
+    ["an unneeded version is fenced", fence, 'known?.state !== "unneeded" && ', ""],
+    ["every DataNode reads the record again", routes, "await keyFence.follow();", ""],
+    ["a refusal needs a new read", fence, "await this.#reload()", "await (this.#cached ?? this.#reload())"],
+  ],
+  "the fence outlasts a restart, also if the record is a large file": [
+    ["a DataNode that starts reads the record", fence, "this.#cached && ", "!this.#cached || "],
+  ],
+  "a late change of the envelope is refused": [["rewraps are fenced", changes, "change.rewrap", "false"]],
+  "a write behind the count is not lost": [
+    ["a marked version is fenced", fence, " && !known?.retiringBy", ""],
+    ["the fence stands before the count begins", rewrap, "await settle();", ""],
+  ],
+  "nor is a restore from a snapshot that the count never sees": [
+    ["restores are fenced", changes, "target?.attributes", "undefined"],
+  ],
+  "a rewrap that fails lifts its fence": [["a failure removes the marks", rewrap, "unmarking({})", "(keys) => keys"]],
+  "a second site brings nothing under an unneeded version, and says so": [
+    ["a site lifts no fence", record, "(known) => known", "asNeeded"],
+  ],
+  "a DataNode confirms the fence only after its running votes": [
+    ["running votes end first", fence, "await Promise.allSettled(this.#running);", ""],
+  ],
+  "nothing is unneeded while a DataNode is down": [
+    ["all DataNodes confirm", "client/src/admin/recovery.ts", "if (!channel)", "if (!channel) return; if (false)"],
+  ],
+  "a vote that only one replica has cast is not lost": [
+    ["undecided votes are settled", routes, "await settleBucket(options, bucket.id, signal);", ""],
+  ],
+  "a write right before the mark keeps its key": [["a find removes the mark", record, " && !known.retiringBy", ""]],
+  "so does a snapshot that is being taken during the count": [
+    ["new snapshots are listed last", objects, 'snapshots !== "none"', "false"],
+    ["that listing waits for snapshots that are being taken", objects, "await awaitSnapshots?.();", ""],
+  ],
+  "and one that is still arriving from the other site": [
+    ["an arriving snapshot stops the count", routes, "=> arrivesAs", "=> false"],
+  ],
+  "a rewrap does not take another's mark for its own": [
+    ["a mark names its run", rewrap, "one.retiringBy === run", "one.retiringBy"],
+  ],
+  "two changes of the record at once both count": [["the record changes conditionally", record, ", ...condition", ""]],
+};
+
+const mutants = Object.entries(rules).flatMap(([story, rows]) =>
+  rows.map(([rule, file, find, replace]) => ({ story, rule, patches: [{ file, find, replace }] })),
+);
+const load = mutantLoader(
+  "testkit/test/system/keys/stories.ts",
+  mutants.map(({ patches }) => patches),
+);
+
+test.each(Object.keys(stories))("%s", (story) => stories[story]());
+
+test.each(mutants)("a story fails without this rule: $rule", async ({ story, patches }) => {
+  const mutant = await load(patches);
+  await expect(mutant.stories[story]()).rejects.toMatchObject({ code: "ERR_ASSERTION" });
+});
