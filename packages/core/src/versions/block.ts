@@ -9,7 +9,6 @@ import { invalidArgument } from "../errors/invalid-argument.js";
 import { checkAttributes } from "../file/attributes.js";
 import { quote } from "../file/quote.js";
 import { utf8Length } from "../file/utf8.js";
-import { isRefusal } from "../register/request-ring.js";
 import type { Value } from "../register/value.js";
 import { isForeignVersionId, numberOfVersionId } from "./origin.js";
 
@@ -90,6 +89,8 @@ export interface VersionBlock {
   readonly preserved?: readonly PreservedSpan[] | undefined;
   /** Heads only: a restore has created this version. */
   readonly isRestored?: true | undefined;
+  /** Heads only: a purge has made this version current again. It keeps its entry, which a quota must not count. */
+  readonly hasEntry?: true | undefined;
   /** Heads only: see `sharing.ts`. */
   readonly shared?: readonly SharedContent[] | undefined;
   /** In the entry of a preserved state: when it was current, and how users knew it. */
@@ -130,15 +131,6 @@ export function blockOf(value: Pick<Value, "kind" | "version" | "attributes"> | 
 export function revisionOf(value: Pick<Value, "version"> & Partial<Attributed>): number {
   const text = value.attributes?.get(blockName);
   return Math.max(value.version.counter, text === undefined ? 0 : decodeBlock(text).revision);
-}
-
-/**
- * The `chunksRemovedAt` that the next head inherits. A file loses its block with its last version, and then only the
- * marks of its tombstone show that the versions were removed and not lost.
- */
-export function lastRemovalOf(head: Value | undefined): number | undefined {
-  if (head?.kind !== "tombstone" || hasBlock(head)) return blockOf(head).chunksRemovedAt;
-  return head.ring.every(isRefusal) ? undefined : head.version.counter;
 }
 
 /** A version's id as users see it. */

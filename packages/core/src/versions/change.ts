@@ -7,12 +7,13 @@ import { addsWrapping, keepingEnvelope, s3EnvelopeAttribute } from "../content/e
 import type { QuorumError } from "../errors.js";
 import type { Ballot } from "../register/ballot.js";
 import { sameBytes } from "../register/condition.js";
+import { isRefusal } from "../register/request-ring.js";
 import type { Update } from "../register/update.js";
 import { inlineBytesMax, tombstoneAt, type Value } from "../register/value.js";
 import {
   blockOf,
   type ForeignVersionId,
-  lastRemovalOf,
+  hasBlock,
   type PendingChange,
   type Retention,
   type VersionBlock,
@@ -146,6 +147,15 @@ export function clearPending(head: Value): Update {
   return updateOf(head, (ballot) => ({ ...versionOf(head, needsNewVersion ? ballot : head.version), attributes }));
 }
 
+/**
+ * The `chunksRemovedAt` that the next head inherits. A file loses its block with its last version, and then only the
+ * marks of its tombstone show that the versions were removed and not lost.
+ */
+export function lastRemovalOf(head: Value | undefined): number | undefined {
+  if (head?.kind !== "tombstone" || hasBlock(head)) return blockOf(head).chunksRemovedAt;
+  return head.ring.every(isRefusal) ? undefined : head.version.counter;
+}
+
 interface NewVersion {
   /** Undefined for a delete. */
   readonly body?: Body;
@@ -247,7 +257,7 @@ function purge(history: History, target: Value, bypass: boolean): ChangePlan {
       return { ...versionOf(head), attributes: withBlock(head.attributes, { ...before, ...changed }) };
     if (!successor) return { ...tombstoneAt(ballot, nowMs), attributes: withBlock([], { id: 0, ...changed }) };
     // Keep the successor's entry: a listing that has already read the old head still needs it.
-    return promoteToHead(successor, ballot, changed);
+    return promoteToHead(successor, ballot, { ...changed, hasEntry: true });
   });
   return { update, copiesHead: false };
 }

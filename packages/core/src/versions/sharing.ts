@@ -14,8 +14,9 @@ const contentsMax = 16;
 const idsMax = 16;
 
 /** By how much the sizes of a head and its entries exceed what they store. */
-export function sharedBytesOf(head: VersionBlock): number {
-  return remainingIn(head, head.shared ?? []).reduce((sum, { size, ids }) => sum + size * (ids.length - 1), 0);
+export function sharedBytesOf(head: VersionBlock, headBytes: number): number {
+  const repeated = remainingIn(head, head.shared ?? []).map(({ size, ids }) => size * (ids.length - 1));
+  return repeated.reduce((sum, bytes) => sum + bytes, head.hasEntry ? headBytes : 0);
 }
 
 /**

@@ -118,8 +118,9 @@ export function sharedTallyOf(before: StoredRecord | undefined, after: StoredRec
 }
 
 function sharedBytesIn(record: StoredRecord | undefined): number {
-  // Few records have the field, and searching is cheaper than decoding.
-  return record?.isVersioned && record.bytes.includes('"shared":') ? sharedBytesOf(blockOf(record.listedValue())) : 0;
+  // Few records have these fields, and searching is cheaper than decoding.
+  if (!record?.isVersioned || !(record.bytes.includes('"shared":') || record.bytes.includes('"hasEntry":'))) return 0;
+  return sharedBytesOf(blockOf(record.listedValue()), record.size);
 }
 
 function inlineBytesOf(record: StoredRecord | undefined): number {

@@ -13,6 +13,8 @@ export interface Version {
   readonly id: string;
   /** Undefined for a delete marker. */
   readonly content: Content | undefined;
+  /** A newer version has been purged from above it. */
+  readonly isCurrentAgain?: boolean;
 }
 
 export interface Upload {
@@ -68,6 +70,7 @@ export class Bucket {
 
   purge(key: string, versionId: string): void {
     const left = this.history(key).filter(({ id }) => id !== versionId);
+    if (left[0] && left[0] !== this.history(key)[0]) left[0] = { ...left[0], isCurrentAgain: true };
     if (left.length > 0) this.histories.set(key, left);
     else this.histories.delete(key);
   }

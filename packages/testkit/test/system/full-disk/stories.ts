@@ -138,6 +138,16 @@ export const stories = {
 
   "restored content counts once in a quota": restoresWithinQuota(),
   "restored content counts once in the quota of a versioned bucket": restoresWithinQuota("enabled"),
+
+  "a version that a purge has made current again counts once in a quota": story(async ({ fs, isOverQuota }) => {
+    await fs.buckets.setSettings("box", { versioning: "enabled", quotaBytes: 1.5 * mib });
+    await fs.put("box/a", contentOf(1));
+    const { file } = await fs.put("box/a", "a mistake");
+    await fs.delete("box/a", { versionId: file.versionId });
+    assert.equal(await isOverQuota(), false);
+    await fs.put("box/a", contentOf(2));
+    assert.equal(await isOverQuota(), true);
+  }),
 };
 
 export const withOneFullNode = story(async ({ cluster, fs, fill }) => {

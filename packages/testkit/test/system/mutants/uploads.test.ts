@@ -30,11 +30,11 @@ const leaking: readonly Mutant[] = [
   [
     "a new head inherits the proof of a purge",
     "right after the purge",
-    "core/src/versions/block.ts",
+    "core/src/versions/change.ts",
     "head.ring.every(isRefusal)",
     "true",
   ],
-  ["a late part is retired", "late part needs", keeper, 'this.#lateChunks.set(key.toString("latin1"), true);', ""],
+  ["a late part is retired", "late part needs", keeper, 'this.#lateChunks.set(key.toString("latin1"), {});', ""],
   ["holders look for marks", "arrives after", ended, "await this.#searchMarks(signal);", ""],
   ["a completion tells all nodes", "leaves out", changes, " && !hasUnusedChunks", ""],
   ["a small completion closes its upload", "small completion", changes, " || hasUnusedChunks === true", ""],

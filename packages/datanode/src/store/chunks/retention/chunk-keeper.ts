@@ -140,7 +140,7 @@ export class ChunkKeeper {
    * left.
    */
   readonly #lastReferenced = new GenerationCache<string, ChunkSet>({ entriesMax: cachedFilesMax });
-  readonly #lateChunks = new GenerationCache<string, true>({ entriesMax: lateChunksMax });
+  readonly #lateChunks = new GenerationCache<string, object>({ entriesMax: lateChunksMax });
   readonly #filesWithUnknownVersion = new Map<string, FileOwner>();
 
   constructor(options: ChunkKeeperOptions) {
@@ -154,7 +154,7 @@ export class ChunkKeeper {
 
   /** Called when a chunk arrives for an upload that is already kept. The next notice may have to retire it. */
   onLateChunk(key: Buffer): void {
-    this.#lateChunks.set(key.toString("latin1"), true);
+    this.#lateChunks.set(key.toString("latin1"), {});
     this.#lastReferenced.delete(ownerPartOf(uploadPartOf(key)).toString("latin1"));
   }
 
@@ -446,7 +446,7 @@ export class ChunkKeeper {
 
   /** Whether a chunk that no version names has arrived after its upload's end, and that upload's version is there. */
   #isUnusedPart(key: Buffer, upload: Uint8Array, named: ChunkSet): boolean {
-    return this.#lateChunks.get(key.toString("latin1")) === true && named.spansOf(upload).length > 0;
+    return this.#lateChunks.get(key.toString("latin1")) !== undefined && named.spansOf(upload).length > 0;
   }
 }
 

@@ -73,16 +73,23 @@ function bucketFigures(bucket: Bucket, volume: Volume): readonly Figure[] {
     uploads = 0,
   } = volume.buckets.find(({ name }) => name === bucket.name)?.parts ?? {};
   const files = [...bucket.files().values()];
-  const figure = (what: string, bytes: number, contents: readonly Content[]): Figure => ({
+  const figure = (what: string, bytes: number, contents: readonly Content[], extraBytes = 0): Figure => ({
     what: `${what} of ${bucket.name}`,
     bytes,
     min: atLeast(contents),
-    max: atMost(contents),
+    max: atMost(contents) + extraBytes,
   });
+  // A version that a purge has made current again has two records, and small content is in both.
+  const again = bucket
+    .versions()
+    .flatMap(({ content, isCurrentAgain, isLatest }) => (isLatest && isCurrentAgain && content) || []);
+  // As much as versions repeat may show under them instead of under snapshots.
+  const repeatedBytes = bytesOf([...bucket.inVersions(), ...again]) - storedBytes(bucket.inVersions());
+  const smallBytes = bytesOf(again.filter((one) => !hasChunks(one)));
   return [
     figure("the files", current, files),
-    figure("the files and versions", current + versions, bucket.inVersions()),
-    figure("the files, versions and snapshots", current + versions + snapshots, bucket.contents()),
+    figure("the files and versions", current + versions, bucket.inVersions(), repeatedBytes),
+    figure("the files, versions and snapshots", current + versions + snapshots, bucket.contents(), smallBytes),
     { ...figure("the uploads", uploads, bucket.openParts()), max: atMost(bucket.sentParts()) },
   ];
 }
