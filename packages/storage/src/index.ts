@@ -1,6 +1,11 @@
 export { lockDirectory } from "@quorumfs/platform";
 export { type ContentFilesOptions, openContentFiles } from "./adapters/content-files.js";
-export { type DamagedStore, type DamagedStoreOptions, readDamagedStore } from "./adapters/damaged-store.js";
+export {
+  type DamagedStore,
+  type DamagedStoreOptions,
+  readDamagedStore,
+  type RowSearch,
+} from "./adapters/damaged-store.js";
 export { type CommittedGroup, openLmdbDisk } from "./adapters/lmdb-disk.js";
 export { hasDataKeys, KeyRing, readDataKeys } from "./adapters/key-ring.js";
 export { openDiskProbe } from "./adapters/open-disk-probe.js";
@@ -17,6 +22,7 @@ export type { Rewritable } from "./encryption/rewrite-step.js";
 export { hasLostCommits, hasLostJournal, lostCommitsWrite } from "./journal/lost-commits.js";
 export {
   isInRange,
+  isLost,
   joinedRanges,
   type LostRange,
   type SalvagedRow,

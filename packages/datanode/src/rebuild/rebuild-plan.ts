@@ -86,8 +86,8 @@ function* keptRows(remains: DamagedStore): Generator<{ table: string; key: Buffe
   for (const table of remains.tableNames.filter((name) => !derivedTables.includes(name))) {
     // A store without any row of `holdings` holds what its layout assigns to it.
     if (table === "holdings" && remains.table(table).lost.length > 0) continue;
-    for (const { key, value } of remains.table(table).rows()) {
-      if (table !== "node" || !droppedNodeRows.test(key.toString("latin1"))) yield { table, key, value };
+    for (const row of remains.table(table).rows()) {
+      if (table !== "node" || !droppedNodeRows.test(row.key.toString("latin1"))) yield { table, ...row };
     }
   }
   if (remains.table("chunk-places").lost.length === 0) return;

@@ -27,7 +27,8 @@ export interface FoundStore {
   readonly directory: string;
   /** The data directory of its node. */
   readonly home: string;
-  readonly kind: "current" | "spare" | "set aside";
+  /** `unproven`: the records that a scan has found in a damaged store, and that may be outdated. */
+  readonly kind: "current" | "spare" | "set aside" | "unproven";
   readonly tables: Pick<DamagedStore, "table" | "commits" | "areCommitsLost" | "damage">;
 }
 
@@ -135,13 +136,15 @@ export class FoundRecords {
     const isSuperseded = ({ storeId }: Source) =>
       storeId !== undefined && holders.some((source) => source.storeId === storeId && isSure(source, key));
     const others = this.#sources.filter(
-      (source) => !holders.some(({ directory }) => directory === source.directory) && !isSuperseded(source),
+      (source) => !holders.some(({ tables }) => tables === source.tables) && !isSuperseded(source),
     );
     const found = newestIn(others, key);
     if (!found) return undefined;
     // The doubt about a spare is the same for all of its files; see `findings`.
     const { kind, directory } = found.source;
-    const doubt = kind === "spare" ? undefined : `only ${directory} has it, which was no longer in use for it`;
+    const reason =
+      kind === "unproven" ? "whose damage may have destroyed a newer record" : "which was no longer in use for it";
+    const doubt = kind === "spare" ? undefined : `only ${directory} has it, ${reason}`;
     return { record: found.record, doubt, isFromCurrentStore: false };
   }
 
@@ -158,8 +161,12 @@ export class FoundRecords {
   /** The verified content of a record, from any store that has the same file. */
   contentOf(key: Buffer, { etag }: StoredRecord): Content | undefined {
     for (const { tables } of this.#sources) {
-      const whole = intactIn(tables, key);
-      if (whole && Buffer.compare(whole.record.etag, etag) === 0) return whole.content;
+      if (!tables.table("records").get(key)) continue;
+      // A rebuild that sets a record aside leaves its content in the store.
+      for (const other of this.#sources) {
+        const whole = intactIn({ table: (name) => (name === "contents" ? other.tables : tables).table(name) }, key);
+        if (whole && Buffer.compare(whole.record.etag, etag) === 0) return whole.content;
+      }
     }
     return undefined;
   }

@@ -3,20 +3,41 @@
  * byte, and report every object that it has lost. The soak suite prints the losses that RELIABILITY.md gives.
  *
  * A start takes seconds, so each one gets a bad sector in each of four places. They hold different things, and so each
- * loss can be traced to one sector.
+ * loss can be traced to one sector. Larger accidents hit only the records, on volumes with and without room for a copy.
  */
 import { createHash } from "node:crypto";
-import { cpSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type FileLoss, type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, connectAs, Program, waitUntil } from "@quorumfs/test-support";
+import { systemRandom, volumeSpace } from "@quorumfs/platform";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  connectAs,
+  hashOf,
+  Program,
+  salvaged,
+  waitUntil,
+} from "@quorumfs/test-support";
+import { smallVolume } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
 import aws4 from "aws4";
 import { covers } from "../support/losses.js";
+import { accidents, ownPagesIn, pageBytes } from "../support/store-damage.js";
 
 const timeoutMs = 300_000;
 const sectorBytes = 512;
@@ -193,6 +214,39 @@ function spoilSector(place: string, { round, aimsAtTables }: { round: string; ai
   return `${isZeroed ? "zeroed" : "garbled"} sector ${sector} of ${name}`;
 }
 
+/** Runs `quorumfs salvage`, which must announce each file that is not current. @returns the objects that it has saved */
+async function salvagedOf(stored: readonly Stored[], flags: readonly string[]): Promise<Stored[]> {
+  const output = join(home, "salvaged");
+  rmSync(output, { recursive: true, force: true });
+  const { code, findings, written: files } = await salvaged([volume()], output, "--versions", ...flags);
+  const outdated = stored.filter(
+    ({ name, versionId, content }) => !versionId && files[name] && files[name] !== (content && hashOf(content)),
+  );
+  const isAnnounced = ({ name }: Stored) =>
+    written.get(name).some((content) => hashOf(content) === files[name]) &&
+    findings.some((finding) => finding["kind"] === "possibly old" && finding["name"] === name);
+  expect(outdated.filter((one) => !isAnnounced(one)).map(({ name }) => name)).toEqual([]);
+  const live = stored.filter(({ content }) => content);
+  const hashes = new Set(Object.values(files));
+  const saved = live.filter(({ name, versionId, content }) =>
+    versionId ? hashes.has(hashOf(content)) : files[name] === hashOf(content),
+  );
+  if (saved.length < live.length) expect(code).toBe(9);
+  return saved;
+}
+
+/** At 90 %, this leaves too little room for a second store with its journal. */
+const volumeBytes = 160 * 2 ** 20;
+
+function accidentRounds({ isEncrypted, isKilled }: { isEncrypted: boolean; isKilled: boolean }) {
+  const roundsOf = (accident: string, count: number) =>
+    range(count).map((round) => ({ accident, round, percent: round % 2 === 0 ? 90 : 60 }));
+  if (!isSoak)
+    return (isEncrypted ? ["its tail"] : ["both lists of tables", "all four roots"]).flatMap((one) => roundsOf(one, 1));
+  // After a crash, the journal holds many of the objects. An accident that draws no numbers is always the same.
+  return Object.entries(accidents).flatMap(([name, { length }]) => roundsOf(name, isKilled ? 1 : length > 1 ? 4 : 2));
+}
+
 const machines = [
   { title: "stopped", isEncrypted: false, isKilled: false, rounds: isSoak ? 35 : 1 },
   { title: "encrypted and killed", isEncrypted: true, isKilled: true, rounds: isSoak ? 30 : 1 },
@@ -246,6 +300,51 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       costs[aim.aimsAtTables ? "tables" : "records"].push(lost.length - inChunks);
       // An encrypted store loses a whole node of its tree.
       expect({ damage, isFew: lost.length <= (isEncrypted ? 100 : 10) }).toEqual({ damage, isFew: true });
+    },
+    timeoutMs,
+  );
+
+  test.each(accidentRounds({ isEncrypted, isKilled }))(
+    "keeps its intact objects if the store loses $accident on a volume that is $percent % full: round $round",
+    async ({ accident, round, percent }) => {
+      rmSync(volume(), { recursive: true });
+      mkdirSync(volume());
+      const mounted = smallVolume({ bytes: volumeBytes, path: volume() });
+      using _ = { [Symbol.dispose]: () => mounted?.remove() };
+      cpSync(original(), volume(), { recursive: true, verbatimSymlinks: true });
+      const ownPagesOf = ownPagesIn(inVolume("datanode"), isEncrypted ? bytesOf("key", 32) : undefined);
+      const path = inVolume(`datanode/records/${isEncrypted ? "encrypted/" : ""}data.mdb`);
+      const [file, name] = [readFileSync(path), `${title}, ${accident}, round ${round}`];
+      const pages: number[] = accidents[accident](file, (what: string, below: number) =>
+        draw(`${name} ${what}`, below),
+      );
+      for (const page of pages)
+        file.fill(round % 4 < 2 ? 0 : bytesOf(`${name} ${page}`, pageBytes), page * pageBytes, (page + 1) * pageBytes);
+      writeFileSync(path, accident === "its tail" ? file.subarray(0, pages[0] * pageBytes) : file);
+      if (!mounted) console.warn("SKIPPED: filling the volume. This needs the right to mount a tmpfs.");
+      else
+        writeFileSync(
+          inVolume("filler"),
+          Buffer.alloc(volumeSpace(volume()).freeBytes - (volumeBytes * (100 - percent)) / 100),
+        );
+
+      const lost = await lossesAfter(`pages ${pages.join()}`);
+      const intact = stored.filter(
+        ({ content }) => content && !ownPagesOf(content).some((page) => pages.includes(page)),
+      );
+      const unserved = intact.filter((one) => lost.includes(one));
+      // After the rebuild, as an operator would.
+      const saved = unserved.length > 0 ? await salvagedOf(stored, flags()) : [];
+      const gone = unserved.filter((one) => !saved.includes(one)).length;
+      const figures = {
+        pages: file.length / pageBytes,
+        intact: intact.length,
+        served: intact.length - unserved.length,
+        gone,
+      };
+      if (isSoak) process.stdout.write(`${name}: ${JSON.stringify(figures)}\n`);
+      expect(gone).toBeLessThanOrEqual(0.05 * intact.length);
+      if (accident === "both lists of tables") expect(lost.map((one) => one.name)).toEqual([]);
     },
     timeoutMs,
   );

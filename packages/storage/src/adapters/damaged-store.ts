@@ -6,7 +6,7 @@
  * and if that cannot be shown to be complete, the result says so.
  *
  * A bad branch costs nothing either: its leaves are the pages that are neither reached nor free. A bad sector in a leaf
- * costs the rows that it touches.
+ * costs the rows that it touches. What no tree leads to any more is found by a scan; see `unreached.ts`.
  */
 import { Buffer } from "node:buffer";
 import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs";
@@ -19,19 +19,18 @@ import { journalTable } from "../journal/lost-commits.js";
 import { sectorBytes } from "../lmdb/garbled-keys.js";
 import { isMetaPage, metaHeadBytes } from "../lmdb/meta-page.js";
 import type { PageFile } from "../lmdb/tree-check.js";
-import { salvageEncrypted } from "../salvage/encrypted-salvage.js";
+import { salvageCommit, type SalvagedCommit, type SalvageOptions } from "../salvage/commit-salvage.js";
 import { findCommits } from "../salvage/found-commits.js";
-import { salvageLmdb } from "../salvage/lmdb-salvage.js";
 import {
-  allKeys,
+  lostTable,
   type RowChecks,
   type SalvagedTable,
-  type SalvagedTables,
   tableOfLeaves,
   withChanges,
+  withRows,
 } from "../salvage/salvaged-table.js";
+import { findValues, type WantedRow } from "../salvage/unreached.js";
 import { isSealedRow } from "../sealed-table.js";
-import { rowsTable } from "./encrypted-tables.js";
 import { salvageJournal } from "./journal-replay.js";
 import { isMoveComplete, moveTable } from "./moving-tables.js";
 import { isEncrypted, keyNeededError } from "./open-tables.js";
@@ -39,12 +38,31 @@ import { isEncrypted, keyNeededError } from "./open-tables.js";
 /** LMDB uses the page size of the machine that created the file. */
 const pageSizes = [4096, 8192, 16_384, 32_768, 65_536] as const;
 
+const commitsLostText = "the last commits may be missing";
+const emptyTable = tableOfLeaves([], []);
+
 export interface DamagedStoreOptions {
   readonly directory: string;
   /** Needed if the store is encrypted. */
   readonly keys?: DataKeys | undefined;
   /** By table: whether a row is intact and belongs under its key. A row that fails counts as lost. */
   readonly rowChecks?: RowChecks | undefined;
+  readonly search?: RowSearch | undefined;
+}
+
+/** By table: how to recognize its rows without its tree. */
+export interface RowSearch {
+  /** No row of another table may pass such a check. */
+  readonly byCheck: RowChecks;
+  /** Describes the lost rows, from what the other tables say. */
+  readonly byHash: Readonly<Record<string, (store: Pick<DamagedStore, "table" | "unproven">) => Iterable<WantedRow>>>;
+}
+
+/** The file to which the places of a damaged store's rows refer. */
+export interface DamagedFile {
+  readonly path: string;
+  readonly pages: PageFile;
+  readonly encryptedRows: SalvagedTable | undefined;
 }
 
 export interface DamagedStore extends Disposable {
@@ -52,6 +70,10 @@ export interface DamagedStore extends Disposable {
   readonly tableNames: readonly string[];
   /** A table that never existed is empty. If the list of tables is lost, all keys of every table are. */
   table(name: string): SalvagedTable;
+  /** The newest versions that are left of rows which the table has lost. They may have been replaced or deleted since. */
+  unproven(name: string): SalvagedTable;
+  /** Undefined if it is missing. */
+  readonly file: DamagedFile | undefined;
   /** Whether the last commits may be missing, so that any row may be older than one that was acknowledged. */
   readonly areCommitsLost: boolean;
   /** Whether that is certain, because the journal has lost a file or frames. A copy of a running store has not. */
@@ -76,11 +98,12 @@ export function readDamagedStore(options: DamagedStoreOptions): DamagedStore {
   const close = (): void => {
     for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
   };
-  const open = (...path: readonly string[]): TolerantFile | undefined => {
+  const open = (...names: readonly string[]): TolerantFile | undefined => {
     try {
-      const descriptor = openSync(join(options.directory, ...path), "r");
+      const path = join(options.directory, ...names);
+      const descriptor = openSync(path, "r");
       descriptors.push(descriptor);
-      return tolerantFile(descriptor);
+      return tolerantFile(path, descriptor);
     } catch (error) {
       if (isMissing(error)) return undefined;
       throw error;
@@ -97,13 +120,27 @@ export function readDamagedStore(options: DamagedStoreOptions): DamagedStore {
 }
 
 function readStore(
-  { directory, keys, rowChecks: callersChecks }: DamagedStoreOptions,
+  { directory, keys, rowChecks: callersChecks, search = { byCheck: {}, byHash: {} } }: DamagedStoreOptions,
   open: (...path: readonly string[]) => TolerantFile | undefined,
 ): Reading {
   const rowChecks = { ...callersChecks, [journalTable]: isSealedRow };
   const segments = ["journal-0", "journal-1"].map((name) => open(name)).map((file) => file?.read(0, file.size));
-  const read = (file: TolerantFile | undefined, cipher?: RowCipher) =>
-    bestReading(file && pagesOf(file), { segments, keys, rowChecks, cipher });
+  const read = (file: TolerantFile | undefined, cipher?: RowCipher) => {
+    const options = { segments, keys, rowChecks, cipher, distinctChecks: search.byCheck };
+    if (!file)
+      return { ...withJournal(undefined, options, false), file, damage: ["data.mdb is missing", commitsLostText] };
+    const pages = pagesOf(file);
+    const { commit, ...best } = bestReading(pages, options);
+    for (const [name, wanted] of Object.entries(search.byHash)) {
+      if (best.table(name).lost.length === 0) continue;
+      best.tables.set(name, withRows(best.table(name), findValues(wanted(best), commit.unreached.values())));
+    }
+    return {
+      ...best,
+      tableNames: namesOf(best.tables),
+      file: { path: file.path, pages, encryptedRows: commit.encryptedRows },
+    };
+  };
   if (!isEncrypted(directory)) return read(open("data.mdb"));
   if (!keys) throw keyNeededError(directory);
   const encrypted = read(open("encrypted", "data.mdb"), new RowCipher({ keys, salt: Buffer.alloc(saltBytes) }));
@@ -111,61 +148,85 @@ function readStore(
   return isMoving ? read(open("plain", "data.mdb")) : encrypted;
 }
 
-function bestReading(
-  file: PageFile | undefined,
-  options: {
-    readonly segments: readonly (Buffer | undefined)[];
-    readonly keys: DataKeys | undefined;
-    readonly rowChecks: RowChecks;
-    readonly cipher: RowCipher | undefined;
-  },
-): Reading {
-  const { segments, keys, rowChecks, cipher } = options;
-  const { commits, hasNewest } = file ? findCommits(file) : { commits: [], hasNewest: false };
-  const damage = hasNewest ? [] : [file ? "a meta page is damaged" : "data.mdb is missing"];
-  const readingOf = ({ tables }: Pick<SalvagedTables, "tables">, isNewest: boolean) => {
-    const empty = tableOfLeaves([], tables ? [] : [allKeys]);
-    // Without any tables, nothing shows that the journal belongs to this store.
-    const ownSegments = tables ? segments : [];
-    const journal = salvageJournal(tables?.get(journalTable) ?? empty, { segments: ownSegments, keys, isNewest });
-    const names = new Set([...(tables?.keys() ?? []), ...journal.changes.keys()]);
-    const withJournal = (name: string) =>
-      withChanges(tables?.get(name) ?? empty, journal.changes.get(name) ?? new Map());
-    const all = new Map([...names].map((name) => [name, withJournal(name)]));
-    const tableNames = [...names].filter((name) => name !== journalTable && name !== moveTable);
-    const lostRanges = tables ? tableNames.reduce((sum, name) => sum + (all.get(name)?.lost.length ?? 0), 0) : Infinity;
-    const { areCommitsLost, isJournalDamaged, applied } = journal;
-    return {
-      tableNames,
-      table: (name: string) => all.get(name) ?? empty,
-      areCommitsLost,
-      isJournalDamaged,
-      commits: applied,
-      lostRanges,
-    };
+interface ReadingOptions extends SalvageOptions {
+  readonly segments: readonly (Buffer | undefined)[];
+  readonly keys: DataKeys | undefined;
+}
+
+type CommitReading = ReturnType<typeof withJournal> & { readonly commit: SalvagedCommit };
+
+function bestReading(file: PageFile, options: ReadingOptions): CommitReading & Pick<DamagedStore, "damage"> {
+  const { commits, hasNewest } = findCommits(file);
+  const damage = hasNewest ? [] : ["a meta page is damaged"];
+  const read = (index: number): CommitReading => {
+    const commit = salvageCommit(file, commits[index], options);
+    if (index === 0) damage.push(...commit.damage);
+    return { ...withJournal(commit, options, hasNewest && index === 0), commit };
   };
-  let best = readingOf({ tables: undefined }, false);
-  for (const [index, commit] of commits.entries()) {
-    if (!file || (best.lostRanges === 0 && !best.areCommitsLost)) break;
-    const lmdb = salvageLmdb(file, commit, cipher ? {} : rowChecks);
-    const rows = lmdb.tables?.get(rowsTable);
-    const tree = cipher && rows && salvageEncrypted(rows, cipher, rowChecks);
-    if (index === 0) damage.push(...lmdb.damage, ...(tree?.damage ?? []));
-    const reading = readingOf({ tables: cipher ? tree?.tables : lmdb.tables }, hasNewest && index === 0);
-    const isBetter = !reading.areCommitsLost && (best.areCommitsLost || reading.lostRanges < best.lostRanges);
-    if (isBetter || best.lostRanges === Infinity) best = reading;
+  let best: CommitReading | undefined;
+  for (const [index, { free }] of commits.entries()) {
+    if (best?.lostRanges === 0 && !best.areCommitsLost) break;
+    const reading = read(index);
+    // A commit without a meta page may be of any age, unless the journal continues it.
+    if (!free && reading.areCommitsLost) continue;
+    if (!best || isOlderBetter({ older: reading, newer: best }, options.rowChecks)) best = reading;
   }
-  if (best.areCommitsLost) damage.push("the last commits may be missing");
+  best ??= read(commits.length);
+  if (best.areCommitsLost) damage.push(commitsLostText);
   return { ...best, damage: [...new Set(damage)] };
 }
 
+function isOlderBetter({ older, newer }: Record<"older" | "newer", CommitReading>, rowChecks: RowChecks): boolean {
+  if (older.areCommitsLost && newer.commit.hasListOfTables) return false;
+  if (!older.areCommitsLost && (newer.areCommitsLost || older.lostRanges === 0)) return true;
+  const rowsIn = ({ table }: CommitReading): number => {
+    let count = 0;
+    for (const name of Object.keys(rowChecks))
+      if (name !== journalTable) for (const _ of table(name).rows()) count += 1;
+    return count;
+  };
+  const gain = rowsIn(older) - rowsIn(newer);
+  return gain === 0 ? older.lostRanges < newer.lostRanges : gain > 0;
+}
+
+function withJournal(commit: SalvagedCommit | undefined, { segments, keys }: ReadingOptions, isNewest: boolean) {
+  const tables = new Map(commit?.tables);
+  const table = (name: string) => tables.get(name) ?? (commit?.hasListOfTables ? emptyTable : lostTable);
+  // Without any tables, nothing shows that the journal belongs to this store.
+  const ownSegments = commit?.hasListOfTables || tables.size > 0 ? segments : [];
+  const { changes, applied, ...journal } = salvageJournal(table(journalTable), {
+    segments: ownSegments,
+    keys,
+    isNewest,
+  });
+  for (const [name, values] of changes) tables.set(name, withChanges(table(name), values));
+  const unproven = new Map<string, SalvagedTable>();
+  for (const [name, rows] of commit?.unproven ?? [])
+    unproven.set(name, withRows(emptyTable, new Map([...rows].filter(([key]) => !changes.get(name)?.has(key)))));
+  const tableNames = namesOf(tables);
+  return {
+    ...journal,
+    tables,
+    tableNames,
+    table,
+    unproven: (name: string) => unproven.get(name) ?? emptyTable,
+    commits: applied,
+    lostRanges: commit?.hasListOfTables ? tableNames.reduce((sum, name) => sum + table(name).lost.length, 0) : Infinity,
+  };
+}
+
+function namesOf(tables: ReadonlyMap<string, SalvagedTable>): readonly string[] {
+  return [...tables.keys()].filter((name) => name !== journalTable && name !== moveTable);
+}
+
 interface TolerantFile {
+  readonly path: string;
   readonly size: number;
   /** A sector that the disk cannot read comes back as zeros, like anything beyond the end. */
   read(position: number, length: number): Buffer;
 }
 
-function tolerantFile(descriptor: number): TolerantFile {
+function tolerantFile(path: string, descriptor: number): TolerantFile {
   const fill = (bytes: Buffer, position: number): void => {
     try {
       // A read ends early just before a bad sector.
@@ -179,6 +240,7 @@ function tolerantFile(descriptor: number): TolerantFile {
     }
   };
   return {
+    path,
     size: fstatSync(descriptor).size,
     read(position, length) {
       const bytes = Buffer.alloc(length);

@@ -13,10 +13,9 @@ import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { RowCipher } from "../encryption/row-cipher.js";
 import type { TreeChange } from "../tree/node-change.js";
 import { emptyTree, OrderedTree, type TreeRows } from "../tree/ordered-tree.js";
-import { decodeRoot, encodeRoot, rootRow, rowKeyOf, rowNumberOf, type TreeRoot } from "../tree/tree-root.js";
+import { decodeRoot, encodeRoot, rootRow, rowKeyOf, rowNumberOf, rowsTable, type TreeRoot } from "../tree/tree-root.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
 
-export const rowsTable = "encrypted";
 const tablesMax = 250;
 
 /** Changes applied or rows encrypted per event loop turn. Each takes about 20 µs. */

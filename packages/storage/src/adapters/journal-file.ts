@@ -195,7 +195,7 @@ export function readSegments(directory: string): readonly (Buffer | undefined)[]
   });
 }
 
-function writeAllSync(file: number, bytes: Uint8Array, offset: number): void {
+export function writeAllSync(file: number, bytes: Uint8Array, offset: number): void {
   for (let totalWritten = 0; totalWritten < bytes.length;) {
     const written = writeSync(file, bytes, totalWritten, bytes.length - totalWritten, offset + totalWritten);
     if (written === 0) throw new Error("the disk accepted no bytes");

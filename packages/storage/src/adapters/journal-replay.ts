@@ -12,7 +12,7 @@ import { type Frame, frameAlign, frameNumberAt, highestFrameNumber, saltBytes } 
 import { Layer } from "../journal/layer.js";
 import { journalTable, lostCommitsKey, lostCommitsWrite } from "../journal/lost-commits.js";
 import { framesIn, framesToReplay } from "../journal/recovery.js";
-import { unlessDamaged } from "../salvage/lmdb-salvage.js";
+import { unlessDamaged } from "../lmdb/tree-check.js";
 import type { SalvagedTable } from "../salvage/salvaged-table.js";
 import { SealedTable, unsealed } from "../sealed-table.js";
 import { isLabelled, readSegments, resetSegments } from "./journal-file.js";

@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { type Log, QuorumError } from "@quorumfs/core";
 import type { RowCheck } from "../lmdb/page-cache.js";
-import { findTreeDamage, type PageFile } from "../lmdb/tree-check.js";
+import { findTreeDamage, type PageFile, unlessDamaged } from "../lmdb/tree-check.js";
 import { locateFlippedBit } from "../lmdb/tree-mend.js";
 
 /** A store up to this size is checked completely when it is opened, which takes less than 0.1 s. */
@@ -37,7 +37,8 @@ export function checkLmdbTrees(path: string, log?: Log, rowChecks?: Readonly<Rec
   try {
     const { size } = fstatSync(descriptor);
     if (size === 0 || !isCheckedAtStart(path)) return;
-    if (size <= checkedAtStartBytesMax) warmCache(descriptor, size);
+    // A bad sector in a free page does no harm.
+    if (size <= checkedAtStartBytesMax) unlessDamaged(() => warmCache(descriptor, size));
     const file = pageFile(() => descriptor);
     const damage = findTreeDamage(file, undefined, rowChecks);
     if (damage) {
@@ -97,11 +98,8 @@ function flipBack(path: string, bit: number): void {
  *
  * @param descriptor returns the file descriptor; it throws once the file is closed, since the number may then be reused
  */
-export function pageFile(descriptor: () => number): PageFile {
+export function pageFile(descriptor: () => number, pageBytes = pageBytesOf(descriptor())): PageFile {
   const { size } = fstatSync(descriptor());
-  const head = Buffer.alloc(pageBytesOffset + 4);
-  readSync(descriptor(), head, 0, head.length, 0);
-  const pageBytes = head.readUInt32LE(pageBytesOffset);
   return {
     pageBytes,
     pages: Math.floor(size / pageBytes),
@@ -111,6 +109,12 @@ export function pageFile(descriptor: () => number): PageFile {
       return length === bytes.length ? bytes : bytes.subarray(0, length);
     },
   };
+}
+
+function pageBytesOf(descriptor: number): number {
+  const head = Buffer.alloc(pageBytesOffset + 4);
+  readSync(descriptor, head, 0, head.length, 0);
+  return head.readUInt32LE(pageBytesOffset);
 }
 
 let slab = Buffer.alloc(0);

@@ -6,18 +6,23 @@
  *     rebuilt/      the new store, complete; the original's files move to damaged/
  *     installing/   the new store; its files move up
  *     damaged/      the original; it becomes a store that was set aside
+ *
+ * Without room for both, the store is rebuilt within its own file; see `rebuild-in-place.ts`.
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { noop, QuorumError } from "@quorumfs/core";
-import { lockDirectory } from "@quorumfs/platform";
+import { lockDirectory, volumeSpace } from "@quorumfs/platform";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { journalTable, lostCommitsWrite } from "../journal/lost-commits.js";
+import type { PlacedWrite } from "../rebuild/shared-leaves.js";
 import { SealedTable } from "../sealed-table.js";
 import { type DamagedStore, type DamagedStoreOptions, readDamagedStore } from "./damaged-store.js";
+import { segmentBytes } from "./journal-file.js";
 import { appliedWrite } from "./journal-replay.js";
 import type { LmdbWrite } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
+import { rebuildInPlace } from "./rebuild-in-place.js";
 import { setStoreAside } from "./set-aside.js";
 import { syncDirectory } from "./sync-directory.js";
 
@@ -27,23 +32,25 @@ const storeFiles = ["data.mdb", "data.mdb.damaged", "lock.mdb", "journal-0", "jo
 const rowsPerCommit = 16_384;
 const bytesPerCommit = 16 * 2 ** 20;
 
+const emptyStoreBytesMax = 256 * 1024;
+
 /** What the new store is to hold. */
 export interface RebuiltStore {
   /** A later write of a key replaces an earlier one. */
-  readonly writes: Iterable<LmdbWrite>;
+  readonly writes: Iterable<PlacedWrite>;
   /** Marks the new store as one that may lack commits that it has acknowledged; see `hasLostCommits`. */
   readonly areCommitsLost: boolean;
 }
 
 /**
  * @param plan decides what to keep of the damaged store. If it throws, nothing changes
- * @returns the plan, and the directory that now holds the original
+ * @returns the plan, and the directory that now holds the original; undefined if there was no room to keep it
  * @throws QuorumError `unavailable`: the store is in use, or the new one cannot be written; what `readDamagedStore` throws
  */
 export async function rebuildStore<Plan extends RebuiltStore>(
   options: DamagedStoreOptions,
   plan: (damaged: DamagedStore) => Plan,
-): Promise<{ readonly plan: Plan; readonly original: string }> {
+): Promise<{ readonly plan: Plan; readonly original: string | undefined }> {
   const { directory, keys } = options;
   const unlock = lockDirectory(directory);
   const draft = join(directory, "rebuilding");
@@ -53,7 +60,9 @@ export async function rebuildStore<Plan extends RebuiltStore>(
       using damaged = readDamagedStore(options);
       planned = plan(damaged);
       rmSync(draft, { recursive: true, force: true });
-      await writeStore(draft, planned, { keys, commits: damaged.commits });
+      const writes = withPosition(planned, damaged.commits);
+      if (await tryInPlace(damaged, writes, options)) return { plan: planned, original: undefined };
+      await writeStore(draft, writes, keys);
     }
     renameSync(draft, join(directory, "rebuilt"));
     syncDirectory(directory);
@@ -83,24 +92,74 @@ export function isBeingRebuilt(directory: string): boolean {
   return ["rebuilt", "installing"].some((name) => existsSync(join(directory, name)));
 }
 
-async function writeStore(
-  directory: string,
-  { writes, areCommitsLost }: RebuiltStore,
-  { keys, commits }: { readonly keys: DataKeys | undefined; readonly commits: number },
-): Promise<void> {
+/** @returns false, without reading `writes`, if the store should be copied instead */
+async function tryInPlace(
+  damaged: DamagedStore,
+  writes: Iterable<PlacedWrite>,
+  { directory, keys }: DamagedStoreOptions,
+): Promise<boolean> {
+  const { file } = damaged;
+  // A store that is being encrypted has two files.
+  if (!file || (keys && !file.encryptedRows)) return false;
+  // The copy must leave room for its journal, and for further writes.
+  if (hasRoom(directory, 2 * file.pages.pages * file.pages.pageBytes + 2 * segmentBytes)) return false;
+  // The pages of unproven rows become free, so those rows are set aside first. If they are many, a copy of the rest may fit.
+  function* unproven(): Generator<LmdbWrite> {
+    for (const table of damaged.tableNames) for (const row of damaged.unproven(table).rows()) yield { table, ...row };
+  }
+  const unprovenBytes = roomFor(unproven());
+  if (!hasRoom(directory, unprovenBytes)) return false;
+  if (unprovenBytes > 0) {
+    await writeStore(join(directory, "rebuilding"), unproven(), keys);
+    setStoreAside({ dataDirectory: dirname(directory), store: join(basename(directory), "rebuilding") });
+  }
+  rebuildInPlace(file, writes, keys);
+  // The new tables name no run of the journal, so it does no harm if a crash leaves these.
+  for (const name of ["journal-0", "journal-1"]) rmSync(join(directory, name), { force: true });
+  return true;
+}
+
+function hasRoom(directory: string, bytes: number): boolean {
+  const { freeBytes, totalBytes } = volumeSpace(directory);
+  return totalBytes === 0 || freeBytes >= bytes;
+}
+
+/** A row can take twice its size, in whole pages. */
+function roomFor(writes: Iterable<LmdbWrite>): number {
+  let bytes = 0;
+  for (const { key, value } of writes) bytes += 2 * (key.length + (value?.length ?? 0));
+  return bytes;
+}
+
+/** Adds the number of commits. Others have seen it, and would take a store with fewer for an old copy. */
+function* withPosition({ writes, areCommitsLost }: RebuiltStore, commits: number): Generator<PlacedWrite> {
+  const table = { name: journalTable, get: () => undefined, range: () => [], count: () => 0 };
+  yield* writes;
+  yield appliedWrite(new SealedTable(table), commits);
+  yield { ...lostCommitsWrite({ table: () => table }, areCommitsLost), table: journalTable };
+}
+
+async function writeStore(directory: string, writes: Iterable<LmdbWrite>, keys: DataKeys | undefined): Promise<void> {
   mkdirSync(directory);
+  // lmdb-js may crash the process if it cannot create its file, or write a page.
+  const requireRoom = (bytes: number): void => {
+    if (!hasRoom(directory, bytes + emptyStoreBytesMax)) throw new Error("its volume is too full");
+  };
+  requireRoom(0);
   const tables = openTables({ directory, keys });
+  const apply = (batch: readonly LmdbWrite[]): Promise<void> => {
+    requireRoom(roomFor(batch));
+    return tables.apply(batch);
+  };
   try {
     let [batch, bytes] = [[] as LmdbWrite[], 0];
     for (const write of writes) {
       bytes += write.value?.length ?? 0;
       if (batch.push(write) < rowsPerCommit && bytes < bytesPerCommit) continue;
-      await tables.apply(batch);
+      await apply(batch);
       [batch, bytes] = [[], 0];
     }
-    // Others have seen this number of commits, and would take a store with fewer for an old copy.
-    const position = appliedWrite(new SealedTable(tables.table(journalTable)), commits);
-    await tables.apply([...batch, position, { ...lostCommitsWrite(tables, areCommitsLost), table: journalTable }]);
+    await apply(batch);
   } finally {
     await tables.close().catch(noop);
   }

@@ -12,7 +12,7 @@
 import { Buffer } from "node:buffer";
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { flippedBit, isSingleBit } from "../journal/flipped-bit.js";
+import { crcBefore, flippedBit, isSingleBit } from "../journal/flipped-bit.js";
 import { algorithm, type DataKeys, derivedKey, nonceBytes, saltBytes, tagBytes } from "./data-keys.js";
 
 const offsets = { key: 0, salt: 2, counter: 18, text: 24 } as const;
@@ -69,6 +69,24 @@ export class RowCipher {
     const decrypted = this.#decrypt(id, bytes);
     if (decrypted?.isAuthentic) return decrypted.text.subarray(0, -checksumBytes);
     return this.#correctSingleBit(id, bytes, decrypted?.text);
+  }
+
+  /** @returns undefined if any bit is wrong */
+  decryptIntact(id: Uint8Array, row: Buffer): Buffer | undefined {
+    const decrypted = this.#decrypt(id, row);
+    return decrypted?.isAuthentic ? decrypted.text.subarray(0, -checksumBytes) : undefined;
+  }
+
+  /** Works out an intact row's id from its checksum. That succeeds if all but the id's last four bytes are zeros. */
+  idOf(row: Buffer, idBytes: number): Buffer | undefined {
+    const id = Buffer.alloc(idBytes);
+    const text = this.#decrypt(id, row)?.text;
+    if (!text) return undefined;
+    const ofId = crcBefore(text.subarray(0, -checksumBytes), text.readUInt32LE(text.length - checksumBytes));
+    // Four bytes have the same effect on a CRC as four zeros after an XOR of those bytes into its initial value.
+    const [head, tail] = [id.subarray(0, -checksumBytes), id.subarray(-checksumBytes)];
+    tail.writeInt32LE(crcBefore(tail, ofId) ^ crc32(head));
+    return this.decryptIntact(id, row) && id;
   }
 
   /** Whether a row was written with an earlier data key. */

@@ -35,6 +35,20 @@ export function flippedBit(length: number, difference: number): number | undefin
   return undefined;
 }
 
+/** By the highest byte of an entry of `crcTable`, which no two have in common: its index. */
+const crcIndexes = new Uint8Array(256);
+for (const [index, entry] of crcTable.entries()) crcIndexes[entry >>> 24] = index;
+
+/** Runs a CRC-32 backwards. @returns the initial value with which these bytes have this checksum */
+export function crcBefore(bytes: Uint8Array, checksum: number): number {
+  let register = ~checksum;
+  for (let at = bytes.length - 1; at >= 0; at -= 1) {
+    const index = crcIndexes[register >>> 24] ?? 0;
+    register = ((register ^ (crcTable[index] ?? 0)) << 8) | (index ^ (bytes[at] ?? 0));
+  }
+  return ~register >>> 0;
+}
+
 /** Whether exactly one bit is set. */
 export function isSingleBit(number: number): boolean {
   return number !== 0 && (number & (number - 1)) === 0;

@@ -40,7 +40,7 @@ export interface PageFile {
 
 export const metaPages = 2;
 // Offsets in a meta page, after the page header.
-const metaOffsets = { freeTree: 24, mainTree: 72, lastPage: 120, txn: 128 } as const;
+export const metaOffsets = { freeTree: 24, mainTree: 72, lastPage: 120, txn: 128 } as const;
 
 // The most trailing pages that can be free without ever having been written; more indicate damage.
 const unwrittenPagesMax = 2 ** 20;
@@ -143,6 +143,16 @@ export function damageFrom(thrown: unknown): TreeDamage {
   // An offset was out of bounds.
   if (thrown instanceof RangeError) return new TreeDamage(`an offset out of bounds: ${thrown.message}`);
   throw thrown;
+}
+
+/** @returns undefined if `read` meets damage */
+export function unlessDamaged<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (thrown) {
+    damageFrom(thrown);
+    return undefined;
+  }
 }
 
 type OnEntry = (key: Buffer, page: TreePage, index: number) => void;
@@ -261,6 +271,7 @@ class TreeCheck {
     if (value.pages * this.#file.pageBytes < pageHeaderBytes + value.bytes)
       throw new TreeDamage("a value that does not fit its overflow pages");
     this.#markSeen(value.page, value.pages);
+    if (value.page + value.pages > this.#file.pages) throw new TreeDamage("a value beyond the end of the file");
     checkOverflowHeader(this.#file, value, this.#txn);
   }
 

@@ -15,12 +15,11 @@ import type { Buffer } from "node:buffer";
 import { differsByOneBitAt } from "../journal/flipped-bit.js";
 
 export const pageHeaderBytes = 24;
-const branchFlag = 1;
-const leafFlag = 2;
+export const pageFlags = { branch: 1, leaf: 2, overflow: 4 } as const;
 
 export const nodeHeaderBytes = 8;
 export const overflowNodeFlag = 1;
-const subTreeNodeFlag = 2;
+export const subTreeNodeFlag = 2;
 /** The size of a leaf's reference to an overflow value: page number, txn and page count. */
 export const overflowBytes = 24;
 
@@ -171,7 +170,8 @@ export class TreePage {
   checkHeader({ isLeaf, txn }: Pick<PageExpectation, "isLeaf" | "txn">): void {
     if (this.txn > txn) throw new TreeDamage("a page from a future transaction");
     // No other flag is ever stored. LMDB copies the flags with the page, and some would keep it from writing the copy.
-    if (this.#u16(18) !== (isLeaf ? leafFlag : branchFlag)) throw new TreeDamage("a page of the wrong kind");
+    if (this.#u16(18) !== (isLeaf ? pageFlags.leaf : pageFlags.branch))
+      throw new TreeDamage("a page of the wrong kind");
   }
 
   hasBytes(bytes: Buffer): boolean {

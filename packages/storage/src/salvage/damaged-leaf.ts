@@ -1,7 +1,8 @@
 /** Finds the rows of an LMDB leaf that fails its checks. `tree-page.ts` describes the layout. */
 import { Buffer } from "node:buffer";
+import type { PageFile } from "../lmdb/tree-check.js";
 import { nodeHeaderBytes, overflowBytes, overflowNodeFlag, pageHeaderBytes } from "../lmdb/tree-page.js";
-import { isInRange, type LostRange } from "./salvaged-table.js";
+import { isInRange, type LeafRow, type LostRange } from "./salvaged-table.js";
 
 /** A row as it lies in its page. */
 export interface LeafNode {
@@ -59,6 +60,15 @@ function nodeAt(page: Buffer, start: number, range: LostRange): LeafNode | undef
   if (key.length === 0 || !isInRange(key, range)) return undefined;
   const value = flags === overflowNodeFlag ? page.readUIntLE(keyEnd, 6) : page.subarray(keyEnd, valueEnd);
   return { start, end: valueEnd + (valueEnd % 2), key, valueBytes, value };
+}
+
+/** A value that lies beyond the end of the file is empty. */
+export function rowOfNode(file: PageFile, { key, value, valueBytes }: LeafNode, leaf: number | undefined): LeafRow {
+  if (typeof value !== "number") return { key, place: { leaf }, value: () => value };
+  const end = pageHeaderBytes + valueBytes;
+  const pages = Math.ceil(end / file.pageBytes);
+  if (value + pages > file.pages) return { key, value: () => Buffer.alloc(0) };
+  return { key, place: { leaf, value }, value: () => file.read(value, pages).subarray(pageHeaderBytes, end) };
 }
 
 export function byKey(a: { readonly key: Buffer }, b: { readonly key: Buffer }): number {

@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import type { RowCipher } from "../encryption/row-cipher.js";
 import { decodeNode, type Leaf } from "../tree/tree-node.js";
-import { decodeRoot, rootRow, rowKeyOf, rowNumberOf, type TableState } from "../tree/tree-root.js";
+import { decodeRoot, rootRow, rowKeyBytes, rowKeyOf, rowNumberOf, type TableState } from "../tree/tree-root.js";
 import {
   allKeys,
   leafOf,
@@ -16,9 +16,30 @@ import {
   type RowChecks,
   type SalvagedLeaf,
   type SalvagedTable,
-  type SalvagedTables,
   tableOfLeaves,
+  withRows,
 } from "./salvaged-table.js";
+import {
+  type Age,
+  findRows,
+  type FoundRows,
+  lengthWithoutZeros,
+  rowOfValue,
+  type SalvagedTables,
+  type Unreached,
+  type UnreachedLeaf,
+  type UnreachedValue,
+} from "./unreached.js";
+
+/** A row ends with a random tag, whose last bytes may be zeros like the rest of its page. */
+const zerosInTagMax = 3;
+
+interface EncryptedRows {
+  readonly current: SalvagedTable;
+  readonly unproven: FoundRows;
+  /** Both together. Only nodes can be outdated, since the row of a value is never changed. */
+  readonly all: SalvagedTable;
+}
 
 interface TableSearch extends TableState {
   readonly name: string;
@@ -27,12 +48,36 @@ interface TableSearch extends TableState {
   rowCount: number;
 }
 
-export function salvageEncrypted(rows: SalvagedTable, cipher: RowCipher, rowChecks: RowChecks): SalvagedTables {
+/** Adds the rows that LMDB's tree has lost. One of its leaves leads to a hundred nodes, which have pages of their own. */
+export function encryptedRowsOf(table: SalvagedTable, unreached: Unreached, cipher: RowCipher): EncryptedRows {
+  function* leaves(): Generator<UnreachedLeaf> {
+    yield* unreached.leaves();
+    for (const value of unreached.values()) {
+      const row = value.at === undefined ? undefined : identifiedRow(value, cipher);
+      if (row) yield { txn: value.txn, isCurrent: value.isCurrent, rows: () => [row] };
+    }
+  }
+  const found = findRows(table, leaves(), (key, row) => cipher.decryptIntact(key, row) !== undefined);
+  const current = withRows(table, found.current);
+  return { current, unproven: found.unproven, all: withRows(current, found.unproven) };
+}
+
+function identifiedRow(value: UnreachedValue, cipher: RowCipher): LeafRow | undefined {
+  const padded = value.read();
+  const shortest = lengthWithoutZeros(padded);
+  for (let length = shortest; length <= shortest + zerosInTagMax; length += 1) {
+    const key = cipher.idOf(padded.subarray(0, length), rowKeyBytes);
+    if (key) return rowOfValue(key, value, length);
+  }
+  return undefined;
+}
+
+export function salvageEncrypted(rows: EncryptedRows, cipher: RowCipher, rowChecks: RowChecks): SalvagedTables {
   return new EncryptedSalvage(rows, cipher, rowChecks).run();
 }
 
 class EncryptedSalvage {
-  readonly #rows: SalvagedTable;
+  readonly #rows: EncryptedRows;
   readonly #cipher: RowCipher;
   readonly #rowChecks: RowChecks;
   readonly #searches = new Map<number, TableSearch>();
@@ -41,16 +86,17 @@ class EncryptedSalvage {
   readonly #lostNodes: LostRange[] = [];
   readonly #damage: string[] = [];
 
-  constructor(rows: SalvagedTable, cipher: RowCipher, rowChecks: RowChecks) {
+  constructor(rows: EncryptedRows, cipher: RowCipher, rowChecks: RowChecks) {
     this.#rows = rows;
     this.#cipher = cipher;
     this.#rowChecks = rowChecks;
   }
 
   run(): SalvagedTables {
-    const bytes = this.#read(rootRow);
+    const unreached = { leaves: () => this.#unreachedLeaves(), values: () => this.#unreachedValues() };
+    const bytes = this.#read(rootRow, this.#rows.current);
     const root = bytes && decodeRoot(bytes);
-    if (!root) return { tables: undefined, damage: ["the first row of the encrypted store is damaged"] };
+    if (!root) return { tables: undefined, damage: ["the first row of the encrypted store is damaged"], unreached };
     for (const [name, state] of root.tables)
       this.#searches.set(state.number, { ...state, name, leaves: [], lost: [], rowCount: 0 });
     if (root.treeState.root !== 0) this.#visit(root.treeState.root, allKeys);
@@ -59,12 +105,12 @@ class EncryptedSalvage {
       const missing = rowCount === count ? [] : this.#lostNodes.flatMap((range) => partOf(range, number));
       return [name, tableOfLeaves(leaves, [...lost, ...missing])] as const;
     });
-    return { tables: new Map(tables), damage: this.#damage };
+    return { tables: new Map(tables), damage: this.#damage, unreached };
   }
 
   #visit(id: number, range: LostRange): void {
     const node = this.#node(id);
-    this.#reached.add(id);
+    if (node) this.#reached.add(id);
     if (!node) {
       this.#damage.push(`row ${id} of the encrypted store is damaged or missing`);
       this.#lostNodes.push(range);
@@ -82,7 +128,7 @@ class EncryptedSalvage {
       const search = this.#searches.get(number);
       if (!search) continue;
       const check = this.#rowChecks[search.name];
-      const rows = this.#rowsOf(node, number);
+      const rows = this.#rowsOf(node, { id, table: number });
       const damaged = rows.filter((row) => check && !check(row.key, row.value())).map(({ key }) => key);
       if (damaged.length > 0) this.#damage.push(`table ${search.name}: row ${id} of the encrypted store is damaged`);
       search.lost.push(...damaged.map(rangeOfKey));
@@ -90,17 +136,18 @@ class EncryptedSalvage {
       const intactOf = (all: readonly LeafRow[]) => all.filter(({ key }) => !damaged.some((bad) => bad.equals(key)));
       const leaf = leafOf(intactOf(rows), () => {
         const again = this.#node(id);
-        return again?.kind === "leaf" ? intactOf(this.#rowsOf(again, number)) : [];
+        return again?.kind === "leaf" ? intactOf(this.#rowsOf(again, { id, table: number })) : [];
       });
       if (leaf) search.leaves.push(leaf);
     }
   }
 
-  #rowsOf({ keys, values }: Leaf, table: number): readonly LeafRow[] {
+  #rowsOf({ keys, values }: Leaf, { id, table }: { readonly id: number; readonly table: number }): readonly LeafRow[] {
     return values.flatMap((value, index) => {
       const key = Buffer.from(keys[index] ?? "", "latin1");
-      const read = () => ("row" in value ? (this.#read(value.row) ?? Buffer.alloc(0)) : value);
-      return key[0] === table ? [{ key: key.subarray(1), value: read }] : [];
+      const read = () => ("row" in value ? (this.#read(value.row, this.#rows.all) ?? Buffer.alloc(0)) : value);
+      const place = { leaf: id, value: "row" in value ? value.row : undefined };
+      return key[0] === table ? [{ key: key.subarray(1), place, value: read }] : [];
     });
   }
 
@@ -111,7 +158,7 @@ class EncryptedSalvage {
 
   #adoptOrphans(): void {
     const found: { readonly id: number; readonly first: Buffer; readonly last: Buffer }[] = [];
-    for (const { key } of this.#rows.rows()) {
+    for (const { key } of this.#rows.current.rows()) {
       const id = rowNumberOf(key);
       const node = id === undefined || this.#reached.has(id) ? undefined : this.#node(id);
       if (id === undefined || node?.kind !== "leaf") continue;
@@ -123,14 +170,41 @@ class EncryptedSalvage {
     for (const { id } of this.#lostNodes.flatMap((range) => leavesWithin(range, orphans))) this.#visit(id, allKeys);
   }
 
-  #node(id: number): ReturnType<typeof decodeNode> {
-    const bytes = this.#read(id);
+  *#unreachedValues(): Generator<UnreachedValue & { readonly at: number }> {
+    for (const { key } of this.#rows.all.rows()) {
+      const at = rowNumberOf(key);
+      if (at === undefined || this.#reached.has(at)) continue;
+      const { txn, isCurrent } = this.#rows.unproven.get(key.toString("latin1")) ?? { txn: Infinity, isCurrent: true };
+      yield { txn, isCurrent, at, read: () => this.#read(at, this.#rows.all) ?? Buffer.alloc(0) };
+    }
+  }
+
+  *#unreachedLeaves(): Generator<UnreachedLeaf> {
+    const found: (Age & { readonly id: number; readonly table: number })[] = [];
+    const valueRows = new Set<number>();
+    for (const { at: id, txn, isCurrent } of this.#unreachedValues()) {
+      const node = this.#node(id, this.#rows.all);
+      if (node?.kind !== "leaf") continue;
+      for (const value of node.values) if ("row" in value) valueRows.add(value.row);
+      for (const table of new Set(node.keys.map((key) => key.charCodeAt(0)))) found.push({ id, table, txn, isCurrent });
+    }
+    for (const leaf of found.filter(({ id }) => !valueRows.has(id))) {
+      const rows = () => {
+        const node = this.#node(leaf.id, this.#rows.all);
+        return node?.kind === "leaf" ? this.#rowsOf(node, leaf) : [];
+      };
+      yield { ...leaf, rows };
+    }
+  }
+
+  #node(id: number, rows = this.#rows.current): ReturnType<typeof decodeNode> {
+    const bytes = this.#read(id, rows);
     return bytes && decodeNode(bytes);
   }
 
-  #read(id: number): Buffer | undefined {
+  #read(id: number, rows: SalvagedTable): Buffer | undefined {
     const key = rowKeyOf(id);
-    const row = this.#rows.get(key);
+    const row = rows.get(key);
     return row && this.#cipher.decrypt(key, row);
   }
 }

@@ -1,8 +1,8 @@
 /** Finds the commits that a damaged LMDB file still describes. */
 import { isMetaPage } from "../lmdb/meta-page.js";
-import { commitIn, metaPages, type PageFile } from "../lmdb/tree-check.js";
+import { commitIn, metaPages, type PageFile, unlessDamaged } from "../lmdb/tree-check.js";
 import { numberAt, TreePage } from "../lmdb/tree-page.js";
-import { type FoundCommit, unlessDamaged } from "./lmdb-salvage.js";
+import type { FoundCommit } from "./lmdb-salvage.js";
 
 /** @returns at most two, the newer first. `hasNewest` is false if there may have been a later one. */
 export function findCommits(file: PageFile): { readonly commits: readonly FoundCommit[]; readonly hasNewest: boolean } {

@@ -10,9 +10,10 @@ import { Buffer } from "node:buffer";
 import { keysOneBitAway } from "../journal/flipped-bit.js";
 import { certainKeyBytes } from "../lmdb/garbled-keys.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
-import { type Commit, damageFrom, freePagesOf, metaPages, type PageFile, tablesOf } from "../lmdb/tree-check.js";
+import { type Commit, freePagesOf, metaPages, type PageFile, tablesOf, unlessDamaged } from "../lmdb/tree-check.js";
 import { compareBytes, numberAt, pageHeaderBytes, type Tree, TreePage } from "../lmdb/tree-page.js";
-import { byKey, chainedNodes, type LeafNode, listedNodes } from "./damaged-leaf.js";
+import { byKey, chainedNodes, type LeafNode, listedNodes, rowOfNode } from "./damaged-leaf.js";
+import { unreachedPages } from "./page-scan.js";
 import {
   allKeys,
   keyAfter,
@@ -24,10 +25,10 @@ import {
   type RowChecks,
   type SalvagedLeaf,
   type SalvagedTable,
-  type SalvagedTables,
   tableOfLeaves,
   withChanges,
 } from "./salvaged-table.js";
+import type { SalvagedTables, Unreached } from "./unreached.js";
 
 /** A commit whose list of free pages may be unknown. */
 export type FoundCommit = Omit<Commit, "free"> & { readonly free: Tree | undefined };
@@ -62,16 +63,6 @@ export function salvageLmdb(file: PageFile, commit: FoundCommit, rowChecks: RowC
   return new LmdbSalvage(file, commit).run(rowChecks);
 }
 
-/** @returns undefined if `read` meets damage */
-export function unlessDamaged<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch (thrown) {
-    damageFrom(thrown);
-    return undefined;
-  }
-}
-
 class LmdbSalvage {
   readonly #file: PageFile;
   readonly #commit: FoundCommit;
@@ -91,14 +82,24 @@ class LmdbSalvage {
 
   run(rowChecks: RowChecks): SalvagedTables {
     const trees = unlessDamaged(() => tablesOf(this.#file, this.#commit));
-    if (!trees) return { tables: undefined, damage: [...this.#damage, "the list of tables is damaged"] };
+    if (!trees)
+      return {
+        tables: undefined,
+        damage: [...this.#damage, "the list of tables is damaged"],
+        unreached: this.#unreached(),
+      };
     this.#reached[this.#commit.main.root] = 1;
     const searches = [...trees].map(([name, tree]) => newSearch(name, tree, rowChecks[name]));
     for (const search of searches) {
       if (search.tree.depth > 0) this.#visit(search, search.tree.root, search.tree.depth, allKeys);
     }
+    const unreached = this.#unreached();
     if (searches.some(({ lostBranches }) => lostBranches.length > 0)) this.#adoptOrphans(searches);
-    return { tables: new Map(searches.map((search) => [search.name, this.#finish(search)])), damage: this.#damage };
+    return {
+      tables: new Map(searches.map((search) => [search.name, this.#finish(search)])),
+      damage: this.#damage,
+      unreached,
+    };
   }
 
   #visit(search: TableSearch, number: number, level: number, range: LostRange): void {
@@ -170,7 +171,7 @@ class LmdbSalvage {
     search.rowCount += nodes.length;
     const only = kept.size === nodes.length ? undefined : kept;
     const rowsOf = (all: typeof nodes) =>
-      all.flatMap((node) => (node && (only?.has(node.start) ?? true) ? [this.#rowOf(node)] : []));
+      all.flatMap((node) => (node && (only?.has(node.start) ?? true) ? [this.#rowOf(node, number)] : []));
     const leaf = leafOf(rowsOf(nodes), () => rowsOf(readNodes()));
     if (leaf) search.leaves.push(leaf);
   }
@@ -182,14 +183,17 @@ class LmdbSalvage {
     return home !== undefined;
   }
 
-  #rowOf({ key, value, valueBytes }: LeafNode): LeafRow {
-    if (typeof value !== "number") return { key, value: () => value };
-    const end = pageHeaderBytes + valueBytes;
-    const pages = Math.ceil(end / this.#file.pageBytes);
-    if (value + pages > this.#file.pages) return { key, value: () => Buffer.alloc(0) };
+  #rowOf(node: LeafNode, leaf?: number): LeafRow {
+    const row = rowOfNode(this.#file, node, leaf);
+    const [first, pages] = [row.place?.value, Math.ceil((pageHeaderBytes + node.valueBytes) / this.#file.pageBytes)];
     // A large value may look like a leaf.
-    this.#reached.fill(1, value, value + pages);
-    return { key, value: () => this.#file.read(value, pages).subarray(pageHeaderBytes, end) };
+    if (first !== undefined) this.#reached.fill(1, first, first + pages);
+    return row;
+  }
+
+  /** As of now, since the search for orphans also marks the values of leaves that it then rejects. */
+  #unreached(): Unreached {
+    return unreachedPages(this.#file, { txn: this.#commit.txn, free: this.#free, reached: this.#reached.slice() });
   }
 
   #adoptOrphans(searches: readonly TableSearch[]): void {

@@ -2,9 +2,17 @@
 import { Buffer } from "node:buffer";
 import type { RowCheck } from "../lmdb/page-cache.js";
 
+/** Where a row is stored: in which pages or, in an encrypted store, in which rows of its tree. */
+export interface Place {
+  readonly leaf?: number | undefined;
+  /** Set if the value is too large for its leaf. */
+  readonly value?: number | undefined;
+}
+
 export interface SalvagedRow {
   readonly key: Buffer;
   readonly value: Buffer;
+  readonly place?: Place | undefined;
 }
 
 /** The keys from `start` (inclusive; empty for the lowest) to `end` (exclusive; undefined for no limit). */
@@ -24,19 +32,12 @@ export interface SalvagedTable {
   readonly lost: readonly LostRange[];
 }
 
-/** The tables of one commit. */
-export interface SalvagedTables {
-  /** Undefined if the list of tables is lost. */
-  readonly tables: ReadonlyMap<string, SalvagedTable> | undefined;
-  /** What was found wrong, for people. */
-  readonly damage: readonly string[];
-}
-
 export type RowChecks = Readonly<Record<string, RowCheck>>;
 
 /** A row whose value is read only when it is needed. */
 export interface LeafRow {
   readonly key: Buffer;
+  readonly place?: Place | undefined;
   value(): Buffer;
 }
 
@@ -48,6 +49,8 @@ export interface SalvagedLeaf {
 }
 
 export const allKeys: LostRange = { start: Buffer.alloc(0), end: undefined };
+
+export const lostTable: SalvagedTable = { lost: [allKeys], rows: () => [], get: () => undefined };
 
 export function keyAfter(key: Buffer): Buffer {
   return Buffer.concat([key, Buffer.of(0)]);
@@ -64,6 +67,19 @@ export function soleKeyOf({ start, end }: LostRange): Buffer | undefined {
 
 export function isInRange(key: Uint8Array, { start, end }: LostRange): boolean {
   return Buffer.compare(start, key) <= 0 && (!end || Buffer.compare(key, end) < 0);
+}
+
+/** Whether a table has no row under this key, but may have had one. */
+export function isLost(table: SalvagedTable, key: Uint8Array): boolean {
+  const { lost } = table;
+  let [low, high] = [0, lost.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((lost[middle]?.end?.compare(key) ?? 1) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  const range = lost[low];
+  return range !== undefined && isInRange(key, range) && !table.get(key);
 }
 
 /** Sorts ranges, and joins those that overlap. Ranges that only touch stay apart, so that no name is lost. */
@@ -101,7 +117,8 @@ export function tableOfLeaves(unsorted: readonly SalvagedLeaf[], lost: readonly 
   return {
     lost: joinedRanges(lost),
     *rows() {
-      for (const leaf of leaves) for (const row of leaf.rows()) yield { key: row.key, value: row.value() };
+      for (const leaf of leaves)
+        for (const row of leaf.rows()) yield { key: row.key, value: row.value(), place: row.place };
     },
     get(key) {
       let [low, high] = [0, leaves.length];
@@ -120,18 +137,26 @@ export function tableOfLeaves(unsorted: readonly SalvagedLeaf[], lost: readonly 
 
 /** @param changes newer values by key in Latin-1; undefined removes the row */
 export function withChanges(table: SalvagedTable, changes: ReadonlyMap<string, Buffer | undefined>): SalvagedTable {
+  return withRows(table, new Map([...changes].map(([name, value]) => [name, value && { value: () => value }])));
+}
+
+/** Like {@link withChanges}, for values that are read only when they are needed. */
+export function withRows(
+  table: SalvagedTable,
+  changes: ReadonlyMap<string, Omit<LeafRow, "key"> | undefined>,
+): SalvagedTable {
   if (changes.size === 0) return table;
   const nameOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
   const names = [...changes.keys()].sort();
   function* changed(from: number, to: number): Generator<SalvagedRow> {
     for (const name of names.slice(from, to)) {
-      const value = changes.get(name);
-      if (value) yield { key: Buffer.from(name, "latin1"), value };
+      const row = changes.get(name);
+      if (row) yield { key: Buffer.from(name, "latin1"), value: row.value(), place: row.place };
     }
   }
   return {
     lost: table.lost.filter((range) => !soleKeyOf(range) || !changes.has(nameOf(range.start))),
-    get: (key) => (changes.has(nameOf(key)) ? changes.get(nameOf(key)) : table.get(key)),
+    get: (key) => (changes.has(nameOf(key)) ? changes.get(nameOf(key))?.value() : table.get(key)),
     *rows() {
       let next = 0;
       for (const row of table.rows()) {

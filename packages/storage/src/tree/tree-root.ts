@@ -13,7 +13,10 @@ import type { TreeState } from "./ordered-tree.js";
 const format = 1;
 const offsets = { checksum: 2, root: 6, nextRow: 12, tables: 18 } as const;
 const tableHeadBytes = 8;
-const rowKeyBytes = 6;
+export const rowKeyBytes = 6;
+
+/** The table of LMDB that holds the rows of the tree. */
+export const rowsTable = "encrypted";
 
 /** The number of the row that holds this encoding. */
 export const rootRow = 0;

@@ -6,13 +6,13 @@ import type { Branch, Leaf, ExternalValue, TreeNode } from "./tree-node.js";
  * A node of this size fills two 4 KiB LMDB pages, including the encryption overhead and LMDB's header. Smaller nodes
  * would encrypt faster; larger ones would waste less space.
  */
-const nodeBytesMax = 8100;
+export const nodeBytesMax = 8100;
 
 /** Longer values get their own rows, so that they and their neighbours are not rewritten together. */
-const inlineValueBytesMax = 1024;
+export const inlineValueBytesMax = 1024;
 
 /** A node and the lower bound of its keys. */
-interface Child {
+export interface Child {
   readonly key: string;
   readonly id: number;
 }
@@ -136,6 +136,6 @@ export class TreeUpdate {
 
 const emptyLeaf: Leaf = { kind: "leaf", keys: [], values: [] };
 
-function branchOf(children: readonly Child[]): Branch {
+export function branchOf(children: readonly Child[]): Branch {
   return { kind: "branch", keys: children.map(({ key }) => key), children: children.map(({ id }) => id) };
 }

@@ -8,6 +8,7 @@ import { type DamagedStoreOptions, openLmdbDisk, rebuildStore } from "@quorumfs/
 import { describeKey } from "../../store/records/record-key.js";
 import type { EarlierEvent } from "../../observe/event-outbox.js";
 import { voteRowChecks } from "../../store/records/row-checks.js";
+import { rowSearch } from "../../store/records/row-search.js";
 import { type IdentityCopy, identityCopyOf } from "../identity-copy.js";
 import { planRebuild, rebuildRowChecks } from "../rebuild-plan.js";
 
@@ -29,7 +30,8 @@ export async function rebuildDamagedStore(
   const { message: reason } = QuorumError.from(cause);
   const canOpen = await opens({ directory, keys });
   const identityCopy = await readIdentityCopy(directory);
-  const { plan, original } = await rebuildStore({ directory, keys, rowChecks: rebuildRowChecks }, (damaged) => {
+  const store = { directory, keys, rowChecks: rebuildRowChecks, search: rowSearch };
+  const { plan, original } = await rebuildStore(store, (damaged) => {
     // Whatever has stopped the start, it is not in this store.
     if (canOpen && damaged.damage.length === 0) throw cause;
     log.error("store.rebuilding", { directory, reason, damage: damaged.damage.slice(0, loggedDamageMax) });
@@ -47,10 +49,11 @@ export async function rebuildDamagedStore(
   const counts = { files: lostKeys.length, ranges: lostRanges.length };
   const hasLoss = counts.files + counts.ranges > 0;
   const outcome = hasLoss ? "some records were destroyed" : "all records are intact";
+  const whereabouts = original ? `the original is in ${original}` : "there was no room to keep the original";
   const rebuilt: EarlierEvent = {
     kind: "store.rebuilt",
-    message: `rebuilt its damaged store; ${outcome}, and the original is in ${original}`,
-    fields: { original, damage: damage[0] ?? reason, ...counts },
+    message: `rebuilt its damaged store; ${outcome}, and ${whereabouts}`,
+    fields: { ...(original && { original }), damage: damage[0] ?? reason, ...counts },
   };
   if (!hasLoss || !isOnlyCopy) return [rebuilt];
   const message = `damage has destroyed the only records of files: ${counts.files}, and of ranges of names: ${counts.ranges}; run quorumfs recover report`;

@@ -14,6 +14,7 @@ import {
   unsealed,
 } from "@quorumfs/storage";
 import { voteRowChecks } from "../../store/records/row-checks.js";
+import { rowSearch } from "../../store/records/row-search.js";
 import { type Finding, isLoss } from "../finding.js";
 import { FoundChunks, type FoundShelf } from "../found-chunks.js";
 import { FoundRecords, type FoundStore } from "../found-records.js";
@@ -58,12 +59,20 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
   const findings = [...remains.findings];
   const keys = await keysOf(remains.homes, options.keySources, findings);
   const stampsBefore = remains.stores.map(stampOf);
+  const unproven: FoundStore[] = [];
   const opened: DamagedStore[] = [];
   try {
     const stores = remains.stores.flatMap((store): readonly FoundStore[] => {
       try {
-        const tables = readDamagedStore({ ...store, keys: keys.get(store.home), rowChecks: voteRowChecks });
+        const tables = readDamagedStore({
+          ...store,
+          keys: keys.get(store.home),
+          rowChecks: voteRowChecks,
+          search: rowSearch,
+        });
         opened.push(tables);
+        const table = (name: string) => (name === "records" ? tables.unproven(name) : tables.table(name));
+        unproven.push({ ...store, kind: "unproven", tables: { ...tables, table } });
         return [{ ...store, tables }];
       } catch (thrown) {
         const reason = `cannot read ${store.directory}: ${QuorumError.from(thrown).message}`;
@@ -71,7 +80,7 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
         return [];
       }
     });
-    const records = new FoundRecords(stores, bucketNamesIn(remains.controlStores));
+    const records = new FoundRecords([...stores, ...unproven], bucketNamesIn(remains.controlStores));
     const chunks = new FoundChunks(remains.homes.flatMap((home) => shelvesIn(home, keys.get(home), findings)));
 
     const summary = { files: 0, bytes: 0, losses: 0 };

@@ -1,0 +1,73 @@
+/** Reads an LMDB file page by page, without any root. A page that is not part of a value begins with its own number. */
+import type { Buffer } from "node:buffer";
+import { metaPages, type PageFile, unlessDamaged } from "../lmdb/tree-check.js";
+import { pageFlags, pageHeaderBytes } from "../lmdb/tree-page.js";
+import { listedNodes, rowOfNode } from "./damaged-leaf.js";
+import { allKeys } from "./salvaged-table.js";
+import { type Age, type Unreached, type UnreachedLeaf, valueReaders } from "./unreached.js";
+
+/** Beyond centuries of commits, so a higher number is garbage. */
+const txnMax = 2n ** 40n;
+
+/** Far above any real value. It keeps a garbled header from exhausting the memory. */
+const valueBytesMax = 64 * 2 ** 20;
+
+/** What is known of the commit that is being read. The arrays hold 1 at the numbers of their pages. */
+interface KnownPages {
+  readonly txn: number;
+  readonly free: Uint8Array | undefined;
+  readonly reached: Uint8Array;
+}
+
+export function highestTxnIn(file: PageFile): number {
+  let highest = 0;
+  for (const { txn } of headersIn(file)) highest = Math.max(highest, txn);
+  return highest;
+}
+
+export function unreachedPages(file: PageFile, known?: KnownPages): Unreached {
+  const leafAt = (number: number, { txn, isCurrent }: Age): UnreachedLeaf => ({
+    txn,
+    isCurrent,
+    rows() {
+      const nodes = unlessDamaged(() => listedNodes(file.read(number, 1), allKeys)) ?? [];
+      return nodes.flatMap((node) => (node ? [rowOfNode(file, node, number)] : []));
+    },
+  });
+  return {
+    *leaves() {
+      for (const page of headersIn(file, known)) if (page.flags === pageFlags.leaf) yield leafAt(page.number, page);
+    },
+    *values() {
+      const readerOf = valueReaders();
+      for (const { number, flags, pages, ...age } of headersIn(file, known)) {
+        if (flags === pageFlags.overflow)
+          yield { ...age, at: number, read: () => file.read(number, pages).subarray(pageHeaderBytes) };
+        if (flags !== pageFlags.leaf) continue;
+        const leaf = leafAt(number, age);
+        for (const [index, { place }] of leaf.rows().entries())
+          if (place?.value === undefined) yield { ...age, at: undefined, read: readerOf(leaf, index) };
+      }
+    },
+  };
+}
+
+/** Leaves out the pages that are known to be reached, free, or of a later commit. */
+function* headersIn(file: PageFile, known?: KnownPages) {
+  for (let number = metaPages; number < file.pages; number += 1) {
+    if (known?.reached[number] === 1 || (known?.free && known.free[number] !== 0)) continue;
+    const header = headerOf(file.read(number, 1), number);
+    if (!header || (known?.free && header.txn > known.txn)) continue;
+    const isCurrent = known?.free !== undefined;
+    yield { ...header, number, isCurrent };
+    // A value may look like a page. But the pages of an outdated one may have been used again.
+    if (isCurrent) number += header.pages - 1;
+  }
+}
+
+function headerOf(page: Buffer, number: number) {
+  const [txn, flags] = [page.readBigUInt64LE(8), page.readUInt16LE(18)];
+  const pages = flags === pageFlags.overflow ? page.readUInt32LE(20) : 1;
+  const isPlausible = txn < txnMax && pages > 0 && pages * page.length <= valueBytesMax;
+  return isPlausible && page.readBigUInt64LE(0) === BigInt(number) ? { txn: Number(txn), flags, pages } : undefined;
+}
