@@ -244,7 +244,7 @@ function accidentRounds({ isEncrypted, isKilled }: { isEncrypted: boolean; isKil
   if (!isSoak)
     return (isEncrypted ? ["its tail"] : ["both lists of tables", "all four roots"]).flatMap((one) => roundsOf(one, 1));
   // After a crash, the journal holds many of the objects. An accident that draws no numbers is always the same.
-  return Object.entries(accidents).flatMap(([name, { length }]) => roundsOf(name, isKilled ? 1 : length > 1 ? 4 : 2));
+  return Object.entries(accidents).flatMap(([name, { length }]) => roundsOf(name, isKilled || length === 1 ? 1 : 3));
 }
 
 const machines = [
@@ -281,6 +281,8 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       stored = await fill(machine.admin);
       if (isKilled) killWithChildren(machine.server.pid);
     }
+    // The journal would still have most objects of so small a store, but a start leaves it useless.
+    if (isSoak && !isKilled) await (await start(flags()))[Symbol.asyncDispose]();
     const filter = (path: string) => !lstatSync(path).isSocket();
     cpSync(volume(), original(), { recursive: true, verbatimSymlinks: true, filter });
   }, timeoutMs);
