@@ -25,6 +25,10 @@ export interface BucketSite {
   readonly withUsers: boolean;
   /** The id of the rule in S3's replication configuration. */
   readonly ruleId: string;
+  /** For this site's own snapshots, while the bucket is read-only here. */
+  readonly schedule?: { readonly every: string; readonly keep: number; readonly lock?: string | undefined } | undefined;
+  /** The turn at which a bucket that took writes here last became a copy. */
+  readonly writableUntil?: number | undefined;
 }
 
 interface Sited {
@@ -115,6 +119,10 @@ export interface SiteBucketStatus {
   readonly pendingSnapshots: number;
   /** What holds the replication up; empty if nothing does. */
   readonly problem: string;
+  /** The copy has no schedule for snapshots of its own. */
+  readonly lacksSchedule?: boolean | undefined;
+  /** At a source with users: up to ten service accounts that do not travel, since they may administer this cluster. */
+  readonly withheldAccounts?: readonly string[];
 }
 
 export interface SourceSnapshot {
@@ -173,5 +181,9 @@ export interface SiteLink {
   /** @param documents a change of settings, as JSON */
   setSettings(bucket: string, documents: string): Promise<void>;
   snapshots(bucket: string, turn: number): CopiedSnapshots;
+  /** Stores the policy that confines the peer's users here. */
+  prepareUsers(): Promise<void>;
+  /** Whether this site has deleted that very key while it shared users. */
+  wasDeleted(key: string, createdAtMs: number): boolean;
   report(bucket: string, since: number, progress: Partial<CopyProgress>): void;
 }

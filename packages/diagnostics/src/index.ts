@@ -25,4 +25,4 @@ export {
   schemeText,
 } from "./store-description.js";
 export { quarantineText } from "./doctor/check-quarantine.js";
-export { siteBucketsOf, siteBucketText } from "./doctor/check-sites.js";
+export { siteBucketsOf, siteBucketText, siteGaps } from "./doctor/check-sites.js";

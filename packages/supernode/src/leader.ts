@@ -219,6 +219,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     disk,
     commit: (writes, change) => state.apply(change, writes),
     preparePolicies,
+    isShared: () => state.buckets.some(({ site }) => site?.withUsers),
     changes,
     hasLogins: tlsMode !== "off",
     machinesPair: options.machinesPair,
@@ -282,9 +283,9 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const settings = { ...upgradeGate, ...quotas, requests, targets, policies, timeoutMs: config.deletionTimeoutMs };
   const snapshotOptions = { ...upgradeGate, ...quotas, requests, dataNodes };
   const snapshots = new Snapshots(snapshotOptions);
-  const sites = new Sites({ ...settings, buckets, snapshots, run: options.runLink, disk, random });
+  const sites = new Sites({ ...settings, buckets, snapshots, keys, documents, run: options.runLink, disk, random });
   declareSites(gauges, sites);
-  const scheduler = new SnapshotScheduler({ ...snapshotOptions, snapshots, settingsOf });
+  const scheduler = new SnapshotScheduler({ ...snapshotOptions, snapshots, settingsOf, sites });
   declareSchedules(gauges, scheduler);
   const confirmations = new KeyConfirmations({ clock, log });
   const relaysTo = () => relayedNodes(state, { address: address(), hostName: options.hostName });
@@ -325,7 +326,16 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...passes.routes,
     ...targets.routes,
     jobRateRoute({ state, changes, notice }),
-    ...accessRoutes({ keys, documents, gateways, confirmations, state, clock, stopping: stopping.signal }),
+    ...accessRoutes({
+      keys,
+      documents,
+      gateways,
+      confirmations,
+      keysOfferedTo: (principal) => sites.keysOfferedTo(principal),
+      state,
+      clock,
+      stopping: stopping.signal,
+    }),
     administerRoute({ keys, knownKeys, documents, confirmations, settings, random }),
     ...explainRoutes({ state, dataNodes, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),

@@ -1,6 +1,14 @@
-import type { Login, QuorumFs } from "@quorumfs/client";
-import { invalidArgument, pause, QuorumError, siteRoleText, countText } from "@quorumfs/core";
-import { siteBucketText } from "@quorumfs/diagnostics";
+import type { Login, QuorumFs, SnapshotSchedule } from "@quorumfs/client";
+import {
+  checkSnapshotSchedule,
+  invalidArgument,
+  pause,
+  QuorumError,
+  siteKeyName,
+  siteRoleText,
+  countText,
+} from "@quorumfs/core";
+import { siteBucketsOf, siteBucketText, siteGaps } from "@quorumfs/diagnostics";
 import { findContext, readContexts } from "../adapters/context-file.js";
 import { loginInUse } from "../adapters/logins.js";
 import { command, group } from "../command.js";
@@ -10,10 +18,13 @@ import { printable } from "../output/wording.js";
 import type { ClusterAddress } from "../settings.js";
 import { dateAt } from "../adapters/parse-time.js";
 import { obstaclesBetween } from "./site-check.js";
+import { scheduleText } from "./snapshot-schedule.js";
 
 /** How long `replicate` waits for the first objects to arrive, if they may need named keys. */
 const firstObjectsMs = 10_000;
 const askEveryMs = 250;
+/** Four a day for a week. It leaves room for the 200 that a schedule at the source can keep. */
+const ownSnapshotsMax = 28;
 
 const text = { type: "string", requiresArg: true } as const;
 const yes = { type: "boolean", default: false, describe: "Do not ask" } as const;
@@ -27,10 +38,10 @@ const add = command({
   completes: ["context"],
   describe: "Register this cluster and another with each other",
   details:
-    "Each gets a key that can read all buckets of the other. Run it again after a site was rebuilt or has moved.",
+    "Each gets a key that reads only what is replicated to it. Run it again after a site was rebuilt or has moved.",
   options: {
     as,
-    users: { type: "boolean", describe: "Let them copy users and policies; both keys then have the operate right" },
+    users: { type: "boolean", describe: "Let them copy users and policies" },
   },
   canBeSilent: true,
   examples: [["$0 site add backup", "The owners of buckets can then replicate to it"]],
@@ -45,15 +56,17 @@ const remove = command({
   operands: "<site>",
   shape: "SITE",
   describe: "Forget another site, and delete its key here",
-  options: {},
+  options: {
+    force: { type: "boolean", default: false, describe: "Cut it off although buckets are replicated with it" },
+  },
   canBeSilent: true,
   examples: [["$0 site remove backup", "Once no bucket is replicated with it"]],
-  async run({ operands: [name = ""] }, context) {
+  async run({ operands: [name = ""], values: { force } }, context) {
     const cluster = await context.cluster();
     const call = operationOptions(context);
     const known = (await cluster.sites.status(call)).sites.find((one) => one.name === name);
     if (!known) throw invalidArgument(`there is no site ${name}`);
-    await forget(context, cluster, known);
+    await forget(context, cluster, { ...known, force });
     await show(context);
   },
 });
@@ -68,24 +81,72 @@ const replicate = command({
   options: {
     settings: { type: "boolean", describe: "Also copy the bucket's settings, except for quota and notifications" },
     users: { type: "boolean", describe: "Also copy the cluster's users, groups and policies" },
+    "snapshot-days": {
+      type: "number",
+      requiresArg: true,
+      describe: "Have the copy keep locked snapshots of its own for this many days; SITE must be a context",
+    },
     as,
   },
   canBeSilent: true,
-  examples: [["$0 site replicate files backup --settings --users", "Everything that backup needs to take over"]],
+  examples: [
+    [
+      "$0 site replicate files backup --settings --users --snapshot-days 7",
+      "Everything that backup needs to take over",
+    ],
+  ],
   async run({ operands: [bucket = "", peer], values }, context) {
     const { sites, buckets } = await context.cluster();
     const call = operationOptions(context);
     await buckets.info(bucket, call);
     const { contexts } = await readContexts(context.environment);
-    if (peer !== undefined && contexts.some(({ name }) => name === peer)) {
+    const isContext = peer !== undefined && contexts.some(({ name }) => name === peer);
+    const schedule = scheduleFor(bucket, values["snapshot-days"]);
+    if (schedule && !isContext) throw invalidArgument("--snapshot-days needs the other site's context as SITE");
+    if (isContext) {
       const known = (await sites.status(call)).sites.find(({ name }) => name === peer);
       if (!known || (values.users && !known.sharesUsers)) await pair(context, peer, values);
     }
     await sites.replicate(bucket, { ...call, peer, withSettings: values.settings, withUsers: values.users });
+    if (schedule && isContext) await scheduleAtCopy(context, { bucket, site: peer, schedule });
     await showRole(context, bucket);
+    const rule = (await ownStatus(context)).filter(({ name }) => name === bucket);
+    // A copy that does not exist yet has no schedule either.
+    const gaps = siteGaps(
+      rule.map((one) => ({ ...one, lacksSchedule: !schedule && (one.lacksSchedule === true || !one.isComplete) })),
+    );
+    for (const gap of gaps) context.printer.note(printable(`${gap.text}; ${gap.advice}`));
     await warnOfMissingKeys(context, bucket);
   },
 });
+
+/** Empty for a bucket's owner, who may not see it. */
+async function ownStatus(context: Context) {
+  const [cluster, call] = [await context.cluster(), operationOptions(context)];
+  return siteBucketsOf(cluster, await cluster.status(call), call);
+}
+
+function scheduleFor(bucket: string, days: number | undefined): SnapshotSchedule | undefined {
+  if (days === undefined) return undefined;
+  if (!Number.isInteger(days) || days < 1) throw invalidArgument("--snapshot-days must be a whole number from 1");
+  const hours = Math.ceil((days * 24) / ownSnapshotsMax);
+  const schedule = { every: `${hours}h`, keep: Math.ceil((days * 24) / hours), lock: `${days}d` };
+  checkSnapshotSchedule(schedule, bucket);
+  return schedule;
+}
+
+/** With the operator's own login there, since this site must not be able to change it. */
+async function scheduleAtCopy(
+  context: Context,
+  { bucket, site: name, schedule }: { bucket: string; site: string; schedule: SnapshotSchedule },
+): Promise<void> {
+  await using other = await context.connect({
+    ...findContext(await readContexts(context.environment), name),
+    context: name,
+  });
+  await other.sites.schedule(bucket, schedule, operationOptions(context));
+  context.printer.note(`site ${name} takes a snapshot of its copy ${scheduleText(schedule)}`);
+}
 
 /** Only the other site can tell that it lacks a key, and only once an object that needs it has arrived. */
 async function warnOfMissingKeys(context: Context, bucket: string): Promise<void> {
@@ -263,8 +324,13 @@ async function register(context: Context, options: { site: Side; at: Side; share
   let login: Login | undefined;
   if (own) {
     await deleteKey(context, cluster, at.clusterId);
-    const allow = [`read,list,${sharesUsers ? "operate" : "observe"}:*`];
-    const { accessKey, secretKey } = await cluster.keys.create(keyNameOf(at.clusterId), { ...call, allow });
+    const { managesSiteKeys } = await cluster.sites.status(call);
+    const allow = managesSiteKeys ? [] : [`read,list,${sharesUsers ? "operate" : "observe"}:*`];
+    const { accessKey, secretKey } = await cluster.keys.create(siteKeyName(at.clusterId), {
+      ...call,
+      allow,
+      policies: [],
+    });
     login = { endpoints, clusterId, authority: own.authority, key: { accessKey, secretKey } };
   }
   const replaced = (await at.cluster.sites.status(call)).sites.find((one) => one.name === name);
@@ -272,16 +338,16 @@ async function register(context: Context, options: { site: Side; at: Side; share
   if (replaced && replaced.clusterId !== clusterId) await deleteKey(context, at.cluster, replaced.clusterId);
 }
 
-async function forget(context: Context, at: QuorumFs, site: Pick<Side, "name" | "clusterId">): Promise<void> {
-  await at.sites.remove(site.name, operationOptions(context));
+async function forget(
+  context: Context,
+  at: QuorumFs,
+  site: Pick<Side, "name" | "clusterId"> & { force?: boolean },
+): Promise<void> {
+  await at.sites.remove(site.name, { ...operationOptions(context), force: site.force ?? false });
   await deleteKey(context, at, site.clusterId);
 }
 
 async function deleteKey(context: Context, { keys }: QuorumFs, clusterId: string): Promise<void> {
-  const [key, call] = [keyNameOf(clusterId), operationOptions(context)];
+  const [key, call] = [siteKeyName(clusterId), operationOptions(context)];
   if ((await keys.list(call)).some(({ name }) => name === key)) await keys.delete(key, call);
-}
-
-function keyNameOf(clusterId: string): string {
-  return `site-${clusterId.slice(0, 16)}`;
 }

@@ -23,20 +23,28 @@ export const schedule = command({
   async run({ operands: [bucket = ""], values }, context) {
     const hasFields = [values.every, values.keep, values.lock].some((value) => value !== undefined);
     if (values.off && hasFields) throw invalidArgument("--off excludes --every, --keep and --lock");
-    const { buckets } = await context.cluster();
+    const { buckets, sites } = await context.cluster();
     const call = operationOptions(context);
-    let info = await buckets.settings(bucket, call);
-    if (values.off) info = await buckets.setSettings(bucket, { snapshotSchedule: null }, call);
-    if (hasFields) {
-      const before = info.settings.snapshotSchedule;
-      const { every = before?.every, keep = before?.keep, lock = before?.lock ?? "none" } = values;
-      if (every === undefined || keep === undefined) throw invalidArgument("a new schedule needs --every and --keep");
-      const snapshotSchedule = { every, keep, ...(lock !== "none" && { lock }) };
-      info = await buckets.setSettings(bucket, { snapshotSchedule }, { ...call, ifRevision: info.revision });
+    const { site } = await buckets.info(bucket, call);
+    const isCopy = isReadOnlyHere({ site });
+    const { settings, revision } = await buckets.settings(bucket, call);
+    const before = isCopy ? site?.schedule : settings.snapshotSchedule;
+    const { every = before?.every, keep = before?.keep, lock = before?.lock ?? "none" } = values;
+    const isComplete = every !== undefined && keep !== undefined;
+    if (hasFields && !isComplete) throw invalidArgument("a new schedule needs --every and --keep");
+    const after = isComplete && !values.off ? { every, keep, ...(lock !== "none" && { lock }) } : null;
+    if (hasFields || values.off) {
+      if (isCopy) await sites.schedule(bucket, after, call);
+      // The setting takes over after a promotion.
+      if (!isCopy || !site?.withSettings)
+        await buckets.setSettings(
+          bucket,
+          { snapshotSchedule: after },
+          { ...call, ...(after && { ifRevision: revision }) },
+        );
     }
-    const { snapshotSchedule: after = null } = info.settings;
-    if (after && isReadOnlyHere(await buckets.info(bucket, call)))
-      context.printer.note(`this schedule rests while ${bucket} is read-only at this site`);
+    if (isCopy && settings.snapshotSchedule && site?.withSettings)
+      context.printer.note(`the source's schedule rests while ${bucket} is read-only at this site`);
     await context.printer.one(
       { bucket, schedule: after },
       after ? `${bucket} gets a snapshot ${scheduleText(after)}` : `${bucket} has no snapshot schedule`,

@@ -1,9 +1,11 @@
 import {
+  checkSnapshotSchedule,
   invalidArgument,
   type SiteBucketStatus,
   siteOf,
   type Clock,
   QuorumError,
+  type SnapshotSchedule,
   type SourceSnapshots,
   type UnreachedNode,
 } from "@quorumfs/core";
@@ -30,6 +32,8 @@ export interface SitesStatus {
   readonly clusterId: string;
   readonly sites: readonly SiteInfo[];
   readonly buckets: readonly SiteBucketStatus[];
+  /** See {@link Sites.add}. Absent with release 0.4.0. */
+  readonly managesSiteKeys?: boolean | undefined;
 }
 
 /** What is omitted stays as it is. */
@@ -56,13 +60,14 @@ export interface Sites {
   /**
    * Registers another cluster, or replaces the one of this name. Each of the two must register the other.
    *
-   * @param site.login if it has TLS: may read, list and observe there, and with `sharesUsers` operate
+   * @param site.login if it has TLS: its key there. Name that `site-` and the first 16 digits of this cluster's id, and
+   *   that site gives it just the rights that it needs
    */
   add(site: SiteInfo & { readonly login?: Login | undefined }, options?: OperationOptions): Promise<void>;
   /** Has the leading SuperNode try to reach a registered site. @returns what does not answer within 15 seconds */
   check(name: string, options?: OperationOptions): Promise<readonly UnreachedNode[]>;
-  /** Refused while a bucket is replicated to or from it. */
-  remove(name: string, options?: OperationOptions): Promise<void>;
+  /** Without `force`, refused while a bucket is replicated to or from it. */
+  remove(name: string, options?: OperationOptions & { readonly force?: boolean }): Promise<void>;
   status(options?: OperationOptions): Promise<SitesStatus>;
   /** The other site then creates a read-only bucket of the same name, and keeps it up to date. */
   replicate(bucket: string, options?: ReplicateOptions): Promise<void>;
@@ -74,6 +79,8 @@ export interface Sites {
   promote(bucket: string, options?: OperationOptions & { readonly force?: boolean }): Promise<void>;
   /** Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`. */
   follow(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "peer">): Promise<void>;
+  /** At a copy: schedules snapshots of its own, over which the source has no say. `null` ends that, and deletes none. */
+  schedule(bucket: string, schedule: SnapshotSchedule | null, options?: OperationOptions): Promise<void>;
   /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
   snapshots(bucket: string, options?: OperationOptions): Promise<SourceSnapshots>;
 }
@@ -81,14 +88,18 @@ export interface Sites {
 const checkTimeoutMs = 60_000;
 
 export function sitesOf(control: ControlPlane, clock: Clock): Sites {
-  const set = async (site: Partial<Site>, options: OperationOptions = {}) => {
-    await control.ask(SiteServiceService.setSite, { site: Site.fromPartial(site) }, toCallOptions(options));
+  const set = async (site: Partial<Site>, options: OperationOptions & { readonly force?: boolean } = {}) => {
+    await control.ask(
+      SiteServiceService.setSite,
+      { site: Site.fromPartial(site), force: options.force },
+      toCallOptions(options),
+    );
   };
   const change =
-    (action: string) =>
+    (action: string, schedule?: SnapshotSchedule) =>
     async (name: string, options: ReplicateOptions = {}) => {
       const { peer = "", signal: _, timeoutMs: _ms, ...fields } = options;
-      const request = SetBucketSiteRequest.fromPartial({ ...fields, peer, name, action });
+      const request = SetBucketSiteRequest.fromPartial({ ...fields, peer, name, action, schedule });
       const call = toCallOptions(options);
       for (const deadlineMs = clock.nowMs() + call.timeoutMs; ;) {
         try {
@@ -111,9 +122,9 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
     },
     remove: (name, options) => set({ name }, options),
     async status(options = {}) {
-      const { clusterId, sites, buckets } = await control.ask(SiteServiceService.listSites, {}, toCallOptions(options));
+      const { sites, buckets, ...rest } = await control.ask(SiteServiceService.listSites, {}, toCallOptions(options));
       return {
-        clusterId,
+        ...rest,
         sites: sites.map(({ login: _, ...site }) => site),
         buckets: buckets.map((bucket) => ({ ...bucket, site: required(siteOf(bucket), "site") })),
       };
@@ -125,6 +136,10 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
       return { list, deleted: answer.deleted?.ids ?? [] };
     },
     replicate: change("replicate"),
+    async schedule(bucket, schedule, options) {
+      if (schedule) checkSnapshotSchedule(schedule, bucket);
+      await change("schedule", schedule ?? undefined)(bucket, options);
+    },
     stop: change("stop"),
     demote: change("demote"),
     promote: change("promote"),

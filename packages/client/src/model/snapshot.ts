@@ -9,7 +9,7 @@ import type { FileInfo } from "./file.js";
  * the rights that older versions of the real bucket need. Writes there fail with `permission_denied`. Once the snapshot
  * is deleted, reads fail with `precondition_failed`, so that they cannot be mistaken for missing files.
  *
- * To create, lock, delete or restore a snapshot, the caller needs the bucket's `admin` right.
+ * To create, lock, delete or restore a snapshot, the caller needs the bucket's `admin` right; at a copy, `operate`.
  */
 export interface Snapshots {
   /**
@@ -57,6 +57,8 @@ export interface SnapshotInfo {
   readonly lockedUntil?: WallDate;
   /** Whether the bucket's schedule took it, and will delete it. */
   readonly scheduled: boolean;
+  /** Set if it was taken of the copy at a second site. Its files need not be one moment of the source. */
+  readonly own?: boolean;
   /** With `withSpace`: the size of its files that have since been changed or deleted. */
   readonly heldBytes?: number;
   /** With `withSpace`: the part of `heldBytes` that no other snapshot shows. */
@@ -106,7 +108,7 @@ export interface SnapshotRestore {
 
 export function toSnapshotInfo(
   bucket: string,
-  { name, createdAtMs, lockedUntilMs, scheduled }: Snapshot,
+  { name, createdAtMs, lockedUntilMs, scheduled, own }: Snapshot,
 ): SnapshotInfo {
   return {
     bucket,
@@ -115,5 +117,6 @@ export function toSnapshotInfo(
     createdAt: wallDate(createdAtMs),
     ...(lockedUntilMs > 0 && { lockedUntil: wallDate(lockedUntilMs) }),
     scheduled,
+    ...(own && { own }),
   };
 }

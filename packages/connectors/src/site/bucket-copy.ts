@@ -39,8 +39,8 @@ export interface BucketCopyOptions {
   readonly clusterId: string;
   readonly link: SiteLink;
   readonly keys: SiteKeys;
-  /** @param confirm throws if the source has gone back */
-  readonly copyUsers: (confirm: () => Promise<unknown>) => Promise<void>;
+  /** @param confirm throws if the source has gone back @returns a problem that holds up no handover */
+  readonly copyUsers: (confirm: () => Promise<unknown>) => Promise<string | undefined>;
   readonly stop: AbortController;
   readonly clock: Clock;
   readonly random: Random;
@@ -265,6 +265,7 @@ export class BucketCopy {
     let fence: { readonly turn: number; readonly seenAtMs: number } | undefined;
     for (; !stop.signal.aborted; await pause(clock, tickMs, stop.signal)) {
       const problems: string[] = [];
+      let revokedUser: string | undefined;
       // First, so that they hold for what follows too.
       const drainedTurn = fence && replicator.isDrainedAfter(fence.seenAtMs) ? fence.turn : undefined;
       const untilMs = completeUntilMs(replicator.checkpoint);
@@ -275,7 +276,7 @@ export class BucketCopy {
         if (info.snapshots ?? here.buckets.known().find(({ id }) => id === bucket.id)?.snapshots)
           await snapshots.follow(await there.sites.snapshots(bucket.name, this.#call));
         await this.#copySettings(there, info, confirm);
-        if (info.site.withUsers) await copyUsers(confirm);
+        if (info.site.withUsers) revokedUser = await copyUsers(confirm);
       } catch (thrown) {
         problems.push(QuorumError.from(thrown).message);
       }
@@ -302,7 +303,7 @@ export class BucketCopy {
         failing,
         diverged,
         pendingSnapshots,
-        problem: problems[0] ?? missingKey ?? "",
+        problem: problems[0] ?? revokedUser ?? missingKey ?? "",
         handedOverAt: problems.length + pendingSnapshots === 0 ? drainedTurn : undefined,
       });
     }

@@ -1,14 +1,22 @@
 /**
  * Copies another site's policies, groups and keys. A ledger names what the two sites share, and nothing else is changed
- * or deleted. The keys of operators, gateways and sites belong to one cluster.
+ * or deleted. The other site may be in the wrong hands, so a key whose rights it has chosen is confined to its buckets.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { AccessKeyInfo, ExportedAccessKey, QuorumFs } from "@quorumfs/client";
-import { parseAccessRule, QuorumError, Semaphore, type SiteLink } from "@quorumfs/core";
+import type { QuorumFs } from "@quorumfs/client";
+import {
+  isAllowedInCluster,
+  parseAccessRule,
+  QuorumError,
+  Semaphore,
+  siteLedgerName,
+  type SiteLink,
+  sitePolicyName,
+} from "@quorumfs/core";
 import { digestOf } from "../import/ledger.js";
 import { type Destination, StoredJson } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
-import { progressBucket } from "./site-bucket.js";
+import { type Item, itemsOf } from "./user-items.js";
 
 interface UserCopyOptions {
   readonly here: QuorumFs;
@@ -17,133 +25,166 @@ interface UserCopyOptions {
   readonly call: Destination["call"];
 }
 
-/** By title, such as `key alice`: hashes of what was copied last, and of the buckets' roles at that time. */
-type Ledger = Record<string, string>;
+/**
+ * By title: `HASH:ROLES`, the hashes of what was copied last and of the buckets' roles at that time. Release 0.4.0, which
+ * confined nobody, wrote no colon. `""`: it was deleted. `null`: it has become an operator there, and may come again.
+ */
+type Ledger = Record<string, string | null>;
 
-interface Item {
-  readonly title: string;
-  readonly hash: string;
-  /** Equal at both sites if it is the same thing. */
-  readonly identity: unknown;
-  readonly isLocal?: boolean;
-  readonly copyTo: (cluster: QuorumFs) => Promise<unknown>;
-  readonly delete: () => Promise<unknown>;
+interface Sides {
+  readonly wanted: ReadonlyMap<string, Item>;
+  readonly present: ReadonlyMap<string, Item>;
+  /** This site's ledger, and the other's. */
+  readonly stored: Readonly<Ledger>;
+  readonly given: Readonly<Ledger>;
+  /** Until when this site could give users to the other; 0 if it has always been the copy. */
+  readonly gaveUntilMs: number;
+  readonly roles: string;
 }
 
 export class UserCopy {
   readonly #options: UserCopyOptions;
+  readonly #policy: string;
   readonly #turns = new Semaphore({ unitsMax: 1 });
   /** The round that has not begun yet. All buckets that ask meanwhile share it. */
-  #next: Promise<void> | undefined;
+  #next: Promise<string | undefined> | undefined;
 
   constructor(options: UserCopyOptions) {
     this.#options = options;
+    this.#policy = sitePolicyName(options.link.peer.name);
   }
 
-  copy(clusterId: string, confirm: () => Promise<unknown>): Promise<void> {
+  /** @returns a problem that need not hold up a handover */
+  copy(clusterId: string, confirm: () => Promise<unknown>): Promise<string | undefined> {
     return (this.#next ??= this.#turns.run(async () => {
       const there = await this.#options.there().finally(() => (this.#next = undefined));
-      await this.#copy(there, clusterId, confirm);
+      return this.#copy(there, clusterId, confirm);
     }));
   }
 
-  async #copy(there: QuorumFs, clusterId: string, confirm: () => Promise<unknown>): Promise<void> {
+  async #copy(there: QuorumFs, clusterId: string, confirm: () => Promise<unknown>): Promise<string | undefined> {
     const { here, link, call } = this.#options;
     if (!link.peer.sharesUsers) throw refusal(`site ${link.peer.name} was added without --users`);
-    const flows = link.buckets().filter(({ site }) => site.withUsers);
-    if (flows.some(({ site }) => site.role === "source")) {
+    const ours = link.buckets();
+    const theirs = (await there.sites.status(call)).buckets.filter(({ site }) => site.peerCluster === clusterId);
+    const givesUsers = ({ site }: Pick<(typeof ours)[number], "site">) => site.withUsers && site.role === "source";
+    if (ours.some(givesUsers)) {
       // Buckets are handed over one by one.
-      const { buckets } = await there.sites.status(call);
-      if (!buckets.some(({ site }) => site.withUsers && site.role === "source" && site.peerCluster === clusterId))
-        return;
+      if (!theirs.some(givesUsers)) return undefined;
       throw refusal("both sites have a source with --users; turn it off at one with --no-users");
     }
-    const file = new StoredJson<Ledger>({ cluster: here, call }, `${progressBucket}/users/${link.peer.clusterId}`);
-    const stored = (await file.read()) ?? {};
-    // What this site has once given to the other may have been deleted there since.
-    const given = await new StoredJson<Ledger>({ cluster: there, call }, `${progressBucket}/users/${clusterId}`).read();
-    const ledger = { ...stored };
-    const [wanted, present] = await Promise.all([this.#itemsOf(there), this.#itemsOf(here)]);
-    const isShared = ({ title, isLocal }: Item) => !isLocal && Boolean(stored[title] ?? given?.[title]);
-    const gone = [...present.values()].filter(
-      (item) => isShared(item) && (wanted.get(item.title)?.isLocal ?? !wanted.has(item.title)),
-    );
-    // This site may have changed them while it had another role, so a new role compares them all again.
-    const roles = digestOf(flows.map(({ site }) => site.since));
-    const changed = [...wanted.values()].filter(
-      ({ title, hash, isLocal }) => !isLocal && (ledger[title] !== hash + roles || !present.has(title)),
-    );
-    if (gone.length + changed.length === 0) return;
-    await confirm();
-    const remove = async (item: Item) => {
-      await unlessMissing(item.delete());
-      ledger[item.title] = "";
+    const file = new StoredJson<Ledger>({ cluster: here, call }, siteLedgerName(link.peer.clusterId));
+    const common = { call, buckets: ours.map(({ name }) => name) };
+    const theirPolicies = theirs.map(({ site }) => sitePolicyName(site.peer));
+    const sides: Sides = {
+      stored: (await file.read()) ?? {},
+      given: (await new StoredJson<Ledger>({ cluster: there, call }, siteLedgerName(clusterId)).read()) ?? {},
+      wanted: await itemsOf({ ...common, cluster: there, sitePolicies: [this.#policy, ...theirPolicies] }),
+      present: await itemsOf({ ...common, cluster: here, sitePolicies: [this.#policy] }),
+      gaveUntilMs: Math.max(0, ...ours.map(({ site }) => site.writableUntil ?? 0)),
+      // This site may have changed them while it had another role, so a new role compares them all again.
+      roles: digestOf(ours.filter(({ site }) => site.withUsers).map(({ site }) => site.since)),
     };
-    const isKey = ({ title }: Item) => title.startsWith("key ");
-
+    const ledger = { ...sides.stored };
+    const offered = [...sides.wanted.values()].filter(({ isLocal }) => !isLocal);
+    const revoked = new Set(offered.filter((item) => this.#isRevoked(item, sides)));
+    for (const { title } of revoked) ledger[title] = "";
     try {
-      for (const item of gone.filter(isKey)) await remove(item);
-      for (const item of changed) {
-        const own = present.get(item.title);
-        const isOther = own !== undefined && own.identity !== item.identity;
-        // Go no further: under another policy or parent, a key could do more than at its own site.
-        if (isOther && !isShared(own)) throw refusal(`each site has its own ${item.title}; delete one of them`);
-        if (isOther && isKey(own)) await unlessMissing(own.delete());
-        if (own?.hash !== item.hash) await item.copyTo(here);
-        ledger[item.title] = item.hash + roles;
-      }
-      for (const item of gone.filter((one) => !isKey(one)).toReversed()) await remove(item);
+      await this.#align(sides, { ledger, confirm, accepted: offered.filter((item) => !revoked.has(item)) });
     } finally {
-      if (!isDeepStrictEqual(ledger, stored)) await file.write(ledger);
+      if (!isDeepStrictEqual(ledger, sides.stored)) await file.write(ledger);
     }
+    const [first] = revoked;
+    return first && `${first.title} was deleted at the copy, and stays so; delete it at the source too`;
   }
 
-  /** Each comes after those that it may name. */
-  async #itemsOf({ keys, access }: QuorumFs): Promise<ReadonlyMap<string, Item>> {
-    const { call } = this.#options;
-    const [listed, groups, policies] = [await keys.list(call), await access.groups(call), await access.policies(call)];
-    const local = new Set(listed.filter(isLocalKey).map(({ name }) => name));
-    // An export is recorded as an event, so it waits until a key has changed.
-    let exported: Promise<readonly ExportedAccessKey[]> | undefined;
-    const items: Item[] = [
-      ...policies.map(({ name, policy }) => ({
-        title: `policy ${name}`,
-        hash: digestOf(policy),
-        identity: policy,
-        copyTo: (to: QuorumFs) => to.access.setPolicy(name, policy, call),
-        delete: () => access.deletePolicy(name, call),
-      })),
-      ...groups.map((group) => ({
-        title: `group ${group.name}`,
-        hash: digestOf(group),
-        identity: digestOf([group.allow, group.policies]),
-        copyTo: (to: QuorumFs) => to.access.setGroup(group.name, { ...group, disabled: group.disabled ?? false }, call),
-        delete: () => access.deleteGroup(group.name, call),
-      })),
-      ...listed
-        .toSorted((a, b) => Number(!b.parent) - Number(!a.parent))
-        .map((key) => ({
-          title: `key ${key.name}`,
-          hash: digestOf({ ...key, lastUsedAt: undefined }),
-          identity: key.createdAt.getTime(),
-          isLocal: local.has(key.parent ?? key.name),
-          async copyTo(to: QuorumFs) {
-            const withSecrets = (await (exported ??= keys.export(call))).find(({ name }) => name === key.name);
-            if (withSecrets) await to.keys.import(withSecrets, { ...call, replaces: true });
-          },
-          delete: () => keys.delete(key.name, call),
-        })),
-    ];
-    return new Map(items.map((item) => [item.title, item]));
+  /** The source may be an older state of itself, or may have taken over without hearing of the deletion. */
+  #isRevoked({ title, key, identity }: Item, sides: Sides): boolean {
+    if (!key || sides.present.get(title)?.identity === identity) return false;
+    const parent = key.parent && sides.wanted.get(`key ${key.parent}`);
+    if (parent && !parent.isLocal && this.#isRevoked(parent, sides)) return true;
+    return sides.stored[title] !== null && this.#options.link.wasDeleted(key.name, key.createdAt.getTime());
+  }
+
+  async #align(
+    sides: Sides,
+    { ledger, confirm, accepted }: { ledger: Ledger; confirm: () => Promise<unknown>; accepted: readonly Item[] },
+  ): Promise<void> {
+    const { here, link, call } = this.#options;
+    const { wanted, present, stored, roles } = sides;
+    const gone = [...present.values()].filter((own) => isGone(own, sides));
+    const changed = accepted.filter(({ title, hash }) => stored[title] !== `${hash}:${roles}` || !present.has(title));
+    if (gone.length + changed.length === 0) return;
+    await confirm();
+    const remove = async (own: Item) => {
+      await unlessMissing(own.delete());
+      ledger[own.title] = wanted.has(own.title) ? null : "";
+    };
+    for (const own of gone.filter(({ key }) => key)) await remove(own);
+
+    await link.prepareUsers();
+    // First, since a changed policy or group widens the keys that are here already.
+    for (const item of accepted) {
+      const own = present.get(item.title);
+      if (!own?.key || own.key.parent || isAnother(own, item, sides) || this.#isConfined(own)) continue;
+      if (!keepsRights(own, item, sides))
+        await here.keys.set(own.key.name, { ...call, policies: { add: [this.#policy] } });
+    }
+    const isChanged = new Set(changed);
+    for (const item of accepted) {
+      const own = present.get(item.title);
+      // Go no further: under another policy or parent, a key could do more than at its own site.
+      if (own && isAnother(own, item, sides)) throw refusal(`each site has its own ${item.title}; delete one of them`);
+      if (!isChanged.has(item)) continue;
+      if (own?.hash !== item.hash) await this.#replace(own, item, sides);
+      ledger[item.title] = `${item.hash}:${roles}`;
+    }
+    for (const own of gone.filter(({ key }) => !key).toReversed()) await remove(own);
+  }
+
+  async #replace(own: Item | undefined, item: Item, sides: Sides): Promise<void> {
+    if (own?.key && own.identity !== item.identity) await unlessMissing(own.delete());
+    const isAtHome = own && !this.#isConfined(own) && keepsRights(own, item, sides);
+    // The other site has not touched it since the sites last agreed, so it has not enabled it either.
+    const agreed = sides.stored[item.title]?.endsWith(sides.roles) ? undefined : sides.given[item.title];
+    const isDisabled = own?.key?.enabled === false && agreed?.startsWith(item.hash) === true;
+    await item.copyTo(this.#options.here, { furtherPolicies: isAtHome ? [] : [this.#policy], isDisabled });
+  }
+
+  #isConfined({ key }: Item): boolean {
+    return key?.policies?.includes(this.#policy) === true;
   }
 }
 
-function isLocalKey({ name, allow, isGateway }: AccessKeyInfo): boolean {
-  return (
-    isGateway ??
-    (/^(site|gateway)-[\da-f]{16}$/.test(name) ||
-      allow.some((rule) => parseAccessRule(rule).rights.includes("operate")))
-  );
+/** The other site's ledger counts only for what this one can have given to it. */
+function isShared({ title, isLocal, key }: Item, { stored, given, gaveUntilMs }: Sides): boolean {
+  if (isLocal) return false;
+  if (stored[title]) return true;
+  // Also a key that it has deleted, which is here again if this site was restored.
+  if (key) return title in given && key.createdAt.getTime() < gaveUntilMs;
+  return gaveUntilMs > 0 && Boolean(given[title]) && !(title in stored);
+}
+
+function isGone(own: Item, sides: Sides): boolean {
+  if (sides.wanted.get(own.title)?.isLocal === false) return false;
+  if (isShared(own, sides)) return true;
+  // Release 0.4.0 has also brought those who are operators through a policy or a group.
+  const isByRule = !own.key || isAllowedInCluster(own.key.allow.map(parseAccessRule), "operate");
+  return !isByRule && cameUnconfined(own, sides) && sides.gaveUntilMs === 0;
+}
+
+function isAnother(own: Item, item: Item, sides: Sides): boolean {
+  return own.isLocal || (own.identity !== item.identity && !isShared(own, sides));
+}
+
+/** Whether the other site leaves a key with the rights that this one has given it. */
+function keepsRights(own: Item, item: Item, sides: Sides): boolean {
+  const isSame = own.identity === item.identity && own.rights === item.rights;
+  return isSame && isShared(own, sides) && !cameUnconfined(own, sides);
+}
+
+function cameUnconfined({ title }: Item, { stored }: Sides): boolean {
+  return /^[^:]+$/.test(stored[title] ?? "");
 }
 
 function refusal(reason: string): QuorumError {

@@ -120,11 +120,14 @@ test("the next leader goes on copying", async () => {
   expect(await b.cli("site follow photos --site other --yes")).toContain("read-only copy");
 });
 
-test("at the copy, a snapshot schedule rests and a backup reads live", async () => {
+test("at the copy, a schedule takes snapshots of its own, and a backup reads live", async () => {
+  expect(await b.cli("doctor -o json")).toContain("takes no snapshots of its own");
   await b.cli("snapshot schedule photos --every 1d --keep 1");
+  expect(await b.cli("snapshot schedule photos")).toContain("every 1d, keeping 1");
+  expect(await b.cli("doctor -o json")).not.toContain("takes no snapshots of its own");
   expect(await b.cli(`backup create ${b.cluster.dataDir}/backup photos -o json`)).toContain("read-only copy");
   expect(await b.fs.status()).not.toHaveProperty("failingSchedules");
-  expect(await b.fs.snapshots.list(Bucket)).toEqual(await a.fs.snapshots.list(Bucket));
+  await b.cluster.waitUntil("it has one", async () => (await b.fs.snapshots.list(Bucket)).some(({ own }) => own));
 });
 
 test("the copy reports that its rule is gone, and can go its own way", async () => {
@@ -135,7 +138,9 @@ test("the copy reports that its rule is gone, and can go its own way", async () 
   );
   expect(await b.cli("doctor -o json")).toContain("site other does not replicate this bucket");
   await b.cli("site promote photos --force --yes");
-  await b.cluster.waitUntil("its schedule runs", async () => (await b.fs.snapshots.list(Bucket)).length > 0, 25_000);
+  await b.cluster.waitUntil("its schedule runs", async () =>
+    (await b.fs.snapshots.list(Bucket)).some(({ scheduled, own }) => scheduled && !own),
+  );
   expect(await b.cli("site stop photos")).toContain("is not replicated");
   expect(await b.cli("site remove other")).toContain("no other site");
 });

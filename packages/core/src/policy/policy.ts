@@ -6,6 +6,7 @@ import { anonymousName } from "../access/access-key.js";
 import {
   type Action,
   actionNamed,
+  actionNeeds,
   actions,
   adminActions,
   foreignActions,
@@ -247,6 +248,10 @@ class PolicyStatement implements Statement {
     this.isPublic = isForEverybody && !this.#conditions.some(({ selectsCallers }) => selectsCallers);
     // MinIO ignores a bucket's statements for named users, so those were not written for it.
     this.#cap = isForEverybody || (effect === "Allow" && bucket === undefined) ? cap : undefined;
+  }
+
+  get administers(): boolean {
+    return this.effect === "Allow" && [...this.#actions].some((action) => actionNeeds[action] === "operate");
   }
 
   /** Whether the resources can name what the action is about. */

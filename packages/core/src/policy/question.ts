@@ -128,6 +128,8 @@ export interface Statement {
   readonly isPublic?: boolean;
   /** It allows `quorumfs:Operate`, if its conditions hold. */
   readonly makesOperator?: boolean;
+  /** It allows that or a part of it, such as `admin:CreateUser`. */
+  readonly administers?: boolean;
   /** It has MinIO's meaning. */
   readonly isOfMinio?: boolean;
   applies(question: Question): boolean;

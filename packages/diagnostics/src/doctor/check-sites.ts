@@ -35,13 +35,14 @@ export function siteBucketText({
     pendingSnapshots > 0 && `${countText(pendingSnapshots, "snapshot")} on the way`,
     site.withSettings && "with settings",
     site.withUsers && "with users",
+    site.role === "copy" && site.schedule && `own snapshots every ${site.schedule.every}`,
   ];
   return `${siteRoleText(name, site)}: ${facts.filter(Boolean).join(", ")}${problem && `; ${problem}`}`;
 }
 
 /** Says nothing while no bucket has a second site. */
 export function checkSites({ sites = [] }: { readonly sites?: readonly SiteBucketStatus[] }): readonly CheckResult[] {
-  return sites.map((bucket) => {
+  const progress = sites.map((bucket) => {
     const text = siteBucketText(bucket);
     if (bucket.problem) return error(text, "run quorumfs site status at both sites");
     if (bucket.site.role === "demoted")
@@ -49,4 +50,23 @@ export function checkSites({ sites = [] }: { readonly sites?: readonly SiteBucke
     const isBehind = !bucket.isComplete || bucket.lagMs > lagWarningMs;
     return isBehind ? warning(text, "if it does not catch up, check the link between the sites") : ok(text);
   });
+  return [...progress, ...siteGaps(sites).map(({ text, advice }) => warning(text, advice))];
+}
+
+/** What would be missed on the day when the copy is needed. */
+export function siteGaps(buckets: readonly SiteBucketStatus[]): { readonly text: string; readonly advice: string }[] {
+  const gaps = buckets
+    .filter(({ lacksSchedule }) => lacksSchedule)
+    .map(({ name, site }) => ({
+      text: `the copy of ${name} takes no snapshots of its own, so whatever is purged at the source is lost there too`,
+      advice: `${site.role === "copy" ? "run" : `at site ${site.peer}, run`} quorumfs snapshot schedule ${name} --every 6h --keep 28 --lock 7d`,
+    }));
+  const accounts = [...new Set(buckets.flatMap(({ withheldAccounts = [] }) => withheldAccounts))];
+  if (accounts.length > 0) {
+    gaps.push({
+      text: `these service accounts of operators do not work at the other site: ${accounts.join(", ")}`,
+      advice: "limit each to its buckets with quorumfs key set NAME --limit FILE, or give its application a user",
+    });
+  }
+  return gaps;
 }

@@ -5,6 +5,7 @@ import {
   type CallContext,
   type Clock,
   decideFor,
+  isSiteKeyName,
   mayInCluster,
   maySee,
   notAllowed,
@@ -233,6 +234,7 @@ function checkPermission(permission: RoutePermission, principal: Principal, requ
     return;
   }
   if ("cluster" in permission) {
+    if (permission.orSite && principal.kind === "key" && isSiteKeyName(principal.name)) return;
     if (!mayInCluster(principal, permission.cluster))
       throw notAllowed(principal, `to ${permission.cluster} the cluster`);
     return;

@@ -61,7 +61,7 @@ type NodeKind = Extract<Principal["kind"], "datanode" | "supernode" | "gateway">
  * - `known`: a caller with a key, or a node; also an anonymous caller, if anonymous callers have any rights.
  * - `each request`: the handler checks permissions itself, as for streams and calls that name a bucket by its id.
  * - `nodes`: only these kinds of nodes. A DataNode must be a member, unless `joins` is set.
- * - `cluster`: this right on the cluster.
+ * - `cluster`: this right on the cluster. With `orSite`, the handler decides what the key of another site gets.
  * - `actions`: all of these, on the bucket or path in the request; `observe` if the function returns none.
  * - `sees`: any right in the bucket.
  */
@@ -70,7 +70,7 @@ export type RoutePermission<Request = unknown> =
   | "known"
   | "each request"
   | { readonly nodes: readonly NodeKind[]; readonly joins?: true }
-  | { readonly cluster: ClusterRight }
+  | { readonly cluster: ClusterRight; readonly orSite?: true }
   | { readonly actions: (request: Request) => readonly ActionRequest[] }
   | { readonly sees: (request: Request) => string };
 
@@ -79,6 +79,7 @@ const nodes = { nodes: ["datanode", "supernode"] } as const;
 const superNodes = { nodes: ["supernode"] } as const;
 const observe = { cluster: "observe" } as const;
 const operate = { cluster: "operate" } as const;
+const operateOrSite = { ...operate, orSite: true } as const;
 
 /** Handlers that tell anything about a version decide again with its tags. */
 const read = {
@@ -95,7 +96,8 @@ const onBucket = (action: Action) => ({
   actions: ({ name }: { name: string }): ActionRequest[] => [{ action, bucket: name }],
 });
 const configure = onBucket("quorumfs:ConfigureBucket");
-const configureSnapshots = { actions: ({ bucket }: { bucket: string }) => configure.actions({ name: bucket }) };
+/** The handler asks for `quorumfs:ConfigureBucket`, or at a copy for an operator. */
+const configureSnapshots = "each request";
 
 /** Seeing file names requires the right to list them, or `observe`. */
 const stateQuery = {
@@ -110,9 +112,9 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/CreateLink": "each request",
   "/quorumfs.v1.AccessService/DeleteAccessKey": operate,
   // This reveals nothing new: the same right can create a token for a gateway, and gateways receive the secrets.
-  "/quorumfs.v1.AccessService/ExportAccessKeys": operate,
+  "/quorumfs.v1.AccessService/ExportAccessKeys": operateOrSite,
   "/quorumfs.v1.AccessService/ImportAccessKey": operate,
-  "/quorumfs.v1.AccessService/ListAccessKeys": operate,
+  "/quorumfs.v1.AccessService/ListAccessKeys": operateOrSite,
   "/quorumfs.v1.AccessService/ListGatewayKeys": observe,
   "/quorumfs.v1.AccessService/ListGateways": "known",
   "/quorumfs.v1.AccessService/ListRevocations": { nodes: ["gateway", "datanode"] },
@@ -213,7 +215,7 @@ export const routePermissions = {
   "/quorumfs.v1.IdentityService/FinishLogin": "anyone",
   "/quorumfs.v1.IdentityService/ListLoginRoles": "anyone",
   "/quorumfs.v1.IdentityService/CheckAccess": operate,
-  "/quorumfs.v1.IdentityService/ListAccessDocuments": operate,
+  "/quorumfs.v1.IdentityService/ListAccessDocuments": operateOrSite,
   "/quorumfs.v1.IdentityService/ListBucketAccess": operate,
   "/quorumfs.v1.IdentityService/SetAccessDocument": operate,
 
@@ -261,9 +263,9 @@ export const routePermissions = {
   "/quorumfs.v1.SnapshotService/ReviewPreserved": superNodes,
   "/quorumfs.v1.SnapshotService/SettleVotes": superNodes,
 
-  "/quorumfs.v1.SiteService/ListSites": observe,
+  "/quorumfs.v1.SiteService/ListSites": { ...observe, orSite: true },
   // The handler asks for an operator, unless the call only chooses among the registered sites.
-  "/quorumfs.v1.SiteService/SetBucketSite": onBucket("s3:PutReplicationConfiguration"),
+  "/quorumfs.v1.SiteService/SetBucketSite": "each request",
   "/quorumfs.v1.SiteService/SetSite": operate,
   "/quorumfs.v1.SiteService/CheckSite": operate,
 

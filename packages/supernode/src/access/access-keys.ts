@@ -61,6 +61,8 @@ export interface AccessKeysOptions extends AccessStateOptions {
   readonly machinesPair: KeyPair | undefined;
   /** Resolves to the check that every process of the cluster enforces policies. */
   readonly preparePolicies?: () => Promise<() => void>;
+  /** Whether another site has copies of the keys, and could bring a deleted one back. */
+  readonly isShared?: () => boolean;
   readonly notice: Notice;
   readonly random: Random;
 }
@@ -164,10 +166,12 @@ export class AccessKeys {
     });
   }
 
-  export(by: string): StoredKey[] {
+  /** @param offered for another site: the keys that it gets */
+  export(by: string, offered?: StoredKey[]): StoredKey[] {
+    const message = `the secrets of ${offered ? "the shared" : "all"} access keys were exported by ${by}`;
     this.#options.log.info("key.exported", { by });
-    this.#options.notice("key.exported", `the secrets of all access keys were exported by ${by}`, { fields: { by } });
-    return this.withSecrets();
+    this.#options.notice("key.exported", message, { fields: { by } });
+    return offered ?? this.withSecrets();
   }
 
   /**
@@ -311,8 +315,10 @@ export class AccessKeys {
       this.get(name);
       this.#checkOperatorsRemain(name, undefined);
       const accounts = [...this.#keys.values()].flatMap(({ key }) => (key.identity?.parent === name ? key.name : []));
-      await this.state.commit({ keys: new Map([name, ...accounts].map((one) => [one, undefined])) });
-      for (const one of [name, ...accounts]) {
+      const names = [name, ...accounts];
+      const tombstones = this.#options.isShared?.() ? names.map((one) => this.get(one).key) : [];
+      await this.state.commit({ keys: new Map(names.map((one) => [one, undefined])), tombstones });
+      for (const one of names) {
         this.#usage.forget(one);
         this.#recordEvent("key.deleted", one, "was deleted", by);
       }

@@ -6,6 +6,7 @@ import {
   isSessionRevocation,
   mayInCluster,
   notAllowed,
+  type Principal,
   QuorumError,
   requireAction,
   type Route,
@@ -19,6 +20,7 @@ import { requireConfirmed, requireFollowable } from "../cluster/confirmation.js"
 import { outdatedMessage, policiesFormat, replicatedFormat, shardsFormat } from "../cluster/identity.js";
 import { Watchers } from "../watchers.js";
 import type { AccessKeys } from "./access-keys.js";
+import { type StoredKey, withoutClientSecret } from "./access-state.js";
 import type { Documents } from "./documents.js";
 import type { GatewayKeys } from "./gateway-keys.js";
 import type { KeyConfirmations } from "./key-confirmations.js";
@@ -29,6 +31,8 @@ export interface AccessRoutesOptions {
   readonly documents: Documents;
   readonly gateways: GatewayKeys;
   readonly confirmations: KeyConfirmations;
+  /** The keys that another site gets; undefined for an operator. Throws for any other caller. */
+  readonly keysOfferedTo: (principal: Principal | undefined) => StoredKey[] | undefined;
   readonly state: ClusterState;
   readonly clock: Clock;
   /** Aborted when the SuperNode stops. */
@@ -41,6 +45,7 @@ export function accessRoutes({
   documents,
   gateways,
   confirmations,
+  keysOfferedTo,
   state,
   clock,
   stopping,
@@ -59,10 +64,10 @@ export function accessRoutes({
   const watchers = new Watchers();
   const checkCluster = (call: CallContext): void => checkCallersCluster(call, clusterId);
   const withClusterCheck =
-    <Request, Response>(handle: (request: Request, by: string) => Response | Promise<Response>) =>
+    <Request, Response>(handle: (request: Request, by: string, call: CallContext) => Response | Promise<Response>) =>
     async (request: Request, call: CallContext): Promise<Response> => {
       checkCluster(call);
-      return handle(request, describePrincipal(call.principal));
+      return handle(request, describePrincipal(call.principal), call);
     };
   return [
     unaryRoute(
@@ -71,7 +76,9 @@ export function accessRoutes({
     ),
     unaryRoute(
       listAccessKeys,
-      withClusterCheck(() => ({ keys: keys.list() })),
+      withClusterCheck((_request, _by, { principal }) => ({
+        keys: keysOfferedTo(principal)?.map(({ key }) => withoutClientSecret(key)) ?? keys.list(),
+      })),
     ),
     unaryRoute(
       AccessServiceService.setAccessKey,
@@ -94,7 +101,7 @@ export function accessRoutes({
     ),
     unaryRoute(
       AccessServiceService.exportAccessKeys,
-      withClusterCheck((_request, by) => ({ keys: keys.export(by) })),
+      withClusterCheck((_request, by, { principal }) => ({ keys: keys.export(by, keysOfferedTo(principal)) })),
     ),
     unaryRoute(
       AccessServiceService.importAccessKey,
@@ -109,7 +116,11 @@ export function accessRoutes({
     ),
     unaryRoute(
       IdentityServiceService.listAccessDocuments,
-      withClusterCheck(() => ({ documents: documents.list() })),
+      withClusterCheck((_request, _by, { principal }) => {
+        // Whoever may see keys may see the documents that they name.
+        keysOfferedTo(principal);
+        return { documents: documents.list() };
+      }),
     ),
     unaryRoute(revokeAccessKey, async (request: RevokeAccessKeyRequest, call) => {
       checkCluster(call);

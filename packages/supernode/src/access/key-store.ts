@@ -1,6 +1,6 @@
 /** Stores access keys, policies and groups in separate tables, which older SuperNodes ignore. */
 import { type AccessDocument, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
-import { AccessKeySecrets } from "@quorumfs/proto";
+import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { StoredRow } from "../cluster/stored-row.js";
 
@@ -16,7 +16,12 @@ export interface AccessChange<Key = AccessKeySecrets> {
   readonly keys?: ReadonlyMap<string, Key | undefined>;
   /** An empty text deletes it. */
   readonly document?: AccessDocument;
+  /** The keys whose deletion is remembered for good. */
+  readonly tombstones?: readonly KeyLife[];
 }
+
+/** Tells a key from an earlier or later one with its name. */
+export type KeyLife = Pick<AccessKey, "name" | "createdAtMs">;
 
 const revisionKey = Buffer.from("revision");
 const lowestRowKey = new Uint8Array(1);
@@ -45,7 +50,12 @@ export class KeyStore {
     };
   }
 
-  writesFor({ keys = new Map(), document }: AccessChange, revision: number): readonly TableWrite[] {
+  /** A damaged row counts too. */
+  hasTombstone(key: KeyLife): boolean {
+    return this.#disk.table(tables.meta).get(Buffer.from(tombstoneOf(key))) !== undefined;
+  }
+
+  writesFor({ keys = new Map(), document, tombstones = [] }: AccessChange, revision: number): readonly TableWrite[] {
     const write = (table: string, key: string, row: Uint8Array | undefined) =>
       this.#table(table).write(Buffer.from(key), row);
     return [
@@ -53,6 +63,7 @@ export class KeyStore {
       ...(document
         ? [write(tables.documents, documentKeyOf(document), document.text ? Buffer.from(document.text) : undefined)]
         : []),
+      ...tombstones.map((key) => write(tables.meta, tombstoneOf(key), Uint8Array.of(1))),
       write(tables.meta, "revision", Buffer.from(JSON.stringify({ revision }))),
     ];
   }
@@ -79,6 +90,10 @@ export class KeyStore {
       return undefined;
     }
   }
+}
+
+function tombstoneOf({ name, createdAtMs }: KeyLife): string {
+  return `deleted/${name}/${createdAtMs}`;
 }
 
 export function documentKeyOf({ kind, name }: Omit<AccessDocument, "text">): string {

@@ -1,6 +1,6 @@
 /**
  * One call of MinIO's admin API: who makes it, what that caller may do, and the keys as MinIO's clients see them. Those
- * know a user by its access key alone, and never see operators, roles and gateways, as they never see MinIO's root.
+ * know a user by its access key alone, and never see operators, roles, sites and gateways, as they never see MinIO's root.
  */
 import { hash } from "node:crypto";
 import {
@@ -12,6 +12,7 @@ import {
   describeDecision,
   isAllowedInCluster,
   isKeyName,
+  isSiteKeyName,
   isStandIn,
   minioPolicies,
   notAllowed,
@@ -101,8 +102,8 @@ export function requireMayTakeOver(call: AdminCall, holder: AccessKey | { readon
 }
 
 /** Whether it can have service accounts: a user or an operator. */
-export function isOwner({ pairs, gateway, identity }: AccessKey): boolean {
-  return pairs.length > 0 && !gateway && !identity?.trust && !identity?.parent;
+export function isOwner({ name, pairs, gateway, identity }: AccessKey): boolean {
+  return pairs.length > 0 && !gateway && !isSiteKeyName(name) && !identity?.trust && !identity?.parent;
 }
 
 export function isUser(key: AccessKey): boolean {
@@ -127,7 +128,8 @@ export function findUser(call: AdminCall, accessKey: string): AccessKey | undefi
 export function freeName({ keys }: AdminCall, wanted: string): string {
   const base = isKeyName(wanted) ? wanted : standInName(wanted, hash("sha256", wanted));
   let name = base;
-  for (let number = 2; keys.has(name) || name === "anonymous"; number += 1) name = `${base.slice(0, 56)}.${number}`;
+  for (let number = 2; keys.has(name) || name === "anonymous" || isSiteKeyName(name); number += 1)
+    name = `${base.slice(0, 56)}.${number}`;
   return name;
 }
 

@@ -15,7 +15,10 @@ export function copiedSnapshots(
   { state, snapshots, clock }: RolesOptions,
   { bucket, turn, by }: { readonly bucket: string; readonly turn: number; readonly by: string },
 ): CopiedSnapshots {
-  const current = () => state.requireBucket(bucket).snapshots?.list ?? [];
+  const all = () => state.requireBucket(bucket).snapshots?.list ?? [];
+  // The source has no say over those that were taken here.
+  const current = () => all().filter((one) => !one.own);
+  const isLocked = (one: Snapshot) => one.lockedUntilMs > Math.max(0, expiryTimeMs(clock));
   const idOf = (own: Snapshot) => snapshotIdOf(own, state.clusterId);
   const isCopyOf = (own: Snapshot, { id, name }: SourceSnapshot) =>
     (own.arrivesAs ?? own.name) === name && idOf(own) === id;
@@ -30,6 +33,22 @@ export function copiedSnapshots(
     return snapshot;
   }
 
+  /** Otherwise the source could put other files under a name that the operator here relies on. */
+  function checkArrivingName(name: string): string {
+    if (all().some((one) => one.name === name && (one.own ?? isLocked(one))))
+      throw refused("the copy has taken or locked another one of this name; delete one of them");
+    return checkName(name);
+  }
+
+  /** The operator may lock it while the change waits for its turn. */
+  function editUnlessRelocked(seen: Snapshot, change: (before: BucketSnapshots) => BucketSnapshots): Promise<void> {
+    return edit((before) => {
+      if (before.list.some(({ epoch, lockedUntilMs }) => epoch === seen.epoch && lockedUntilMs > seen.lockedUntilMs))
+        throw refused(`snapshot ${seen.name} has just been locked at the copy`);
+      return change(before);
+    });
+  }
+
   function withNameFree(before: BucketSnapshots, name: string): BucketSnapshots {
     const owner = before.list.find((own) => own.name === name);
     if (!owner) return before;
@@ -40,18 +59,17 @@ export function copiedSnapshots(
 
   async function follow(own: Snapshot, { list, deleted }: SourceSnapshots): Promise<void> {
     const original = list.find((one) => isCopyOf(own, one));
-    const isLocked = own.lockedUntilMs > Math.max(0, expiryTimeMs(clock));
     // A promotion should find one moment to go back to, so the last one waits for its successor.
     const isLast = current().findLast((one) => one.ready && !one.arrivesAs)?.epoch === own.epoch;
     const isNeeded = isLast && list.length > 0 && !list.some(has);
-    if (!original && (own.arrivesAs || (deleted.includes(idOf(own)) && !isLocked && !isNeeded))) {
-      await edit((before) => without(before, ({ epoch }) => epoch === own.epoch));
+    if (!original && (own.arrivesAs || (deleted.includes(idOf(own)) && !isLocked(own) && !isNeeded))) {
+      await editUnlessRelocked(own, (before) => without(before, ({ epoch }) => epoch === own.epoch));
       if (!own.arrivesAs) record("deleted", own.name);
     } else if (!own.arrivesAs) {
       const lockedUntilMs = Math.max(own.lockedUntilMs, original?.lockedUntilMs ?? 0);
       const kept = !original || undefined;
       if (lockedUntilMs !== own.lockedUntilMs || kept !== own.kept)
-        await edit((before) => withChanged(before, own.epoch, { lockedUntilMs, kept }));
+        await editUnlessRelocked(own, (before) => withChanged(before, own.epoch, { lockedUntilMs, kept }));
     }
   }
 
@@ -64,7 +82,7 @@ export function copiedSnapshots(
 
     async begin(original) {
       const begun = current().find((own) => own.ready && own.arrivesAs && isCopyOf(own, original));
-      const arrival = { turn, id: original.id, arrivesAs: checkName(original.name) };
+      const arrival = { turn, id: original.id, arrivesAs: checkArrivingName(original.name) };
       return (begun ?? (await snapshots.create({ bucket, name: original.name, lockedUntilMs: 0, arrival }, by))).name;
     },
 
@@ -72,7 +90,7 @@ export function copiedSnapshots(
       await edit((before) => {
         const own = before.list.find((one) => one.name === hidden);
         if (!own) throw refused("it was deleted meanwhile");
-        const others = withNameFree(before, checkName(name)).list.filter((one) => one !== own);
+        const others = withNameFree(before, checkArrivingName(name)).list.filter((one) => one !== own);
         const place = others.findLastIndex((one) => !one.arrivesAs && one.createdAtMs <= createdAtMs) + 1;
         const whole = { ...own, name, createdAtMs, lockedUntilMs, scheduled, arrivesAs: undefined };
         return { ...before, list: others.toSpliced(place, 0, whole) };

@@ -3,6 +3,7 @@ import {
   type BucketSite,
   type CopyProgress,
   mayCopy,
+  pause,
   QuorumError,
   type SiteBucketStatus,
   type SiteLink,
@@ -12,7 +13,8 @@ import {
 import { SetBucketSettingsRequest, type Site } from "@quorumfs/proto";
 import { setSettings } from "../buckets/settings.js";
 import { copiedSnapshots } from "./copied-snapshots.js";
-import { refused, type Roles, type RolesOptions } from "./roles.js";
+import type { RightsOptions, SiteRights } from "./rights.js";
+import { refused, type Roles } from "./roles.js";
 
 export const noProgress: CopyProgress = {
   completeUntilMs: 0,
@@ -26,20 +28,28 @@ export const noProgress: CopyProgress = {
 /** The other site looks once a second, and needs a moment to create a copy. */
 const setUpMs = 15_000;
 
+/** A caller is told to ask again after this time, so that its request does not time out. */
+const waitMsMax = 4000;
+const checkEveryMs = 50;
+
+type PeerOptions = RightsOptions & { readonly rights: SiteRights };
+
 export class Peer implements SiteLink {
   readonly peer: Site;
   readonly stop = new AbortController();
-  readonly #options: RolesOptions;
+  readonly #options: PeerOptions;
   readonly #roles: Roles;
   /** By bucket name: the roles in its last answer, and how far each copy is, here or there. */
   #theirs = new Map<string, BucketSite>();
   readonly #progress = new Map<string, CopyProgress & { readonly since: number }>();
   #failure: QuorumError | undefined;
   /** How often it was asked, with or without an answer. */
-  contacts = 0;
+  #contacts = 0;
+  /** By bucket name: what a caller that is about to ask again has waited for. */
+  readonly #awaited = new Map<string, { readonly contacts: number; readonly untilMs: number }>();
   check?: NonNullable<SiteLink["check"]>;
 
-  constructor(peer: Site, roles: Roles, options: RolesOptions) {
+  constructor(peer: Site, roles: Roles, options: PeerOptions) {
     this.peer = peer;
     this.#roles = roles;
     this.#options = options;
@@ -54,7 +64,7 @@ export class Peer implements SiteLink {
 
   async meet(answer: readonly SiteBucketStatus[] | QuorumError): Promise<void> {
     const { state, clock, log } = this.#options;
-    this.contacts += 1;
+    this.#contacts += 1;
     this.#failure = answer instanceof QuorumError ? answer : undefined;
     if (answer instanceof QuorumError) return;
     const ours = answer.filter(({ site }) => site.peerCluster === state.clusterId);
@@ -84,6 +94,14 @@ export class Peer implements SiteLink {
     return copiedSnapshots(this.#options, { bucket, turn, by: `site ${this.peer.name}` });
   }
 
+  prepareUsers(): Promise<void> {
+    return this.#options.rights.preparePolicy(this.peer.name);
+  }
+
+  wasDeleted(name: string, createdAtMs: number): boolean {
+    return this.#options.keys.state.wasDeleted({ name, createdAtMs });
+  }
+
   report(bucket: string, since: number, progress: Partial<CopyProgress>): void {
     if (this.#options.state.bucket(bucket)?.site?.since !== since) return;
     const before = this.#progress.get(bucket);
@@ -93,6 +111,28 @@ export class Peer implements SiteLink {
   /** Undefined while the site does not answer. */
   roleOf(bucket: string): BucketSite | undefined {
     return this.#failure ? undefined : this.#theirs.get(bucket);
+  }
+
+  get isReachable(): boolean {
+    return !this.#failure;
+  }
+
+  /**
+   * Like {@link roleOf}, by a request that begins after this call, or after the one that it repeats.
+   *
+   * @throws QuorumError `unavailable` while that request has neither an answer nor failed
+   */
+  async freshRoleOf(bucket: string): Promise<BucketSite | undefined> {
+    const { clock, stopping } = this.#options;
+    for (const [name, { untilMs }] of this.#awaited) if (untilMs < clock.nowMs()) this.#awaited.delete(name);
+    const contacts = this.#awaited.get(bucket)?.contacts ?? this.#contacts + 2;
+    this.#awaited.delete(bucket);
+    const deadlineMs = clock.nowMs() + waitMsMax;
+    while (this.#contacts < contacts && clock.nowMs() < deadlineMs && !stopping.aborted)
+      await pause(clock, checkEveryMs, stopping);
+    if (this.#contacts >= contacts) return this.roleOf(bucket);
+    this.#awaited.set(bucket, { contacts, untilMs: clock.nowMs() + waitMsMax / 2 });
+    throw notYet(`site ${this.peer.name} has not answered yet; try again`);
   }
 
   progressOf(bucket: string, own: BucketSite): CopyProgress {
@@ -110,7 +150,7 @@ export class Peer implements SiteLink {
       return `${site} cannot be reached: ${code === "unavailable" && cause instanceof QuorumError ? cause.message : message}`;
     }
     const theirs = this.#theirs.get(bucket);
-    if (this.contacts === 0 || (theirs && (mayCopy(own, theirs) || mayCopy(theirs, own)))) return undefined;
+    if (this.#contacts === 0 || (theirs && (mayCopy(own, theirs) || mayCopy(theirs, own)))) return undefined;
     const [follow, promote] = [`quorumfs site follow ${bucket}`, `quorumfs site promote ${bucket} --force`];
     if (own.role === "source") {
       if (this.#options.clock.wallMs() - own.turn < setUpMs) return undefined;
@@ -121,4 +161,9 @@ export class Peer implements SiteLink {
       own.role === "demoted" ? "was promoted" : "has another bucket of this name, or an older state of it";
     return `${site} ${finding}; to accept that, run ${follow}, or else ${promote}`;
   }
+}
+
+/** The SDK repeats the call until its time is up. */
+export function notYet(message: string): QuorumError {
+  return new QuorumError({ code: "unavailable", message, details: { retryAfterMs: checkEveryMs } });
 }

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   type BucketSite,
+  checkSnapshotSchedule,
   invalidArgument,
   isInternalBucket,
   isReadOnlyHere,
@@ -13,7 +14,13 @@ import {
   siteOf,
   siteRoleText,
 } from "@quorumfs/core";
-import { CreateBucketRequest, Durability, type SetBucketSiteRequest, type Site } from "@quorumfs/proto";
+import {
+  BucketSite as SiteMessage,
+  CreateBucketRequest,
+  Durability,
+  type SetBucketSiteRequest,
+  type Site,
+} from "@quorumfs/proto";
 import { type Buckets, requireChangeable } from "../buckets/buckets.js";
 import { awaitDataNodes, type SettingsOptions } from "../buckets/settings.js";
 import { requireConfirmed } from "../cluster/confirmation.js";
@@ -109,7 +116,18 @@ export class Roles {
   }
 
   async follow(name: string, { peer, theirs }: { peer: Site; theirs: BucketSite }, by: string): Promise<void> {
-    await this.#change(name, by, (_site, turn) => copyOf(theirs, peer, turn));
+    await this.#change(name, by, (own, turn) => ({ ...copyOf(theirs, peer, turn), ...ownPart(own, turn) }));
+    await awaitDataNodes(name, this.#options);
+  }
+
+  async schedule({ name, schedule }: SetBucketSiteRequest, by: string): Promise<void> {
+    if (schedule) checkSnapshotSchedule(schedule, name);
+    await this.#change(name, by, (site) => {
+      if (!site || !isReadOnlyHere({ site })) throw refused(`bucket ${name} is not a copy at this site`);
+      return { ...site, schedule };
+    });
+    const message = `the snapshot schedule of the copy ${name} was ${schedule ? "set" : "removed"} by ${by}`;
+    this.#options.notice("site.changed", message, { fields: { bucket: name, by } });
     await awaitDataNodes(name, this.#options);
   }
 
@@ -130,10 +148,10 @@ export class Roles {
     }
     await this.#change(name, by, (own, turn) => {
       if (own?.peerCluster !== peer.clusterId) return own;
-      if (mayCopy(own, theirs)) return { ...copyOf(theirs, peer, own.turn), since: own.since };
+      if (mayCopy(own, theirs)) return { ...copyOf(theirs, peer, own.turn), ...ownPart(own, turn), since: own.since };
       const role = roleBeside(own, theirs);
       if (role === own.role) return own;
-      return role === "copy" ? copyOf(theirs, peer, turn) : { ...own, role };
+      return role === "copy" ? { ...copyOf(theirs, peer, turn), ...ownPart(own, turn) } : { ...own, role };
     });
   }
 
@@ -160,7 +178,8 @@ export class Roles {
       // By the clock, so that a restored store does not give a turn out again.
       const turn = Math.max((before?.turn ?? 0) + 1, clock.wallMs());
       const site = next(before, turn);
-      if (!site || isDeepStrictEqual({ ...site }, { ...before })) return before?.turn ?? 0;
+      if (!site || (before && isDeepStrictEqual(SiteMessage.fromPartial(site), SiteMessage.fromPartial(before))))
+        return before?.turn ?? 0;
       requireConfirmed(state);
       if (site.role !== "off" && bucket.feed?.keepMs === 0)
         throw refused(`a second site needs the change feed; run: quorumfs feed on ${name}`);
@@ -175,8 +194,9 @@ export class Roles {
 }
 
 function copyOf(theirs: BucketSite, { name, clusterId }: Site, turn: number): BucketSite {
+  const { family, generation, withSettings, withUsers, ruleId } = theirs;
   return {
-    ...theirs,
+    ...{ family, generation, withSettings, withUsers, ruleId },
     role: "copy",
     peer: name,
     peerCluster: clusterId,
@@ -185,6 +205,11 @@ function copyOf(theirs: BucketSite, { name, clusterId }: Site, turn: number): Bu
     isForced: false,
     isFenced: false,
   };
+}
+
+/** What a bucket keeps when it follows another site, whatever that says. */
+function ownPart(own: BucketSite | undefined, turn: number): Pick<BucketSite, "schedule" | "writableUntil"> {
+  return { schedule: own?.schedule, writableUntil: own?.role === "copy" ? own.writableUntil : turn };
 }
 
 function requireWritable(name: string, site: BucketSite | undefined): void {

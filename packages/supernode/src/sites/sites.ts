@@ -9,6 +9,9 @@ import {
   invalidArgument,
   isReadOnlyHere,
   mayCopy,
+  mayInCluster,
+  notAllowed,
+  noop,
   parseEndpoint,
   pause,
   type Principal,
@@ -16,20 +19,24 @@ import {
   requireAction,
   type Route,
   type SiteBucketStatus,
+  siteKeyName,
   type SiteLink,
   siteOf,
   unaryRoute,
 } from "@quorumfs/core";
-import { type SetBucketSiteRequest, Site, SiteServiceService } from "@quorumfs/proto";
+import { type ListSitesResponse, type SetBucketSiteRequest, Site, SiteServiceService } from "@quorumfs/proto";
 import { parseLogin } from "@quorumfs/security";
 import { SealedTable } from "@quorumfs/storage";
+import type { StoredKey } from "../access/access-state.js";
 import { prepareUpgradeCheck } from "../buckets/upgrade-gate.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
 import { snapshotsFormat } from "../cluster/identity.js";
-import { noProgress, Peer } from "./peer.js";
-import { refused, Roles, type RolesOptions } from "./roles.js";
+import { OfferedUsers } from "./offered-users.js";
+import { noProgress, notYet, Peer } from "./peer.js";
+import { type RightsOptions, SiteRights } from "./rights.js";
+import { refused, Roles } from "./roles.js";
 
-export interface SitesOptions extends RolesOptions {
+export interface SitesOptions extends RightsOptions {
   /** Runs the replicator until the signal is aborted. */
   readonly run: ((link: SiteLink, signal: AbortSignal) => Promise<void>) | undefined;
   readonly disk: Disk;
@@ -37,15 +44,15 @@ export interface SitesOptions extends RolesOptions {
 
 const sitesMax = 16;
 const restartAfterMs = 2000;
-/** For an answer of the other site. */
-const waitMsMax = 4000;
-const checkEveryMs = 50;
+const withheldAccountsMax = 10;
 
 export class Sites {
   readonly #options: SitesOptions;
   /** A `Site` by its name. */
   readonly #table: SealedTable;
   readonly #roles: Roles;
+  readonly #rights: SiteRights;
+  readonly #users: OfferedUsers;
   readonly #peers = new Map<string, Peer>();
   #running: Promise<unknown> = Promise.resolve();
 
@@ -53,9 +60,12 @@ export class Sites {
     this.#options = options;
     this.#table = new SealedTable(options.disk.table("sites"));
     this.#roles = new Roles(options);
+    this.#rights = new SiteRights(options);
+    this.#users = new OfferedUsers(options);
   }
 
   start(): void {
+    void this.#rights.run();
     for (const { value } of this.#table.entries()) this.#serve(Site.decode(value));
     this.#options.stopping.addEventListener("abort", () => this.#peers.forEach(({ stop }) => stop.abort()));
   }
@@ -68,17 +78,13 @@ export class Sites {
   get routes(): readonly Route[] {
     const { clusterId } = this.#options.state;
     return [
-      unaryRoute(SiteServiceService.listSites, async () => ({
-        clusterId,
-        sites: [...this.#peers.values()].map(({ peer }) => ({ ...peer, login: "" })),
-        buckets: this.status,
-      })),
-      unaryRoute(SiteServiceService.setSite, async ({ site }, call) => {
+      unaryRoute(SiteServiceService.listSites, async (_request, { principal }) => this.#list(principal)),
+      unaryRoute(SiteServiceService.setSite, async ({ site, force = false }, call) => {
         checkCallersCluster(call, clusterId);
         if (!site || !/^[\w-]{1,32}$/.test(site.name))
           throw invalidArgument("the name of a site has 1 to 32 letters, digits, - and _");
         const by = describePrincipal(call.principal);
-        await (site.endpoints.length > 0 ? this.#add(site, by) : this.#remove(site.name, by));
+        await (site.endpoints.length > 0 ? this.#add(site, by) : this.#remove(site.name, { by, force }));
         return {};
       }),
       unaryRoute(SiteServiceService.checkSite, async ({ name }, call) => {
@@ -88,6 +94,8 @@ export class Sites {
       unaryRoute(SiteServiceService.setBucketSite, async (request, call) => {
         checkCallersCluster(call, clusterId);
         await this.#setRole(request, call.principal);
+        // The role has changed either way, and the rights are tried again in the background.
+        await this.#rights.update().catch(noop);
         return {};
       }),
     ];
@@ -116,6 +124,36 @@ export class Sites {
     });
   }
 
+  /** @returns undefined for an operator, who gets them all @throws QuorumError `permission_denied` */
+  keysOfferedTo(principal: Principal | undefined): StoredKey[] | undefined {
+    if (mayInCluster(principal, "operate")) return undefined;
+    const key = this.#rights.siteKeyOf(principal);
+    const offered = key === undefined ? [] : this.#rights.offeredTo(key);
+    if (offered.some(({ site }) => site?.withUsers && this.#peers.get(site.peer)?.peer.sharesUsers))
+      return this.#users.keys;
+    throw notAllowed(principal, "to read the users of this site");
+  }
+
+  /** Another site sees only what concerns it. */
+  #list(principal: Principal | undefined): ListSitesResponse {
+    const isObserver = mayInCluster(principal, "observe");
+    const isShown = (clusterId: string) => isObserver || siteKeyName(clusterId) === this.#rights.siteKeyOf(principal);
+    const sites = [...this.#peers.values()].map(({ peer }) => ({ ...peer, login: "" }));
+    const buckets = this.status.filter(({ site }) => isShown(site.peerCluster));
+    const withheld = isObserver ? this.#users.withheldAccounts.slice(0, withheldAccountsMax) : [];
+    return {
+      clusterId: this.#options.state.clusterId,
+      sites: sites.filter(({ clusterId }) => isShown(clusterId)),
+      buckets: buckets.map((bucket) => {
+        const { name, site } = bucket;
+        const copy = site.role === "copy" ? site : this.#peers.get(site.peer)?.roleOf(name);
+        const withheldAccounts = site.role === "source" && site.withUsers ? withheld : [];
+        return { ...bucket, lacksSchedule: copy?.role === "copy" && !copy.schedule, withheldAccounts };
+      }),
+      managesSiteKeys: true,
+    };
+  }
+
   async #add(site: Site, by: string): Promise<void> {
     const { state, changes, run } = this.#options;
     const { name, clusterId, endpoints, login } = site;
@@ -142,13 +180,13 @@ export class Sites {
     });
   }
 
-  #remove(name: string, by: string): Promise<void> {
+  #remove(name: string, { by, force }: { by: string; force: boolean }): Promise<void> {
     const { changes, disk, notice } = this.#options;
     return changes.run(async () => {
       const peer = this.#peers.get(name);
       if (!peer) return;
       const [bucket] = peer.buckets();
-      if (bucket) throw refused(`bucket ${bucket.name} is replicated with site ${name}; stop that first`);
+      if (bucket && !force) throw refused(`bucket ${bucket.name} is replicated with site ${name}; stop that first`);
       await disk.commit([this.#table.write(Buffer.from(name), undefined)]);
       peer.stop.abort();
       this.#peers.delete(name);
@@ -158,7 +196,7 @@ export class Sites {
 
   #serve(site: Site): void {
     const { run, clock, stopping } = this.#options;
-    const peer = new Peer(site, this.#roles, this.#options);
+    const peer = new Peer(site, this.#roles, { ...this.#options, rights: this.#rights });
     const { signal } = peer.stop;
     this.#peers.get(site.name)?.stop.abort();
     this.#peers.set(site.name, peer);
@@ -180,11 +218,15 @@ export class Sites {
     const { name, action } = request;
     const by = describeCaller(principal, request.actsFor);
     const isForOwners = action === "stop" || (action === "replicate" && request.withUsers === undefined);
-    if (!isForOwners) requireAction(principal, { action: "quorumfs:Operate" });
+    // The bucket's policy may come from the other site, so it must not bind the operator.
+    requireAction(
+      principal,
+      isForOwners ? { action: "s3:PutReplicationConfiguration", bucket: name } : { action: "quorumfs:Operate" },
+    );
     const { state } = this.#options;
     // A site that was added a moment ago may be about to bring the bucket.
-    if (action === "promote" && !state.bucket(name))
-      await Promise.all([...this.#peers.values()].map((peer) => this.#freshRole(name, peer)));
+    if ((action === "promote" || action === "schedule") && !state.bucket(name))
+      await Promise.all([...this.#peers.values()].map((peer) => peer.freshRoleOf(name)));
     const { site } = state.requireBucket(name);
     const peerName = request.peer || (site?.role === "off" ? undefined : site?.peer);
     switch (action) {
@@ -192,6 +234,8 @@ export class Sites {
         return this.#roles.replicate(request, this.#peerNamed(peerName).peer, by);
       case "stop":
         return this.#roles.stop(name, by);
+      case "schedule":
+        return this.#roles.schedule(request, by);
       case "demote":
         return this.#roles.demote(name, by);
       case "promote": {
@@ -202,37 +246,33 @@ export class Sites {
       }
       case "follow": {
         const link = this.#peerNamed(peerName);
-        const theirs = await this.#freshRole(name, link);
+        const theirs = await link.freshRoleOf(name);
         if (theirs?.role !== "source")
           throw refused(`site ${link.peer.name} does not answer, or does not replicate ${name} to this one`);
         return this.#roles.follow(name, { peer: link.peer, theirs }, by);
       }
       default:
-        throw invalidArgument("the action must be replicate, stop, demote, promote or follow");
+        throw invalidArgument("the action must be replicate, stop, demote, promote, follow or schedule");
     }
   }
 
   async #awaitHandover(name: string, peer: Peer): Promise<void> {
-    const theirs = await this.#freshRole(name, peer);
+    const theirs = await peer.freshRoleOf(name);
     const own = siteOf(this.#options.state.bucket(name));
+    if (!peer.isReachable) {
+      throw refused(
+        `site ${peer.peer.name} cannot be reached; try again when it is back. Only if it is lost, add --force, which gives up what has not arrived`,
+      );
+    }
     if (!own || !theirs?.isFenced || !mayCopy(own, theirs)) {
       throw refused(
-        `site ${peer.peer.name} has not handed ${name} over; run quorumfs site demote there or, if that site is lost, add --force`,
+        `site ${peer.peer.name} has not handed ${name} over; run quorumfs site demote there, or add --force to go on without that site`,
       );
     }
     const { handedOverAt, problem, pending, pendingSnapshots } = peer.progressOf(name, own);
     if (handedOverAt === theirs.turn) return;
     const message = `not all of ${name} has arrived yet: ${problem || `${pending} files and ${pendingSnapshots} snapshots are pending`}`;
-    throw new QuorumError({ code: "unavailable", message, details: { retryAfterMs: checkEveryMs } });
-  }
-
-  /** The bucket's role at the other site, by a request that begins after this call. */
-  async #freshRole(name: string, peer: Peer) {
-    const { clock, stopping } = this.#options;
-    const [contacts, deadlineMs] = [peer.contacts + 2, clock.nowMs() + waitMsMax];
-    while (peer.contacts < contacts && clock.nowMs() < deadlineMs && !stopping.aborted)
-      await pause(clock, checkEveryMs, stopping);
-    return peer.contacts < contacts ? undefined : peer.roleOf(name);
+    throw notYet(message);
   }
 
   #peerNamed(name: string | undefined): Peer {

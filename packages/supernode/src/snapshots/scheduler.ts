@@ -1,7 +1,9 @@
 /**
  * Takes the snapshots of buckets that have a schedule. It stores nothing: the next leader sees from the newest one when
  * another is due. Old ones go by count, and only after a new one is ready, so an outage deletes none.
+ * A read-only copy has a schedule of its own in place of the setting, and neither counts the other's snapshots.
  */
+import { isDeepStrictEqual } from "node:util";
 import {
   type BucketSettings,
   dayMs,
@@ -11,14 +13,15 @@ import {
   pause,
   QuorumError,
   Semaphore,
-  type SnapshotSchedule,
+  type SiteBucketStatus,
 } from "@quorumfs/core";
-import type { Bucket, Snapshot } from "@quorumfs/proto";
+import type { Bucket, CopySchedule, Snapshot } from "@quorumfs/proto";
 import { snapshotsFormat } from "../cluster/identity.js";
 import type { Snapshots, SnapshotsOptions } from "./snapshots.js";
 
 interface SchedulerOptions extends SnapshotsOptions {
   readonly snapshots: Snapshots;
+  readonly sites: { readonly status: readonly SiteBucketStatus[] };
   /** Call only while holding the `changes` lock. */
   readonly settingsOf: (bucket: Bucket) => BucketSettings;
 }
@@ -32,6 +35,7 @@ interface Task {
 }
 
 const by = "its schedule";
+const checkEveryMs = 1000;
 const retryMsMin = 5000;
 const retryMsMax = 5 * 60_000;
 
@@ -77,8 +81,9 @@ export class SnapshotScheduler {
       this.#tasks.delete(id);
     }
     for (const bucket of state.buckets) {
-      if (bucket.settingsRevision === undefined || this.#tasks.has(bucket.id) || !this.#applies(bucket)) continue;
-      const { snapshotSchedule: schedule } = settingsOf(bucket);
+      const mayHaveSchedule = bucket.settingsRevision !== undefined || bucket.site?.schedule;
+      if (!mayHaveSchedule || this.#tasks.has(bucket.id) || !this.#applies(bucket)) continue;
+      const schedule = isReadOnlyHere(bucket) ? bucket.site?.schedule : settingsOf(bucket).snapshotSchedule;
       const task: Task = { bucket, stop: new AbortController(), ended: outdated.get(bucket.id)?.ended };
       if (schedule) task.ended = Promise.resolve(task.ended).then(() => this.#follow(task, schedule));
       this.#tasks.set(bucket.id, task);
@@ -86,16 +91,21 @@ export class SnapshotScheduler {
   }
 
   /** Whether the settings that the bucket had then are in force. */
-  #applies({ id, name, settingsRevision }: Bucket): boolean {
+  #applies({ id, name, settingsRevision, site }: Bucket): boolean {
     const now = this.#options.state.bucket(name);
-    return now?.id === id && now.settingsRevision === settingsRevision && !now.deleting && !isReadOnlyHere(now);
+    if (now?.id !== id || now.deleting || isReadOnlyHere(now) !== isReadOnlyHere({ site })) return false;
+    return isReadOnlyHere(now)
+      ? isDeepStrictEqual(now.site?.schedule, site?.schedule)
+      : now.settingsRevision === settingsRevision;
   }
 
-  async #follow(task: Task, { every, keep, lock }: SnapshotSchedule): Promise<void> {
+  async #follow(task: Task, { every, keep, lock }: CopySchedule): Promise<void> {
     const { snapshots, clock } = this.#options;
     const { bucket } = task;
     const { signal } = task.stop;
     const everyMs = parseDuration(every);
+    const own = isReadOnlyHere(bucket);
+    if (own && this.#scheduledOf(bucket).length === 0) await this.#awaitFirstCopy(task, everyMs);
     // The clock may have been set back. From here on only the monotonic one counts, so a jump brings no extra snapshot.
     const ageMs = Math.abs(clock.wallMs() - (this.#scheduledOf(bucket).at(-1)?.createdAtMs ?? -Infinity));
     let dueMs = clock.nowMs() + everyMs - ageMs;
@@ -111,10 +121,18 @@ export class SnapshotScheduler {
         if ((this.#scheduledOf(bucket).at(-1)?.epoch ?? -1) > earlier) return;
         dueMs = clock.nowMs() + everyMs;
         const lockedUntilMs = lock === undefined ? 0 : Math.ceil(clock.wallMs() + parseDuration(lock));
-        await snapshots.create({ bucket: bucket.name, name: "", lockedUntilMs, scheduled: true }, by);
+        await snapshots.create({ bucket: bucket.name, name: "", lockedUntilMs, scheduled: true, own }, by);
       });
       await this.#untilDone(task, () => this.#deleteSurplus(bucket, keep));
     }
+  }
+
+  /** A new copy is empty, and its first snapshot should not be. */
+  async #awaitFirstCopy({ bucket, stop: { signal } }: Task, waitMsMax: number): Promise<void> {
+    const { sites, clock } = this.#options;
+    const isFilling = () => sites.status.some(({ name, isComplete }) => name === bucket.name && !isComplete);
+    const deadlineMs = clock.nowMs() + waitMsMax;
+    while (isFilling() && clock.nowMs() < deadlineMs && !signal.aborted) await pause(clock, checkEveryMs, signal);
   }
 
   async #deleteSurplus(bucket: Bucket, keep: number): Promise<void> {
@@ -152,8 +170,10 @@ export class SnapshotScheduler {
   }
 
   /** Oldest first. One that was kept although the other site lacks it is for the operator to delete. */
-  #scheduledOf({ name }: Bucket): readonly Snapshot[] {
+  #scheduledOf({ name, site }: Bucket): readonly Snapshot[] {
     const list = this.#options.state.bucket(name)?.snapshots?.list ?? [];
-    return list.filter(({ scheduled, ready, kept }) => scheduled && ready && !kept);
+    return list.filter(
+      ({ scheduled, ready, kept, own }) => scheduled && ready && (isReadOnlyHere({ site }) ? own : !kept),
+    );
   }
 }

@@ -1,4 +1,4 @@
-import { type CallContext, type Route, unaryRoute, isReadOnlyHere, requireAction } from "@quorumfs/core";
+import { type CallContext, type Route, unaryRoute, isReadOnlyHere, maySee, requireAction } from "@quorumfs/core";
 import { SnapshotServiceService, type ListSnapshotsResponse } from "@quorumfs/proto";
 import { requireMayWatch } from "../buckets/settings.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
@@ -9,21 +9,31 @@ import { reviewPreserved } from "./upkeep.js";
 
 export function snapshotRoutes(options: SnapshotListOptions & { readonly snapshots: Snapshots }): readonly Route[] {
   const { state, snapshots } = options;
-  const callerOf = (call: CallContext): string => {
+  const callerOf = (call: CallContext, { bucket, name }: { bucket: string; name: string }): string => {
+    // The users and the policy of a copy come from the source, so they neither allow nor forbid this.
+    const found = state.bucket(bucket);
+    const isOfCopy =
+      found && (isReadOnlyHere(found) || found.snapshots?.list.some((one) => one.own && one.name === name));
+    const isForOperators = isOfCopy && maySee(call.principal, bucket);
+    requireAction(
+      call.principal,
+      isForOperators ? { action: "quorumfs:Operate" } : { action: "quorumfs:ConfigureBucket", bucket },
+    );
     checkCallersCluster(call, state.clusterId);
     return describeCaller(call.principal, undefined);
   };
   return [
     unaryRoute(SnapshotServiceService.createSnapshot, async (request, call) => ({
-      snapshot: await snapshots.create(request, callerOf(call)),
+      snapshot: await snapshots.create(
+        { ...request, own: isReadOnlyHere(state.bucket(request.bucket) ?? {}) },
+        callerOf(call, request),
+      ),
     })),
     unaryRoute(SnapshotServiceService.lockSnapshot, async (request, call) => ({
-      snapshot: await snapshots.lock(request, callerOf(call)),
+      snapshot: await snapshots.lock(request, callerOf(call, request)),
     })),
     unaryRoute(SnapshotServiceService.deleteSnapshot, async (request, call) => {
-      if (isReadOnlyHere(state.requireBucket(request.bucket)))
-        requireAction(call.principal, { action: "quorumfs:Operate" });
-      await snapshots.delete(request, callerOf(call));
+      await snapshots.delete(request, callerOf(call, request));
       return {};
     }),
     unaryRoute(
@@ -35,7 +45,9 @@ export function snapshotRoutes(options: SnapshotListOptions & { readonly snapsho
         const ready = list.current.list.filter((snapshot) => snapshot.ready && !snapshot.arrivesAs);
         if (forCopy) {
           requireConfirmed(state);
-          const withIds = ready.map((one) => ({ ...one, id: snapshotIdOf(one, state.clusterId) }));
+          const withIds = ready
+            .filter(({ own }) => !own)
+            .map((one) => ({ ...one, id: snapshotIdOf(one, state.clusterId) }));
           return { snapshots: withIds, deleted: list.current.deleted, space: new Map() };
         }
         if (!withSpace || ready.length === 0) return { snapshots: ready, space: new Map() };

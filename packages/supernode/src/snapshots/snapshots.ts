@@ -14,6 +14,7 @@ import {
   KeyedQueue,
   type Log,
   type NodeId,
+  parseDuration,
   pause,
   QuorumError,
   snapshotBucketName,
@@ -47,6 +48,8 @@ export interface SnapshotsOptions extends SnapshotListOptions, UpgradeGateOption
 
 type CreateRequest = CreateSnapshotRequest & {
   readonly scheduled?: boolean;
+  /** For the operator of a copy, and for its schedule. */
+  readonly own?: boolean;
   /** For the replicator of a copy: the snapshot stays hidden. */
   readonly arrival?: { readonly turn: number; readonly id: number; readonly arrivesAs: string };
 };
@@ -57,6 +60,10 @@ export const snapshotsPerBucketMax = 256;
 const snapshotsMax = 10_000;
 /** Of both limits. A stolen key could otherwise lock all the room, which a restore needs for its undo. */
 const lockedShareMax = 0.9;
+/** Leaves room in the cluster for snapshots that do not come from another site. */
+const arrivedMax = 5000;
+/** Leaves room for `--copy-20270131-235959-2` in the 63 characters of a bucket's name. */
+const prefixedBucketCharsMax = 39;
 const waitingPerBucketMax = 64;
 /** The pause before each attempt. A node that was absent has usually settled its votes by the last one. */
 const attemptPausesMs = [0, 200, 1000];
@@ -113,10 +120,8 @@ export class Snapshots {
       const snapshot = find(list, request);
       this.#checkLock(lockedUntilMs, { list: list.current.list, snapshot });
       if (lockedUntilMs < snapshot.lockedUntilMs) throw lockedError(bucket, snapshot);
-      await list.change((before) => {
-        this.#requireWriter(bucket);
-        return withChanged(before, snapshot.epoch, { lockedUntilMs });
-      });
+      if (snapshot.arrivesAs) throw refused(`snapshot ${snapshot.arrivesAs} has not arrived yet`);
+      await list.change((before) => withChanged(before, snapshot.epoch, { lockedUntilMs }));
       this.record("locked", { bucket, snapshot: name, by });
       return this.#publish(list, { ...snapshot, lockedUntilMs });
     });
@@ -139,7 +144,7 @@ export class Snapshots {
       await list.change((before) => {
         if (!isWanted()) throw refused(`snapshot ${name} of bucket ${bucket} is no longer due to be deleted`);
         const role = state.bucket(bucket)?.site?.role;
-        if (role !== "copy" || !snapshot.kept) this.#requireWriter(bucket);
+        if (!snapshot.own && (role !== "copy" || !snapshot.kept)) this.#requireWriter(bucket);
         const after = without(before, ({ epoch }) => epoch === snapshot.epoch);
         const ids = [...(before.deleted?.ids ?? []), snapshotIdOf(snapshot, state.clusterId)];
         return role === "source" ? { ...after, deleted: { ids: ids.slice(-snapshotsPerBucketMax) } } : after;
@@ -202,7 +207,7 @@ export class Snapshots {
 
     const { epoch: pausedEpoch } = await list.change((before) => {
       requireUpgraded();
-      this.#requireWriter(request.bucket, request.arrival?.turn);
+      if (!request.own) this.#requireWriter(request.bucket, request.arrival?.turn);
       const snapshot = this.#newSnapshot(request, state.requireBucket(request.bucket));
       requireQuorum(candidates);
       return { ...before, epoch: before.epoch + 1, closed: true, list: [...before.list, snapshot] };
@@ -223,7 +228,7 @@ export class Snapshots {
 
     const after = await list.change((before) => {
       requireQuorum(present);
-      this.#requireWriter(request.bucket, request.arrival?.turn);
+      if (!request.own) this.#requireWriter(request.bucket, request.arrival?.turn);
       return withChanged(before, epoch, { ready: true });
     }, request.requestId);
     return find(list, { bucket: request.bucket, name: after.list.at(-1)?.name ?? "" });
@@ -242,7 +247,10 @@ export class Snapshots {
     return nodes.filter((node) => state.healthOf(node) !== "down" && state.member(node)?.role !== "lost");
   }
 
-  #newSnapshot({ lockedUntilMs, scheduled = false, arrival, ...request }: CreateRequest, bucket: Bucket): Snapshot {
+  #newSnapshot(
+    { lockedUntilMs, scheduled = false, own, arrival, ...request }: CreateRequest,
+    bucket: Bucket,
+  ): Snapshot {
     const { state, clock } = this.#options;
     const { epoch = 0, list = [] } = bucket.snapshots ?? {};
     if (isInternalBucket(bucket.name)) throw invalidArgument(`bucket ${bucket.name} is internal, and has no snapshots`);
@@ -254,7 +262,9 @@ export class Snapshots {
 
     const createdAtMs = Math.trunc(clock.wallMs());
     const isTaken = (name: string) => list.some((other) => other.name === name);
-    const stem = utcText(createdAtMs).replaceAll(/[-:]/g, "").replace(" ", "-");
+    // The source may take one in the same second.
+    const prefix = own && bucket.name.length <= prefixedBucketCharsMax ? "copy-" : "";
+    const stem = prefix + utcText(createdAtMs).replaceAll(/[-:]/g, "").replace(" ", "-");
     let name = request.name || stem;
     for (let count = 2; request.name === "" && isTaken(name); count += 1) name = `${stem}-${count}`;
     checkSnapshotName({ bucket: bucket.name, snapshot: name });
@@ -266,9 +276,32 @@ export class Snapshots {
       throw refused(`a bucket can have ${snapshotsPerBucketMax} snapshots; delete one of ${bucket.name} first`);
     if (state.buckets.reduce((sum, { snapshots }) => sum + (snapshots?.list.length ?? 0), 0) >= snapshotsMax)
       throw refused(`a cluster can have ${snapshotsMax} snapshots; delete one first`);
+    if (arrival) this.#checkRoomForArrival(bucket);
     // No bucket's name can stand for this one.
     const hidden = arrival && { name: `.${epoch}`, id: arrival.id, arrivesAs: arrival.arrivesAs };
-    return { name, epoch, createdAtMs, lockedUntilMs, ready: false, absent: [], scheduled, ...hidden };
+    return {
+      name,
+      epoch,
+      createdAtMs,
+      lockedUntilMs,
+      ready: false,
+      absent: [],
+      scheduled,
+      ...hidden,
+      ...(own && { own, kept: true }),
+    };
+  }
+
+  /** The source could otherwise fill the list with locked snapshots, and so end those of the copy. */
+  #checkRoomForArrival({ site, snapshots }: Bucket): void {
+    const all = this.#options.state.buckets.flatMap((bucket) => bucket.snapshots?.list ?? []);
+    if (all.filter(({ id }) => id !== undefined).length >= arrivedMax)
+      throw refused(`a cluster can have ${arrivedMax} snapshots from other sites`);
+    const { every = "1d", keep = 0, lock = every } = site?.schedule ?? {};
+    const reserved = Math.max(keep, Math.ceil(parseDuration(lock) / parseDuration(every))) + 1;
+    const others = snapshots?.list.filter(({ own, scheduled }) => !own || !scheduled) ?? [];
+    if (others.length + reserved >= Math.floor(snapshotsPerBucketMax * lockedShareMax))
+      throw refused("the copy keeps the remaining room for snapshots of its own; delete some at either site");
   }
 
   #checkLock(untilMs: number, { list, snapshot }: { list: readonly Snapshot[]; snapshot?: Snapshot }): void {

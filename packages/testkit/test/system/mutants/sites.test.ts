@@ -11,10 +11,36 @@ const histories = "connectors/src/site/histories.ts";
 const roles = "supernode/src/sites/roles.ts";
 const list = "supernode/src/sites/copied-snapshots.ts";
 const snapshots = "supernode/src/snapshots/snapshots.ts";
+const users = "connectors/src/site/users.ts";
 const routes = "supernode/src/snapshots/snapshot-routes.ts";
 
 /** The rules that each story needs: the rule, its file, its text, and what replaces that. */
 const rules = {
+  "what the copy has taken or locked outlasts the source's deletions, and keeps its name": [
+    ["an arriving snapshot takes no protected name", list, "one.own ?? isLocked(one)", "false"],
+    ["a copy's own snapshots do not travel", routes, "({ own }) => !own", "() => true"],
+  ],
+  "the copy's schedule is its own, and the source's never counts its snapshots": [
+    ["the source does not set the copy's schedule", roles, "own?.schedule", "undefined"],
+  ],
+  "the source's snapshots leave room for the copy's": [["the copy's schedule has room", snapshots, " + reserved", ""]],
+  "operators stay at home, and their limited service accounts travel": [
+    ["no administrator travels", "core/src/access/site-users.ts", "!administers(policy)", "true"],
+  ],
+  "the source's users reach only its buckets, until a handover": [
+    ["an arriving key is confined", users, "isAtHome ?", "true ?"],
+    ["a widened key is confined", users, " && own.rights === item.rights", ""],
+  ],
+  "the source's ledger cannot claim the copy's own users": [
+    ["only a former source has given users", users, " && key.createdAt.getTime() < gaveUntilMs", ""],
+  ],
+  "a deleted user does not return with a restored source": [
+    ["the other site's deletions count", users, "title in given", "Boolean(given[title])"],
+  ],
+  "revocations that never arrived outlive the switches": [
+    ["a deleted key never arrives", users, "sides.stored[title] !== null", "false"],
+    ["a disabled key stays so", users, "own?.key?.enabled === false", "false"],
+  ],
   "snapshots of files from before the rule arrive, and can be restored": [
     ["a graft keeps its chunks", "core/src/snapshots/graft.ts", "> inlineBytesMax", "< 0"],
   ],
@@ -38,7 +64,7 @@ const rules = {
   "a snapshot that has lost files at the copy is made again": [
     ["a resync compares snapshots", copy, "confirm, unchecked,", "confirm, unchecked: new Set(),"],
   ],
-  "a deletion waits for the lock at the copy": [["no deletion breaks a lock", list, " && !isLocked", ""]],
+  "a deletion waits for the lock at the copy": [["no deletion breaks a lock", list, " && !isLocked(own)", ""]],
   "a source whose SuperNode went back costs the copy no user or setting": [
     ["the source's leader is confirmed", routes, "requireConfirmed(state);", ""],
     ["a reseed ends the copying of users", "supernode/src/reseed/seed.ts", ".map(withFilesOnly)", ""],

@@ -125,8 +125,6 @@ export const snapshotStories = {
   "users cannot change the snapshots of a copy": story({ before: (a) => a.snapshot("one") }, async (a, b) => {
     await a.write({ old: "new" });
     await b.equals(a);
-    await assert.rejects(b.snapshot("mine"), denied);
-    await assert.rejects(b.fs.snapshots.lock("box", "one", inMs(b, dayMs)), denied);
     await assert.rejects(b.fs.snapshots.restore("box", "one"), denied);
     await assert.rejects(b.fs.snapshots.delete("box", "one"), denied);
     const options = { siteTurn: (await b.status()).site.turn, timeoutMs: 500 };

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { dayMs, noop } from "@quorumfs/core";
 import { all, large } from "../recovery/disaster.js";
+import { protectionStories } from "./protection-stories.js";
 import { story } from "./site.js";
 import { snapshotStories } from "./snapshot-stories.js";
 
@@ -10,6 +11,17 @@ const denied = { code: "permission_denied" };
 const refused = { code: "precondition_failed" };
 const policyFor = (Action) =>
   JSON.stringify({ Version: "2012-10-17", Statement: [{ Effect: "Allow", Action, Resource: "*" }] });
+
+/** Policies or keys, without the policy that confines the other site's users. */
+function unconfined(items) {
+  const isOrdinary = (name) => name !== "from-site-other";
+  return items
+    .filter(({ name }) => isOrdinary(name))
+    .map(({ policies = [], ...rest }) => ({
+      ...rest,
+      ...(policies.some(isOrdinary) && { policies: policies.filter(isOrdinary) }),
+    }));
+}
 
 async function handOver(from, to): Promise<void> {
   await from.fs.sites.demote("box");
@@ -92,6 +104,7 @@ export const randomStories = {
 
 export const stories = {
   ...snapshotStories,
+  ...protectionStories,
 
   "versions, markers, locks and purges arrive with their ids and times": story(locked, async (a, b) => {
     for (const old of [large("second"), null, "third"]) await a.write({ old });
@@ -281,8 +294,8 @@ export const stories = {
       await a.fs.sites.promote("box", { force: true });
       await b.fs.sites.follow("box");
       await b.equals(a);
-      assert.deepEqual(await b.fs.access.policies(), await a.fs.access.policies());
-      assert.deepEqual(await b.fs.keys.list(), await a.fs.keys.list());
+      assert.deepEqual(unconfined(await b.fs.access.policies()), await a.fs.access.policies());
+      assert.deepEqual(unconfined(await b.fs.keys.list()), await a.fs.keys.list());
     },
   ),
 
@@ -327,11 +340,11 @@ export const stories = {
     { rule: { withSettings: true, withUsers: true } },
     async (a, b) => {
       const accessOf = async ({ fs }) => [
-        (await fs.keys.export())
+        unconfined(await fs.keys.export())
           .filter(({ name }) => name !== "local")
           .map(({ pairs, ...key }) => [key, pairs.map(({ secretKey }) => secretKey)]),
         await fs.access.groups(),
-        await fs.access.policies(),
+        unconfined(await fs.access.policies()),
         (await fs.buckets.settings("box")).settings,
       ];
       await a.fs.access.setPolicy("reading", policyFor("s3:GetObject"));

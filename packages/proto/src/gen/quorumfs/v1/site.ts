@@ -17,7 +17,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { BucketSite } from "./types.js";
+import { BucketSite, CopySchedule } from "./types.js";
 
 export interface Site {
   name: string;
@@ -31,7 +31,11 @@ export interface Site {
 
 export interface SetSiteRequest {
   /** A site without endpoints is forgotten. */
-  site: Site | undefined;
+  site:
+    | Site
+    | undefined;
+  /** Forget it although buckets are replicated with it. */
+  force?: boolean | undefined;
 }
 
 export interface SetSiteResponse {
@@ -58,6 +62,8 @@ export interface ListSitesResponse {
   clusterId: string;
   sites: Site[];
   buckets: SiteBucket[];
+  /** This cluster gives each key `site-ID` the rules that its buckets need. */
+  managesSiteKeys?: boolean | undefined;
 }
 
 /** How far the copy of a bucket is, whichever site has it. */
@@ -75,11 +81,17 @@ export interface SiteBucket {
   problem: string;
   /** Snapshots that have not arrived whole. The lag is that of the files. */
   pendingSnapshots: number;
+  /** The copy has no schedule for snapshots of its own. */
+  lacksSchedule?:
+    | boolean
+    | undefined;
+  /** At a source with users: up to ten service accounts that do not travel, since they may administer this cluster. */
+  withheldAccounts: string[];
 }
 
 export interface SetBucketSiteRequest {
   name: string;
-  /** "replicate", "stop", "demote", "promote" or "follow". */
+  /** "replicate", "stop", "demote", "promote", "follow" or "schedule". */
   action: string;
   /** For "replicate" and "follow". Empty means the bucket's present peer, or else the only site. */
   peer: string;
@@ -91,7 +103,11 @@ export interface SetBucketSiteRequest {
     | undefined;
   /** For "promote": do not wait for a handover. */
   force: boolean;
-  actsFor?: string | undefined;
+  actsFor?:
+    | string
+    | undefined;
+  /** For "schedule". Absent removes it. */
+  schedule?: CopySchedule | undefined;
 }
 
 export interface SetBucketSiteResponse {
@@ -201,13 +217,16 @@ export const Site: MessageFns<Site> = {
 };
 
 function createBaseSetSiteRequest(): SetSiteRequest {
-  return { site: undefined };
+  return { site: undefined, force: undefined };
 }
 
 export const SetSiteRequest: MessageFns<SetSiteRequest> = {
   encode(message: SetSiteRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.site !== undefined) {
       Site.encode(message.site, writer.uint32(10).fork()).join();
+    }
+    if (message.force !== undefined) {
+      writer.uint32(160).bool(message.force);
     }
     return writer;
   },
@@ -233,6 +252,14 @@ export const SetSiteRequest: MessageFns<SetSiteRequest> = {
             message.site = Site.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -251,6 +278,7 @@ export const SetSiteRequest: MessageFns<SetSiteRequest> = {
   fromPartial<I extends Exact<DeepPartial<SetSiteRequest>, I>>(object: I): SetSiteRequest {
     const message = createBaseSetSiteRequest();
     message.site = (object.site !== undefined && object.site !== null) ? Site.fromPartial(object.site) : undefined;
+    message.force = object.force ?? undefined;
     return message;
   },
 };
@@ -519,7 +547,7 @@ export const ListSitesRequest: MessageFns<ListSitesRequest> = {
 };
 
 function createBaseListSitesResponse(): ListSitesResponse {
-  return { clusterId: "", sites: [], buckets: [] };
+  return { clusterId: "", sites: [], buckets: [], managesSiteKeys: undefined };
 }
 
 export const ListSitesResponse: MessageFns<ListSitesResponse> = {
@@ -532,6 +560,9 @@ export const ListSitesResponse: MessageFns<ListSitesResponse> = {
     }
     for (const v of message.buckets) {
       SiteBucket.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.managesSiteKeys !== undefined) {
+      writer.uint32(160).bool(message.managesSiteKeys);
     }
     return writer;
   },
@@ -573,6 +604,14 @@ export const ListSitesResponse: MessageFns<ListSitesResponse> = {
             message.buckets.push(SiteBucket.decode(reader, reader.uint32()));
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.managesSiteKeys = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -593,6 +632,7 @@ export const ListSitesResponse: MessageFns<ListSitesResponse> = {
     message.clusterId = object.clusterId ?? "";
     message.sites = object.sites?.map((e) => Site.fromPartial(e)) || [];
     message.buckets = object.buckets?.map((e) => SiteBucket.fromPartial(e)) || [];
+    message.managesSiteKeys = object.managesSiteKeys ?? undefined;
     return message;
   },
 };
@@ -608,6 +648,8 @@ function createBaseSiteBucket(): SiteBucket {
     diverged: 0,
     problem: "",
     pendingSnapshots: 0,
+    lacksSchedule: undefined,
+    withheldAccounts: [],
   };
 }
 
@@ -639,6 +681,12 @@ export const SiteBucket: MessageFns<SiteBucket> = {
     }
     if (message.pendingSnapshots !== 0) {
       writer.uint32(72).uint32(message.pendingSnapshots);
+    }
+    if (message.lacksSchedule !== undefined) {
+      writer.uint32(160).bool(message.lacksSchedule);
+    }
+    for (const v of message.withheldAccounts) {
+      writer.uint32(170).string(v!);
     }
     return writer;
   },
@@ -728,6 +776,22 @@ export const SiteBucket: MessageFns<SiteBucket> = {
             message.pendingSnapshots = reader.uint32();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.lacksSchedule = reader.bool();
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.withheldAccounts.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -756,6 +820,8 @@ export const SiteBucket: MessageFns<SiteBucket> = {
     message.diverged = object.diverged ?? 0;
     message.problem = object.problem ?? "";
     message.pendingSnapshots = object.pendingSnapshots ?? 0;
+    message.lacksSchedule = object.lacksSchedule ?? undefined;
+    message.withheldAccounts = object.withheldAccounts?.map((e) => e) || [];
     return message;
   },
 };
@@ -770,6 +836,7 @@ function createBaseSetBucketSiteRequest(): SetBucketSiteRequest {
     ruleId: undefined,
     force: false,
     actsFor: undefined,
+    schedule: undefined,
   };
 }
 
@@ -798,6 +865,9 @@ export const SetBucketSiteRequest: MessageFns<SetBucketSiteRequest> = {
     }
     if (message.actsFor !== undefined) {
       writer.uint32(66).string(message.actsFor);
+    }
+    if (message.schedule !== undefined) {
+      CopySchedule.encode(message.schedule, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -879,6 +949,14 @@ export const SetBucketSiteRequest: MessageFns<SetBucketSiteRequest> = {
             message.actsFor = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.schedule = CopySchedule.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -904,6 +982,9 @@ export const SetBucketSiteRequest: MessageFns<SetBucketSiteRequest> = {
     message.ruleId = object.ruleId ?? undefined;
     message.force = object.force ?? false;
     message.actsFor = object.actsFor ?? undefined;
+    message.schedule = (object.schedule !== undefined && object.schedule !== null)
+      ? CopySchedule.fromPartial(object.schedule)
+      : undefined;
     return message;
   },
 };

@@ -340,7 +340,11 @@ export interface Snapshot {
     | string
     | undefined;
   /** At a copy: the source lacks it, so an operator may delete it. */
-  kept?: boolean | undefined;
+  kept?:
+    | boolean
+    | undefined;
+  /** It was taken of a copy. It never travels, and only an operator or the copy's schedule deletes it. */
+  own?: boolean | undefined;
 }
 
 export interface BucketPolicyState {
@@ -495,6 +499,19 @@ export interface BucketSite {
   withUsers: boolean;
   /** The id of the rule in S3's replication configuration. */
   ruleId: string;
+  /** For this site's own snapshots, while the bucket is read-only here. */
+  schedule?:
+    | CopySchedule
+    | undefined;
+  /** The turn at which a bucket that took writes here last became a copy. */
+  writableUntil?: number | undefined;
+}
+
+/** As the bucket setting `snapshotSchedule`. */
+export interface CopySchedule {
+  every: string;
+  keep: number;
+  lock?: string | undefined;
 }
 
 function createBaseBallot(): Ballot {
@@ -1624,6 +1641,7 @@ function createBaseSnapshot(): Snapshot {
     id: undefined,
     arrivesAs: undefined,
     kept: undefined,
+    own: undefined,
   };
 }
 
@@ -1662,6 +1680,9 @@ export const Snapshot: MessageFns<Snapshot> = {
     }
     if (message.kept !== undefined) {
       writer.uint32(496).bool(message.kept);
+    }
+    if (message.own !== undefined) {
+      writer.uint32(504).bool(message.own);
     }
     return writer;
   },
@@ -1769,6 +1790,14 @@ export const Snapshot: MessageFns<Snapshot> = {
             message.kept = reader.bool();
             continue;
           }
+          case 63: {
+            if (tag !== 504) {
+              break;
+            }
+
+            message.own = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1796,6 +1825,7 @@ export const Snapshot: MessageFns<Snapshot> = {
     message.id = object.id ?? undefined;
     message.arrivesAs = object.arrivesAs ?? undefined;
     message.kept = object.kept ?? undefined;
+    message.own = object.own ?? undefined;
     return message;
   },
 };
@@ -2924,6 +2954,8 @@ function createBaseBucketSite(): BucketSite {
     withSettings: false,
     withUsers: false,
     ruleId: "",
+    schedule: undefined,
+    writableUntil: undefined,
   };
 }
 
@@ -2964,6 +2996,12 @@ export const BucketSite: MessageFns<BucketSite> = {
     }
     if (message.ruleId !== "") {
       writer.uint32(98).string(message.ruleId);
+    }
+    if (message.schedule !== undefined) {
+      CopySchedule.encode(message.schedule, writer.uint32(106).fork()).join();
+    }
+    if (message.writableUntil !== undefined) {
+      writer.uint32(112).uint64(message.writableUntil);
     }
     return writer;
   },
@@ -3077,6 +3115,22 @@ export const BucketSite: MessageFns<BucketSite> = {
             message.ruleId = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.schedule = CopySchedule.decode(reader, reader.uint32());
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.writableUntil = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3106,6 +3160,89 @@ export const BucketSite: MessageFns<BucketSite> = {
     message.withSettings = object.withSettings ?? false;
     message.withUsers = object.withUsers ?? false;
     message.ruleId = object.ruleId ?? "";
+    message.schedule = (object.schedule !== undefined && object.schedule !== null)
+      ? CopySchedule.fromPartial(object.schedule)
+      : undefined;
+    message.writableUntil = object.writableUntil ?? undefined;
+    return message;
+  },
+};
+
+function createBaseCopySchedule(): CopySchedule {
+  return { every: "", keep: 0, lock: undefined };
+}
+
+export const CopySchedule: MessageFns<CopySchedule> = {
+  encode(message: CopySchedule, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.every !== "") {
+      writer.uint32(10).string(message.every);
+    }
+    if (message.keep !== 0) {
+      writer.uint32(16).uint32(message.keep);
+    }
+    if (message.lock !== undefined) {
+      writer.uint32(26).string(message.lock);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CopySchedule {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCopySchedule();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.every = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.keep = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.lock = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CopySchedule>, I>>(base?: I): CopySchedule {
+    return CopySchedule.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CopySchedule>, I>>(object: I): CopySchedule {
+    const message = createBaseCopySchedule();
+    message.every = object.every ?? "";
+    message.keep = object.keep ?? 0;
+    message.lock = object.lock ?? undefined;
     return message;
   },
 };

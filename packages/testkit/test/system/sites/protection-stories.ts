@@ -1,0 +1,160 @@
+/** What a source cannot do to its copy. These clusters have no logins, so `access.check` stands for the requests. */
+import assert from "node:assert/strict";
+import { dayMs, fromMinioPolicy, minioPolicies, siteLedgerName } from "@quorumfs/core";
+import { story } from "./site.js";
+
+const withUsers = { rule: { withSettings: true, withUsers: true } };
+const inMs = (site, ms) => new Date(site.cluster.superNode.machine.wallMs() + ms);
+const keyNames = async ({ fs }) => (await fs.keys.list()).map(({ name }) => name);
+const allowing = (Action, Resource = "*") => JSON.stringify({ Statement: [{ Effect: "Allow", Action, Resource }] });
+const reads = async ({ fs }, who, bucket) =>
+  (await fs.access.check({ who, action: "s3:GetObject", resource: `${bucket}/x` })).allowed;
+
+async function handOver(from, to): Promise<void> {
+  await from.fs.sites.demote("box");
+  await to.fs.sites.promote("box");
+  await from.until(({ site }) => site.role === "copy");
+  await from.caughtUp();
+}
+
+export const protectionStories = {
+  "what the copy has taken or locked outlasts the source's deletions, and keeps its name": story(
+    { before: (a) => a.snapshot("good") },
+    async (a, b, world) => {
+      await b.fs.snapshots.lock("box", "good", inMs(b, dayMs));
+      await b.snapshot("mine");
+      await a.fs.snapshots.delete("box", "good");
+      await a.write({ old: "damaged" });
+      for (const name of ["good", "mine"]) await a.snapshot(name);
+      await world.sleep(8000);
+      assert.match((await b.status()).problem, /another one of this name/);
+      for (const name of ["good", "mine"]) {
+        assert.deepEqual(await b.files(`box--${name}`), { old: "old" });
+        await a.fs.snapshots.delete("box", name);
+      }
+      await handOver(a, b);
+      assert.deepEqual(await a.snapshotNames(), ["good"]);
+    },
+  ),
+
+  "the copy's schedule is its own, and the source's never counts its snapshots": story(
+    withUsers,
+    async (a, b, world) => {
+      const own = async () => (await b.fs.snapshots.list("box")).filter((one) => one.own).map(({ name }) => name);
+      assert((await a.status()).lacksSchedule);
+      await assert.rejects(a.fs.sites.schedule("box", { every: "1m", keep: 2 }), /not a copy/);
+      await b.fs.sites.schedule("box", { every: "1m", keep: 2 });
+      await a.fs.buckets.setSettings("box", { snapshotSchedule: { every: "1m", keep: 1 } });
+      await b.image([b.cluster.superNode])();
+      await b.caughtUp();
+      assert(!(await a.status()).lacksSchedule);
+      await world.sleep(130_000);
+      const taken = await own();
+      assert.equal(taken.length, 2);
+      await handOver(a, b);
+      assert((await a.status()).lacksSchedule);
+      await world.sleep(60_000);
+      assert.deepEqual(await own(), taken);
+    },
+  ),
+
+  "the source's snapshots leave room for the copy's": story({}, async (a, b) => {
+    await b.fs.sites.schedule("box", { every: "1h", keep: 200 });
+    for (let count = 0; count < 28; count += 1) await b.snapshot(`mine${count}`);
+    for (const name of ["one", "two"]) await a.snapshot(name);
+    await b.until(({ problem, pendingSnapshots }) => problem.includes("remaining room") && pendingSnapshots === 1);
+  }),
+
+  "operators stay at home, and their limited service accounts travel": story(withUsers, async (a, b) => {
+    const { keys, access } = a.fs;
+    await access.setPolicy("consoleAdmin", fromMinioPolicy(minioPolicies.get("consoleAdmin")));
+    await access.setPolicy("hiring", allowing("admin:CreateUser"));
+    await access.setGroup("operators", { allow: ["operate:*"] });
+    await keys.create("root", { allow: ["all,operate:*"] });
+    await keys.create("boss", { policies: ["consoleAdmin"] });
+    await keys.create("clerk", { policies: ["hiring"] });
+    await keys.create("member", { groups: ["operators"] });
+    await keys.create("unlimited", { parent: "root" });
+    for (const parent of ["boss", "root"]) await keys.create(`of-${parent}`, { parent, limit: allowing("s3:Get*") });
+    await b.caughtUp();
+    assert.deepEqual(await keyNames(b), ["of-boss", "of-root"]);
+    assert((await reads(b, "of-boss", "box")) && (await reads(b, "of-root", "box")));
+    assert.deepEqual((await a.status()).withheldAccounts, ["unlimited"]);
+    for (const Action of ["*", "s3:*"]) {
+      await keys.set("of-root", { limit: allowing(Action) });
+      await b.caughtUp();
+      assert.equal((await keyNames(b)).includes("of-root"), Action !== "*");
+    }
+    const before = await keys.list();
+    await handOver(a, b);
+    assert.deepEqual(await keys.list(), before);
+  }),
+
+  "the source's users reach only its buckets, until a handover": story(withUsers, async (a, b) => {
+    for (const { fs } of [a, b]) await fs.buckets.create("private");
+    await a.fs.access.setPolicy("narrow", allowing("s3:*", "arn:aws:s3:::box/*"));
+    await a.fs.keys.create("ada", { allow: ["all:*"] });
+    await a.fs.keys.create("bob", { policies: ["narrow"] });
+    await a.fs.keys.create("anonymous", { allow: ["read:box", "read:private"] });
+    await b.caughtUp();
+    for (const who of ["ada", "anonymous"])
+      assert.deepEqual([await reads(b, who, "box"), await reads(b, who, "private")], [true, false]);
+    await handOver(a, b);
+    assert(await reads(b, "ada", "private"));
+    await b.fs.access.setPolicy("narrow", allowing("s3:*"));
+    await a.caughtUp();
+    for (const who of ["ada", "anonymous", "bob"]) assert.equal(await reads(a, who, "private"), who !== "bob");
+    await handOver(b, a);
+    await b.fs.sites.promote("box", { force: true });
+    assert.deepEqual([await reads(b, "ada", "box"), await reads(b, "ada", "private")], [true, false]);
+  }),
+
+  "the source's ledger cannot claim the copy's own users": story(withUsers, async (a, b) => {
+    await b.fs.keys.create("local", { allow: ["read:box"] });
+    await a.fs.buckets.create(".site-progress");
+    await a.fs.put(siteLedgerName((await b.fs.status()).clusterId), JSON.stringify({ "key local": "a:b" }));
+    await b.caughtUp();
+    assert.deepEqual(await keyNames(b), ["local"]);
+  }),
+
+  "a deleted user does not return with a restored source": story(withUsers, async (a, b) => {
+    await a.fs.keys.create("leaked", { allow: ["read:box"] });
+    await b.caughtUp();
+    const restore = a.image();
+    await a.fs.keys.delete("leaked");
+    await b.caughtUp();
+    await restore();
+    await b.fs.sites.follow("box");
+    await b.until(({ problem }) => problem.includes("key leaked was deleted"));
+    await b.fs.sites.promote("box", { force: true });
+    await a.fs.sites.follow("box");
+    await handOver(b, a);
+    assert.deepEqual([await keyNames(a), await keyNames(b)], [[], []]);
+  }),
+
+  "revocations that never arrived outlive the switches": story(withUsers, async (a, b) => {
+    for (const name of ["deleted", "disabled", "revoked"]) await a.fs.keys.create(name, { allow: ["read:box"] });
+    await a.fs.keys.create("account", { parent: "deleted" });
+    await b.caughtUp();
+    const heal = a.cutFrom(b);
+    await a.fs.keys.delete("deleted");
+    await a.fs.keys.disable("disabled");
+    await a.fs.keys.revoke("revoked");
+    await b.fs.sites.promote("box", { force: true });
+    heal();
+    await a.until(({ site }) => site.role === "demoted");
+    await a.fs.sites.follow("box");
+    await handOver(b, a);
+    for (const { fs } of [a, b])
+      assert.deepEqual(
+        (await fs.keys.list()).filter(({ enabled, pairs }) => enabled && pairs.length > 0),
+        [],
+      );
+  }),
+
+  "a handover waits for a source that is slow to answer": story({}, async (a, b, world) => {
+    await a.fs.sites.demote("box");
+    const heal = a.cutFrom(b);
+    await Promise.all([assert.doesNotReject(b.fs.sites.promote("box")), world.sleep(4500).then(heal)]);
+  }),
+};
