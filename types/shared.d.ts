@@ -786,6 +786,8 @@ interface Statement {
   readonly isPublic?: boolean;
   /** It allows `quorumfs:Operate`, if its conditions hold. */
   readonly makesOperator?: boolean;
+  /** It allows that or a part of it, such as `admin:CreateUser`. */
+  readonly administers?: boolean;
   /** It has MinIO's meaning. */
   readonly isOfMinio?: boolean;
   applies(question: Question): boolean;
@@ -1387,6 +1389,16 @@ interface BucketSite {
   readonly withUsers: boolean;
   /** The id of the rule in S3's replication configuration. */
   readonly ruleId: string;
+  /** For this site's own snapshots, while the bucket is read-only here. */
+  readonly schedule?:
+    | {
+        readonly every: string;
+        readonly keep: number;
+        readonly lock?: string | undefined;
+      }
+    | undefined;
+  /** The turn at which a bucket that took writes here last became a copy. */
+  readonly writableUntil?: number | undefined;
 }
 /** How far the copy of a bucket is, whichever site has it. */
 interface SiteBucketStatus {
@@ -1404,6 +1416,10 @@ interface SiteBucketStatus {
   readonly pendingSnapshots: number;
   /** What holds the replication up; empty if nothing does. */
   readonly problem: string;
+  /** The copy has no schedule for snapshots of its own. */
+  readonly lacksSchedule?: boolean | undefined;
+  /** At a source with users: up to ten service accounts that do not travel, since they may administer this cluster. */
+  readonly withheldAccounts?: readonly string[];
 }
 interface SourceSnapshot {
   /** The same at both sites. */
@@ -3492,7 +3508,7 @@ interface WorkloadReports {
  * the rights that older versions of the real bucket need. Writes there fail with `permission_denied`. Once the snapshot
  * is deleted, reads fail with `precondition_failed`, so that they cannot be mistaken for missing files.
  *
- * To create, lock, delete or restore a snapshot, the caller needs the bucket's `admin` right.
+ * To create, lock, delete or restore a snapshot, the caller needs the bucket's `admin` right; at a copy, `operate`.
  */
 interface Snapshots {
   /**
@@ -3539,6 +3555,8 @@ interface SnapshotInfo {
   readonly lockedUntil?: WallDate;
   /** Whether the bucket's schedule took it, and will delete it. */
   readonly scheduled: boolean;
+  /** Set if it was taken of the copy at a second site. Its files need not be one moment of the source. */
+  readonly own?: boolean;
   /** With `withSpace`: the size of its files that have since been changed or deleted. */
   readonly heldBytes?: number;
   /** With `withSpace`: the part of `heldBytes` that no other snapshot shows. */
@@ -4225,6 +4243,8 @@ interface SitesStatus {
   readonly clusterId: string;
   readonly sites: readonly SiteInfo[];
   readonly buckets: readonly SiteBucketStatus[];
+  /** See {@link Sites.add}. Absent with release 0.4.0. */
+  readonly managesSiteKeys?: boolean | undefined;
 }
 /** What is omitted stays as it is. */
 interface ReplicateOptions extends OperationOptions {
@@ -4249,7 +4269,8 @@ interface Sites {
   /**
    * Registers another cluster, or replaces the one of this name. Each of the two must register the other.
    *
-   * @param site.login if it has TLS: may read, list and observe there, and with `sharesUsers` operate
+   * @param site.login if it has TLS: its key there. Name that `site-` and the first 16 digits of this cluster's id, and
+   *   that site gives it just the rights that it needs
    */
   add(
     site: SiteInfo & {
@@ -4259,8 +4280,13 @@ interface Sites {
   ): Promise<void>;
   /** Has the leading SuperNode try to reach a registered site. @returns what does not answer within 15 seconds */
   check(name: string, options?: OperationOptions): Promise<readonly UnreachedNode[]>;
-  /** Refused while a bucket is replicated to or from it. */
-  remove(name: string, options?: OperationOptions): Promise<void>;
+  /** Without `force`, refused while a bucket is replicated to or from it. */
+  remove(
+    name: string,
+    options?: OperationOptions & {
+      readonly force?: boolean;
+    },
+  ): Promise<void>;
   status(options?: OperationOptions): Promise<SitesStatus>;
   /** The other site then creates a read-only bucket of the same name, and keeps it up to date. */
   replicate(bucket: string, options?: ReplicateOptions): Promise<void>;
@@ -4277,6 +4303,8 @@ interface Sites {
   ): Promise<void>;
   /** Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`. */
   follow(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "peer">): Promise<void>;
+  /** At a copy: schedules snapshots of its own, over which the source has no say. `null` ends that, and deletes none. */
+  schedule(bucket: string, schedule: SnapshotSchedule | null, options?: OperationOptions): Promise<void>;
   /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
   snapshots(bucket: string, options?: OperationOptions): Promise<SourceSnapshots>;
 }

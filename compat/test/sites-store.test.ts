@@ -96,6 +96,16 @@ describe("with both sites", () => {
     );
   });
 
+  test("the upgrade narrows the sites' keys and confines the user, and new users still arrive", async () => {
+    const keyAt = async (site: Site, start: string) =>
+      (await site.client.keys.list()).find(({ name }) => name.startsWith(start));
+    await main.client.keys.create("later", { allow: ["read:photos"] });
+    await until("the user has arrived", () => keyAt(backup, "later"));
+    expect((await keyAt(backup, "ann")).policies).toEqual(["from-site-main"]);
+    expect((await keyAt(backup, "site-")).allow).toEqual([]);
+    expect((await keyAt(main, "site-")).allow.filter((rule) => !rule.includes(":."))).toEqual(["read,list:photos"]);
+  });
+
   test("a bucket's default key still applies, and its backup is restored", async () => {
     const { headers } = await askS3(main, ["PUT /secrets/new", {}, "new"]);
     expect(headers["x-amz-server-side-encryption-aws-kms-key-id"]).toContain("other");

@@ -3,7 +3,7 @@
  * file is still as the latter shows it, so everything that a restore replaces can be brought back. For the same reason,
  * a second attempt takes a snapshot of its own.
  */
-import { QuorumError, snapshotBucketName } from "@quorumfs/core";
+import { QuorumError, siteWriteRefusal, snapshotBucketName } from "@quorumfs/core";
 import { sha256 } from "../files/content-hash.js";
 import type { Versions } from "../files/versions.js";
 import { toHex } from "../model/hex.js";
@@ -31,6 +31,8 @@ export async function restoreSnapshot(
   const { done: isEqual } = await diffSnapshot(deps, part, call).next();
   const { earlierUndos, nextName } = await undosOf(fs, { bucket, name: part.name }, call);
   if (isEqual) return { earlierUndos, ...counts };
+  const refusal = siteWriteRefusal(await fs.buckets.info(bucket, call), undefined);
+  if (refusal) throw refusal;
   const undo = await fs.snapshots.create(bucket, { ...call, name: undoName ?? nextName });
   await onUndo?.(undo, earlierUndos);
 

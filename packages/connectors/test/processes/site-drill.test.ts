@@ -17,7 +17,8 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   const [setUp, takeOver, goBack, rebuild, handBack, ...others] = [...manual.matchAll(/```sh\n([^`]+)\n```/g)].map(
     ([, block]) => block,
   );
-  expect(others).toEqual([]);
+  // The drill in containers runs those for an attack.
+  expect(others).toHaveLength(2);
   buildOnce();
   await using main = await startCluster({ kind: "machine" });
   await using backup = await startCluster({ kind: "machine" });
@@ -90,8 +91,29 @@ test("a site is destroyed under load, the other takes over, and hands back to th
       ),
     );
   const nightly = await contentsOf(writer, "photos--nightly");
-  await waitUntil("the snapshot has arrived", async () => (await b.snapshots.list("photos")).length > 0);
+  await waitUntil("the snapshot has arrived", async () => (await b.snapshots.list("photos")).some(({ own }) => !own));
   const survivor = await appAt(backup);
+
+  const siteKeyAt = async (cluster, operator) => {
+    await operator.buckets.create("private");
+    const [key] = (await operator.keys.export()).find(({ name }) => name.startsWith("site-")).pairs;
+    return cluster.client({ ...(await cluster.login()), key }, { timeoutMs: patienceMs });
+  };
+  const [atSource, atCopy] = [await siteKeyAt(main, a), await siteKeyAt(backup, b)];
+  const denied = { code: "permission_denied" };
+  for (const site of [atSource, atCopy]) {
+    await expect(site.get("private/a")).rejects.toMatchObject(denied);
+    await expect(site.keys.create("boss", { allow: ["operate:*"] })).rejects.toMatchObject(denied);
+    await expect(site.sites.promote("photos", { force: true })).rejects.toMatchObject(denied);
+    await expect(site.sites.stop("photos")).rejects.toMatchObject(denied);
+    await expect(site.snapshots.delete("photos", "nightly")).rejects.toMatchObject(denied);
+  }
+  expect((await atSource.keys.export()).filter(({ pairs }) => pairs.length > 0)).toMatchObject([{ name: "app" }]);
+  await expect(atCopy.keys.export()).rejects.toMatchObject(denied);
+  await expect(atCopy.access.policies()).rejects.toMatchObject(denied);
+  expect(await atCopy.buckets.list()).toEqual([]);
+  await expect(survivor.snapshots.create("photos")).rejects.toThrow("only an operator");
+
   main.server.signal("SIGKILL");
   await writer.close();
   await load;

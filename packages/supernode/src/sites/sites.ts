@@ -44,6 +44,7 @@ export interface SitesOptions extends RightsOptions {
 
 const sitesMax = 16;
 const restartAfterMs = 2000;
+const checkEveryMs = 50;
 const withheldAccountsMax = 10;
 
 export class Sites {
