@@ -1,4 +1,12 @@
-import { type CallContext, type Route, unaryRoute, isReadOnlyHere, maySee, requireAction } from "@quorumfs/core";
+import {
+  type CallContext,
+  type Route,
+  unaryRoute,
+  isReadOnlyHere,
+  mayInCluster,
+  maySee,
+  requireAction,
+} from "@quorumfs/core";
 import { SnapshotServiceService, type ListSnapshotsResponse } from "@quorumfs/proto";
 import { requireMayWatch } from "../buckets/settings.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
@@ -40,7 +48,7 @@ export function snapshotRoutes(options: SnapshotListOptions & { readonly snapsho
       SnapshotServiceService.listSnapshots,
       async ({ bucket, withSpace, forCopy }, call): Promise<ListSnapshotsResponse> => {
         checkCallersCluster(call, state.clusterId);
-        if (withSpace) requireMayWatch(call.principal, bucket);
+        if (withSpace && !mayInCluster(call.principal, "operate")) requireMayWatch(call.principal, bucket);
         const list = new SnapshotList(options, state.requireBucket(bucket));
         const ready = list.current.list.filter((snapshot) => snapshot.ready && !snapshot.arrivesAs);
         if (forCopy) {
