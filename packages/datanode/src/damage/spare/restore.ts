@@ -19,7 +19,7 @@ import { pagesOf } from "../../store/chunks/row-range.js";
 import { Ceiling } from "../../store/records/ceiling.js";
 import { Floors } from "../../store/records/floors.js";
 import { everyKey, LostRanges } from "../lost-ranges.js";
-import { bucketOfKey, keySeed, pathOfKey } from "../../store/records/record-key.js";
+import { bucketOfKey, pathOfKey, rawKey } from "../../store/records/record-key.js";
 import { encodeRecord } from "../../store/records/record.js";
 import { intactIn } from "../classify.js";
 import { clusterIn, isLarge, nodeKeys, parseState, stateKey } from "./spare-rows.js";
@@ -69,12 +69,12 @@ export async function restoreFromSpare(options: {
   let files = 0;
   for (const page of pagesOf(spare.table("records"), rowsPerCommit)) {
     const writes: TableWrite[] = [];
-    for (const { key, value: row } of page) {
+    for (const { key } of page) {
       const whole = intactIn(spare, key);
       if (!whole || hasReplicas(key)) continue;
       const { accepted, value } = whole.record.decode();
       const register = { promised: highestUnder(counter), accepted, value: withContent(value, whole.content) };
-      const { record, tableContent } = encodeRecord({ bytes: key, seed: keySeed(key) }, register);
+      const { record, tableContent } = encodeRecord(rawKey(key), register);
       writes.push({ table: disk.table("records"), key, value: record.bytes });
       if (tableContent) writes.push({ table: disk.table("contents"), key, value: tableContent });
       if (isLarge(record) && !isTwinBucketId(bucketOfKey(key))) files += 1;
