@@ -43,6 +43,7 @@ class Subject {
   readonly damaged: string[] = [];
   readonly stop = new AbortController();
   isFull = false;
+  isReserveSpent = false;
   inFlightMax = 0;
   #inFlight = 0;
   readonly #catchUp: RecordCatchUp;
@@ -206,6 +207,15 @@ test("a node with a full disk fetches no content, but still applies deletes", as
   );
   expect(result).toMatchObject({ held: 1, leftOut: 1, failed: 0 });
   expect(subject.asked).toEqual(["b"]);
+});
+
+test("a node with a full disk fetches the records of large files, until its reserve is spent", async () => {
+  const subject = new Subject();
+  const large = (path: string) => ({ ...subject.has(path, ballot(7), valueOf(7)), size: 2 ** 20 });
+  subject.isFull = true;
+  expect(await subject.fetch(large("a"))).toMatchObject({ held: 1, leftOut: 0 });
+  subject.isReserveSpent = true;
+  expect(await subject.fetch(large("b"))).toMatchObject({ held: 0, leftOut: 1 });
 });
 
 test("fetches run concurrently within the rate limit, and fewer run at once if they are large", async () => {
