@@ -188,7 +188,7 @@ const count = {
   "so does a snapshot that is being taken during the count": story(
     async ({ site, fs, world, underOld, rewrap, assertNothingNeeds }) => {
       await delayCalls(site, "/SettleVotes", 3000);
-      let taking;
+      let taking: Promise<unknown> = Promise.resolve();
       const unneeded = await rewrap({
         beforeMark: () => underOld.put("box/a"),
         async beforeCount() {
