@@ -117,7 +117,7 @@ describe("overload", () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) => ({ afterMs: 500, result: resultOf(request) });
-    const write = fs.put("files/a", "a");
+    const write = Promise.allSettled([fs.put("files/a", "a")]);
     await cluster.clock.advance(10);
     for (const node of suspects) cluster.setState(node, NodeState.NODE_STATE_SUSPECT);
     cluster.setState(cluster.operations[0].node, NodeState.NODE_STATE_DOWN);
@@ -127,7 +127,7 @@ describe("overload", () => {
       mayHaveRun.map((flag) => ({ mayHaveRun: flag, requestId: mutations[0].requestId })),
     );
     expect(new Set(cluster.operations.map(({ node }) => node)).size).toBe(mutations.length);
-    await cluster.clock.settle(write);
+    expect(await cluster.clock.settle(write)).toMatchObject([{ status: "fulfilled" }]);
   });
 
   it("immediately refuses an operation that would queue too long, with a retry-after hint", async () => {
