@@ -5,6 +5,7 @@ import { isSoak } from "@quorumfs/test-support/suite";
 import { baseImage, describeWithEngine, version } from "../../containers/engine.js";
 import { timeoutMs } from "../shell.js";
 import { block, repository, step } from "./blocks.js";
+import { survivesAttack } from "./second-site.js";
 
 const s3 = (key: string, url: string, flags = "") =>
   `curl -sSk --fail-with-body --aws-sigv4 aws:amz:us-east-1:s3 -u ${key} -H x-amz-content-sha256:UNSIGNED-PAYLOAD ${flags} ${url}`;
@@ -146,6 +147,8 @@ export function describeContainers(): void {
         expect(await engine.spawn("docker exec store mc admin heal own").finish()).toMatchObject({ code: 1 });
         expect(await engine.run("docker logs store 2>&1")).toMatch(/^API: http:/m);
       });
+
+      check("docs/SITES.md: the copy survives an attack on the source", () => survivesAttack(engine));
 
       const inside = block("docs/OPERATIONS.md", "compose.yaml exec");
       step("docs/OPERATIONS.md", "compose.yaml up", "start with Compose, and run commands inside", async ({ text }) => {
