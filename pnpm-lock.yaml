@@ -652,6 +652,9 @@ importers:
       '@aws-sdk/client-s3':
         specifier: 3.1194.0
         version: 3.1194.0
+      minio:
+        specifier: 8.0.7
+        version: 8.0.7
 
   packages/service:
     dependencies:

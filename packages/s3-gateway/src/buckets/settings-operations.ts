@@ -158,7 +158,7 @@ export const bucketTagging = operationsFor("tags", {
   answer: (tags) => ({ status: 200, body: tagsToXml(Object.entries(tags)) }),
   invalid: "InvalidTag",
   missing: ["NoSuchTagSet", "The TagSet does not exist"],
-  putStatus: 204,
+  putStatus: 200,
 });
 
 const blockElements = {

@@ -111,6 +111,8 @@ export async function copyObject(call: Call): Promise<Answer> {
       : copyByStreaming(call, { source, algorithm, wrapping, ...lock }, checkSourceAndGetAttributes));
     return {
       headers: {
+        // minio-js takes it from here, and not from the document.
+        ETag: `"${copy.facts.etag}"`,
         ...newVersionHeaders(copy.file),
         ...sourceHeaders(sourceFile),
         ...optionHeaders(call, copy.file),

@@ -2,7 +2,7 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
-import { createServer, request as httpRequest } from "node:http";
+import { Agent, createServer, request as httpRequest } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -23,6 +23,8 @@ import {
   waitUpTo,
 } from "@quorumfs/test-support";
 import { describeProgram } from "@quorumfs/test-support/s3";
+import { Client } from "minio";
+import { eventsOfListener, partSize, resultsOfCalls } from "../support/minio-js-calls.js";
 
 jest.setTimeout(400_000);
 
@@ -396,5 +398,21 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
     for (const refused of [undefined, forged, bearerToken]) expect((await scrape(refused)).status).toBe(403);
     await run("mc admin policy attach store diagnostics --user scraper");
     expect((await scrape(bearerToken)).status).toBe(200);
+  });
+
+  test("the calls of minio-js have the same results as with MinIO, and its listeners hear the same", async () => {
+    const transportAgent = new Agent();
+    const withStore = async (port: number) => {
+      const client = new Client({ endPoint: host, port, useSSL: false, partSize, transportAgent, ...root });
+      return [...(await resultsOfCalls(client)), ...(await eventsOfListener(client))];
+    };
+    const [minio, ours] = await Promise.all([ports.minio, ports.ours].map(withStore)).finally(() =>
+      transportAgent.destroy(),
+    );
+    expect(minio.filter(({ error }) => error)).toHaveLength(6);
+    // As in S3, our delete markers have no size.
+    for (const entry of minio.flatMap(({ result }) => result)) if (entry?.isDeleteMarker) delete entry.size;
+    const ignored = /^(lastModified|versionId|sequencer)$/i;
+    expect(ours.map((step) => comparable(step, ignored))).toEqual(minio.map((step) => comparable(step, ignored)));
   });
 });
