@@ -54,7 +54,7 @@ export class SiteResponder implements Responder {
     if (!(page instanceof S3Error)) return page;
     const errorRule = ruleFor(website, path, page.status);
     if (errorRule) return this.#redirect(errorRule, path);
-    const document = website.error && isMissingOrPrivate(page) ? await this.#read(website.error) : page;
+    const document = website.error && isMissingOrPrivate(page) ? await this.#errorDocument(website.error) : page;
     if (document instanceof S3Error) throw page;
     // These would describe the file that was asked for.
     const headers = { ...document.headers, ETag: undefined, "Last-Modified": undefined, "Accept-Ranges": undefined };
@@ -89,6 +89,12 @@ export class SiteResponder implements Responder {
     const folder = await this.#read(`${path}/${index}`, { method: "HEAD" });
     if (folder instanceof S3Error) return folder.status >= 500 ? folder : page;
     return this.#redirect({ status: 302 }, `${path}/`);
+  }
+
+  /** People write it like the path of a URL, but a key can begin with a slash too. */
+  async #errorDocument(key: string): Promise<Answer | S3Error> {
+    const document = await this.#read(key);
+    return document instanceof S3Error && /^\/./.test(key) ? this.#read(key.slice(1)) : document;
   }
 
   async #read(key: string, { checkFile, ...request }: Read = {}): Promise<Answer | S3Error> {

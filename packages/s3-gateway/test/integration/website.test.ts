@@ -263,3 +263,12 @@ test("the snapshot of a website is no website", async () => {
   await s3("HeadObject", { Bucket: readAs, Key: "index.html" });
   expect(await outcomeOf("/", { site: `${readAs}.localhost` })).toBe("404 NoSuchWebsiteConfiguration");
 });
+
+test("an error document may be written with a leading slash", async () => {
+  await s3("CreateBucket", { Bucket: "slash" });
+  const Statement = [{ Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::slash/*" }];
+  await s3("PutBucketPolicy", { Bucket: "slash", Policy: JSON.stringify({ Statement }) });
+  await configure({ IndexDocument, ErrorDocument: { Key: "/404.html" } }, "slash");
+  await fs.put("slash/404.html", "gone");
+  expect(await outcomeOf("/missing", { site: "slash.localhost" })).toBe("404 gone");
+});
