@@ -22,7 +22,7 @@ export function clientCommands({
   return {
     aws: `aws --endpoint-url ${endpoint}${trust(` --ca-bundle ${authorityFile}`)} s3 ls`,
     rclone:
-      `rclone config create quorumfs s3 provider=Other region=us-east-1 \\\n  endpoint=${endpoint} \\\n` +
+      `rclone config create quorumfs s3 provider=Other region=us-east-1 no_check_bucket=true \\\n  endpoint=${endpoint} \\\n` +
       `  access_key_id="$AWS_ACCESS_KEY_ID" \\\n  secret_access_key="$AWS_SECRET_ACCESS_KEY"\n` +
       `rclone${trust(` --ca-cert ${authorityFile}`)} lsd quorumfs:`,
     mc:

@@ -2,7 +2,7 @@
 import { appendFile, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
+import { buildTimeoutMs, clone, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { describeProgram, S3Program } from "@quorumfs/test-support/s3";
 import { modifiedAt, readTree, writeTree } from "../support/local-tree.js";
 
@@ -88,6 +88,19 @@ describeProgram("rclone")("rclone", () => {
     await rclone.run("sync", "q:rclone/tree", copy);
     expect(await readTree(copy)).toEqual(tree);
     expect((await stat(join(copy, "deep/large.bin"))).mtime).toEqual(modifiedAt);
+  });
+
+  test("the manual's remote uploads a file with a key that may not create buckets", async () => {
+    const key = await (await cluster.client()).keys.create("uploader", { allow: ["read,write,list:files"] });
+    const [, line] = /^rclone (config create .*\\\n.*)/m.exec(await readFile(`${clone}docs/S3.md`, "utf8"));
+    const filled = line
+      .replace("http://127.0.0.1:9000", cluster.s3Url)
+      .replace("$AWS_ACCESS_KEY_ID", key.accessKey)
+      .replace("$AWS_SECRET_ACCESS_KEY", key.secretKey);
+    await rclone.run(...filled.split(/[\s\\]+/));
+    await waitUntil("the gateway knows the key", () => rclone.run("ls", "quorumfs:files").then(() => true));
+    await rclone.run("copy", join(source, "notes.txt"), "quorumfs:files/inbox");
+    expect(await rclone.run("cat", "quorumfs:files/inbox/notes.txt")).toBe("Bring milk.\n");
   });
 
   test("sync uploads changed files and deletes removed ones", async () => {
