@@ -30,6 +30,8 @@ export interface Authentication {
    * @throws QuorumError `permission_denied`, `resource_exhausted`
    */
   logIn(request: IncomingMessage, fields: Fields, signal?: AbortSignal): Promise<string | undefined>;
+  /** Opens a session if the request has a login of another console. @throws QuorumError if that cannot be checked */
+  resume?(request: IncomingMessage, signal?: AbortSignal): Promise<void>;
   logOut(request: IncomingMessage): void;
   /** Idempotent. */
   close(): Promise<void>;

@@ -1,8 +1,8 @@
 /**
  * For clusters with TLS: people log in with an access key or by single sign-on, and the console acts with those rights.
  *
- * The secret stays in the memory of this process. The browser gets a random session id instead, which is valid only for
- * this console, and for 12 hours.
+ * The browser gets a cookie for 12 hours, from which it cannot read the secret. A single sign-on holds only at this
+ * console, because its provider may accept each renewal only once.
  */
 import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
@@ -24,6 +24,7 @@ import { claimedAddressesIn, type Fields, isEncrypted, Refusal } from "@quorumfs
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
 import { newCookie, readCookie } from "./cookie.js";
+import { SharedLogins } from "./shared-logins.js";
 
 /** Covers a working day. */
 export const sessionMs = 12 * 60 * 60_000;
@@ -42,6 +43,8 @@ export const addressesMax = 20;
 const cookieBytes = 32;
 
 export interface KeyAuthenticationOptions {
+  /** The consoles that have these bytes accept each other's logins with an access key. */
+  readonly cookieKey?: Uint8Array | undefined;
   readonly loginFor: (key: KeyPair) => Login;
   /** @param onRefused called when the cluster no longer accepts the login */
   readonly viewerFor: (login: RenewedLogin, address: string, onRefused: () => void) => Viewer;
@@ -60,9 +63,11 @@ export class KeyAuthentication implements Authentication {
   /** By the value of their cookie. */
   readonly #sessions = new Map<string, CookieSession>();
   readonly #checks = new Semaphore({ unitsMax: checksMax });
+  readonly #shared: SharedLogins | undefined;
 
   constructor(options: KeyAuthenticationOptions) {
     this.#options = options;
+    this.#shared = options.cookieKey && new SharedLogins(options.cookieKey, options);
   }
 
   sessionOf(request: IncomingMessage): Session | undefined {
@@ -74,25 +79,31 @@ export class KeyAuthentication implements Authentication {
     // Text that was pasted from a terminal often includes a space or a newline.
     const textOf = (name: string): string => (fields.text(name) ?? "").trim();
     const pair = checkKeyPair({ accessKey: textOf("accessKey"), secretKey: textOf("secretKey") });
-    const address = addressOf(request) ?? "";
     return this.#checks.run(async () => {
-      const key = this.#keys.get(idOf(pair)) ?? this.#addKey(pair);
-      key.pendingLogins += 1;
-      try {
-        const sharer = await key.viewerAt(address).identify();
-        if (!sharer) {
-          const message = "the access key or its secret is wrong, or the key was disabled, revoked or has expired";
-          throw new Refusal(403, "permission_denied", message);
-        }
-        if (key.sessions.size === 0) this.#makeRoom(sharer);
-        key.sharer = sharer;
-        this.#options.log.info("console.login", { accessKey: pair.accessKey });
-        return this.#openSession(request, key);
-      } finally {
-        key.pendingLogins -= 1;
-        key.closeIfUnused();
+      const cookie = await this.#ifAccepted(pair, request, (key) => this.#openSession(key, this.#shared?.issue(pair)));
+      if (cookie === undefined) {
+        const message = "the access key or its secret is wrong, or the key was disabled, revoked or has expired";
+        throw new Refusal(403, "permission_denied", message);
       }
+      this.#options.log.info("console.login", { accessKey: pair.accessKey });
+      return newCookie(request, cookie, sessionMs / 1000);
     }, signal);
+  }
+
+  async resume(request: IncomingMessage, signal?: AbortSignal): Promise<void> {
+    const [shared, cookie] = [this.#shared, readCookie(request) ?? ""];
+    const login = this.#sessions.has(cookie) ? undefined : shared?.unusedIn(cookie);
+    if (!shared || !login) return;
+    const remainingMs = Math.min(sessionMs, login.beganAtMs + sessionMs - this.#options.clock.wallMs());
+    if (remainingMs <= 0) return;
+    const open = (key: ActiveLogin): void => {
+      // Another request of this browser, or its logout, may have come first.
+      if (shared.unusedIn(cookie)) this.#openSession(key, cookie, remainingMs);
+      shared.markUsed(login);
+    };
+    await this.#checks.run(() => this.#ifAccepted(login.pair, request, open), signal);
+    // A cookie whose key the cluster has refused is not checked again.
+    shared.markUsed(login);
   }
 
   /**
@@ -112,17 +123,40 @@ export class KeyAuthentication implements Authentication {
     const active: ActiveLogin = new ActiveLogin(login, this.#options, () => this.#signOns.delete(active));
     this.#signOns.add(active);
     this.#options.log.info("console.login", { accessKey: login.key?.accessKey, person });
-    return this.#openSession(request, active);
+    return newCookie(request, this.#openSession(active), sessionMs / 1000);
   }
 
   logOut(request: IncomingMessage): void {
-    this.#sessions.get(readCookie(request) ?? "")?.end();
+    const cookie = readCookie(request) ?? "";
+    this.#sessions.get(cookie)?.end();
+    const unused = this.#shared?.unusedIn(cookie);
+    if (unused) this.#shared?.markUsed(unused);
   }
 
   async close(): Promise<void> {
     const logins = [...this.#keys.values(), ...this.#signOns];
     for (const login of logins) login.endAllSessions();
     await Promise.all(logins.map((login) => login.close()));
+  }
+
+  /** @returns undefined if the cluster refuses the key @throws Refusal 429 */
+  async #ifAccepted<Result>(
+    pair: KeyPair,
+    request: IncomingMessage,
+    open: (key: ActiveLogin) => Result,
+  ): Promise<Result | undefined> {
+    const key = this.#keys.get(idOf(pair)) ?? this.#addKey(pair);
+    key.pendingLogins += 1;
+    try {
+      const sharer = await key.viewerAt(addressOf(request) ?? "").identify();
+      if (!sharer) return undefined;
+      if (key.sessions.size === 0) this.#makeRoom(sharer);
+      key.sharer = sharer;
+      return open(key);
+    } finally {
+      key.pendingLogins -= 1;
+      key.closeIfUnused();
+    }
   }
 
   /** Only keys that the cluster has accepted take room. @throws Refusal 429 */
@@ -144,20 +178,20 @@ export class KeyAuthentication implements Authentication {
     return key;
   }
 
-  /** @returns Set-Cookie */
-  #openSession(request: IncomingMessage, login: ActiveLogin): string {
+  /** @returns the value of its cookie */
+  #openSession(login: ActiveLogin, sealed?: string, validMs = sessionMs): string {
     const { clock, random } = this.#options;
     const [oldest] = login.sessions;
     if (login.sessions.size >= sessionsPerKeyMax) oldest?.end();
-    const cookie = Buffer.from(random.bytes(cookieBytes)).toString("base64url");
-    const session: CookieSession = new CookieSession(login, clock, () => {
+    const cookie = sealed ?? Buffer.from(random.bytes(cookieBytes)).toString("base64url");
+    const session: CookieSession = new CookieSession(login, { clock, validMs }, () => {
       this.#sessions.delete(cookie);
       login.sessions.delete(session);
       login.closeIfUnused();
     });
     login.sessions.add(session);
     this.#sessions.set(cookie, session);
-    return newCookie(request, cookie, sessionMs / 1000);
+    return cookie;
   }
 }
 
@@ -226,10 +260,10 @@ class CookieSession {
   readonly #onEnded: () => void;
   #hasEnded = false;
 
-  constructor(login: ActiveLogin, clock: Clock, onEnded: () => void) {
+  constructor(login: ActiveLogin, { clock, validMs }: { clock: Clock; validMs: number }, onEnded: () => void) {
     this.#login = login;
     this.#onEnded = onEnded;
-    this.#cancelExpiry = clock.after(sessionMs, () => this.end());
+    this.#cancelExpiry = clock.after(validMs, () => this.end());
   }
 
   /** The session, for a request from this address. */

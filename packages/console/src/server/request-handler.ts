@@ -72,9 +72,13 @@ async function dispatch(incoming: IncomingRequest): Promise<void> {
   const match = routeOf(isApi ? incoming.routes : incoming.publicRoutes, method, pathname);
   if (!match && !isApi) return page.serve(request, response, decodePath(pathname));
   if (isApi) requireSameOrigin(method, request.headers);
+  const isOpen = !isApi || (match !== undefined && incoming.openRoutes.has(match.key));
+  // Logging in or out must work even if the earlier login cannot be checked.
+  if (isApi && (!isOpen || method === "GET")) await authentication.resume?.(request, signal);
+  // The response of a browser that has left meanwhile would never release its session's connection.
+  if (signal.aborted) return;
   // Public routes never get a session, so they cannot reveal anything that needs a login.
   const session = isApi ? authentication.sessionOf(request) : undefined;
-  const isOpen = !isApi || (match !== undefined && incoming.openRoutes.has(match.key));
   if (!isOpen && !session) throw loginRequiredError(authentication);
   if (!match) throw noRouteError(incoming.routes, pathname);
   const viewer = (): Viewer => {

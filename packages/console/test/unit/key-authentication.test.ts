@@ -47,7 +47,12 @@ beforeEach(() => {
   clock = new VirtualClock();
   good = new Set(["secret-1", "secret-2"]);
   viewers = [];
-  authentication = new KeyAuthentication({
+  authentication = newConsole();
+});
+
+function newConsole(cookieKey?: Uint8Array): KeyAuthentication {
+  return new KeyAuthentication({
+    cookieKey,
     loginFor: (key) => ({ ...cluster, key }),
     viewerFor: (login, _address, onRefused) => {
       const viewer = new FakeViewer(login, onRefused);
@@ -58,7 +63,7 @@ beforeEach(() => {
     random: systemRandom(),
     log: silentLog,
   });
-});
+}
 
 function requestWith(cookie = "", address = "127.0.0.1"): IncomingMessage {
   const request = new IncomingMessage(Object.defineProperty(new Socket(), "remoteAddress", { value: address }));
@@ -70,7 +75,7 @@ function requestWith(cookie = "", address = "127.0.0.1"): IncomingMessage {
 async function logIn(secretKey: string, accessKey = "KEY1"): Promise<IncomingMessage> {
   const fields = new Fields({ accessKey, secretKey }, ["accessKey", "secretKey"]);
   const cookie = await authentication.logIn(requestWith(), fields);
-  expect(cookie).toMatch(/^quorumfs-console=[\w-]{43}; HttpOnly; SameSite=Strict; Path=\/; Max-Age=43200$/);
+  expect(cookie).toMatch(/^quorumfs-console=[\w-]{43,}; HttpOnly; SameSite=Strict; Path=\/; Max-Age=43200$/);
   return requestWith(cookie.split(";")[0]);
 }
 
@@ -156,5 +161,42 @@ describe("key login", () => {
 
   test.each(["", "quorumfs-console=", "quorumfs-console=x", "other=1"])("finds no session for cookie %j", (cookie) => {
     expect(authentication.sessionOf(requestWith(cookie))).toBeUndefined();
+  });
+});
+
+describe("behind a load balancer", () => {
+  const cookieKey = new Uint8Array(32).fill(1);
+  let other: KeyAuthentication;
+  let request: IncomingMessage;
+  const holdsAt = (one: KeyAuthentication) => one.resume(request).then(() => one.sessionOf(request) !== undefined);
+
+  beforeEach(async () => {
+    [authentication, other] = [newConsole(cookieKey), newConsole(cookieKey)];
+    request = await logIn("secret-1");
+  });
+
+  test("a login holds at another console, until 12 hours after it began", async () => {
+    const late = newConsole(cookieKey);
+    clock.advanceSync(sessionMs - 1);
+    expect(await Promise.all([other, other].map(holdsAt))).toEqual([true, true]);
+    clock.advanceSync(1);
+    expect(await Promise.all([other, late].map(holdsAt))).toEqual([false, false]);
+    expect(viewers.filter(({ isClosed }) => !isClosed)).toEqual([]);
+  });
+
+  test("a console does not take a login back after its logout, nor after a restart", async () => {
+    for (const one of [authentication, other]) one.logOut(request);
+    clock.advanceSync(1);
+    expect(await Promise.all([authentication, other, newConsole(cookieKey)].map(holdsAt))).toEqual([
+      false,
+      false,
+      false,
+    ]);
+  });
+
+  test("a login holds neither in another cluster, nor once its key is revoked", async () => {
+    expect(await holdsAt(newConsole(new Uint8Array(32)))).toBe(false);
+    good.delete("secret-1");
+    expect(await holdsAt(other)).toBe(false);
   });
 });
