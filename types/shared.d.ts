@@ -2578,10 +2578,20 @@ interface GatewayInfo {
   readonly fault?: string | undefined;
   /** Why Vault refuses a gateway that is up. Only requests that need a named key fail. */
   readonly keyServiceFault?: string | undefined;
+  /**
+   * The settings that its clients notice, by the name of their flag, such as `allow-http`. Lists have commas, and an
+   * empty value means off. Absent for a gateway that is down, or of 0.4.0.
+   */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
+  /** Whether it listens on all addresses of its machine. Present together with `settings`. */
+  readonly listensEverywhere?: boolean | undefined;
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
-interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version" | "fault" | "keyServiceFault"> {
+interface GatewayReport extends Pick<
+  GatewayInfo,
+  "address" | "url" | "version" | "fault" | "keyServiceFault" | "settings" | "listensEverywhere"
+> {
   /** The names of the access keys that were used since the last report. */
   readonly usedKeys: readonly string[];
   /** Removes the gateway from the list. */

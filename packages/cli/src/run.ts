@@ -1,5 +1,6 @@
 import { connect, type QuorumFs, type RenewedLogin } from "@quorumfs/client";
 import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
+import { localServerLogin } from "./adapters/local-server.js";
 import { clusterCacheOptions, followSuperNodes, openLoginFile } from "./adapters/logins.js";
 import { type CommandLine, parseCommandLine } from "./adapters/parse-command-line.js";
 import { beforeDoubleDash } from "./command.js";
@@ -100,12 +101,20 @@ async function withCluster(
   const startedAtMs = clock.nowMs();
   const timeoutMs = Math.min(connectTimeoutMs, config.timeoutMs);
   const logins: RenewedLogin[] = [];
-  const open: Context["connect"] = async ({ endpoints, context, loginFile }, extraOptions) => {
+  const open: Context["connect"] = async (address, extraOptions) => {
+    const { endpoints, context, loginFile } = address;
     printer.detail(`connecting to ${endpoints.join(", ")}${context === undefined ? "" : ` (context ${context})`}`);
     const login = loginFile === undefined ? undefined : await openLoginFile(loginFile, options, log);
     if (login) logins.push(login);
     const cache = await clusterCacheOptions({ endpoints, login: login?.current }, environment);
-    return connectTo({ endpoints, timeoutMs, log, ...cache, ...(login && { login }), ...extraOptions });
+    try {
+      return await connectTo({ endpoints, timeoutMs, log, ...cache, ...(login && { login }), ...extraOptions });
+    } catch (thrown) {
+      const isRefused = QuorumError.from(thrown).code === "permission_denied";
+      const ofServer = isRefused && (await localServerLogin(address, environment));
+      if (!ofServer) throw thrown;
+      return connectTo({ endpoints, timeoutMs, log, login: ofServer, ...extraOptions });
+    }
   };
   let cluster: Promise<QuorumFs> | undefined;
   let clusterId: Promise<string> | undefined;

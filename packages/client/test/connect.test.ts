@@ -31,7 +31,7 @@ describe("connect", () => {
     const attempt = connect({ endpoints: ["nowhere:1"], timeoutMs: 3000, network, clock, random });
     await expect(clock.settle(attempt)).rejects.toMatchObject({
       code: "unavailable",
-      message: expect.stringMatching(/^no SuperNode answers at nowhere:1 .*npm start/),
+      message: expect.stringMatching(/^no SuperNode answers at nowhere:1 .*quorumfs login HOST/),
     });
     expect(clock.nowMs()).toBe(3000);
   });

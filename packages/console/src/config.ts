@@ -16,6 +16,8 @@ export interface ConsoleConfig {
   readonly allowsHttp?: boolean;
   /** The login that the server's settings have created, which the login page names. Default: none. */
   readonly login?: "first-key" | "root-user" | undefined;
+  /** How the command for a new machine begins, quoted for the shell. Default: `quorumfs-server`. */
+  readonly joinCommand?: string | undefined;
 }
 
 /** The validated settings, with defaults filled in. */

@@ -67,6 +67,10 @@ export interface ConsoleSecurity {
   readonly tlsMode: "optional" | "required";
   /** The machines share a secret, as those of `quorumfs-server` do. */
   readonly hasSecret?: boolean;
+  /** The access key that is derived from that secret. */
+  readonly machinesAccessKey?: string | undefined;
+  /** Like `linkKey`, but other bytes, for cookies. Without them, a login holds only at the console that gave it. */
+  readonly cookieKey?: Uint8Array | undefined;
   /** 32 secret bytes, the same on all machines, that seal share links. Without them, links need an S3 gateway. */
   readonly linkKey?: Uint8Array | undefined;
 }
@@ -134,7 +138,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...bucketRoutes,
       ...snapshotRoutes,
       ...bucketPageRoutes,
-      ...keyRoutes,
+      ...keyRoutes({ login: options.config.login, machinesAccessKey: security?.machinesAccessKey }),
       ...accessRoutes,
       ...accountRoutes(random),
       ...auditRoutes,
@@ -144,7 +148,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...selectionRoutes(random),
       ...jobRoutes,
       ...spaceRoutes,
-      ...maintenanceRoutes({ ...options, hasSecret }),
+      ...maintenanceRoutes({ ...options, hasSecret, joinCommand: options.config.joinCommand }),
       ...workloadRoutes,
     },
     openRoutes,
@@ -194,6 +198,7 @@ function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity): 
   // Shared by all logins, so that only one workload runs at a time.
   const workloadSlot = { isTaken: false };
   return new KeyAuthentication({
+    cookieKey: security.cookieKey,
     loginFor: (key) => ({ endpoints, clusterId: security.clusterId, authority: security.authority(), key }),
     // Do not pass this process's network: it has the SuperNode's certificate, and with it every right.
     viewerFor: (login, forwardedFor, onRefused) =>

@@ -26,3 +26,4 @@ export {
 } from "./store-description.js";
 export { quarantineText } from "./doctor/check-quarantine.js";
 export { siteBucketsOf, siteBucketText, siteGaps } from "./doctor/check-sites.js";
+export { websiteAddressText } from "./website-address.js";

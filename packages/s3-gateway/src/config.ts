@@ -21,6 +21,8 @@ export interface S3GatewayConfig {
   readonly port: number;
   /** The URL in share links and in the console. Default: made from the host and the port. */
   readonly publicUrl?: string | undefined;
+  /** Where a browser that asks for `/` is sent: a URL, or `:PORT` on the same host. Default: nowhere. */
+  readonly consoleUrl?: string;
   /** Base domains for virtual-hosted requests, as in `BUCKET.s3.example.com`. */
   readonly domains: readonly string[];
   /** A second port, which serves only websites. */
@@ -81,6 +83,9 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
   }
   if (config.region !== undefined && !/^[\w-]{1,64}$/.test(config.region)) {
     throw invalidArgument(`region ${JSON.stringify(config.region)} is not valid; write it like eu-west-1`);
+  }
+  if (config.consoleUrl !== undefined && !/^(:\d{1,5}|https?:\/\/[!-~]+)$/.test(config.consoleUrl)) {
+    throw invalidArgument("--console-url is not valid; write it like https://console.example.com, or :9001");
   }
   // Always include localhost: `BUCKET.localhost` resolves here when an SDK defaults to virtual-hosted requests.
   const domains = [...new Set([...config.domains.map(checkDomain), "localhost"])];
@@ -159,6 +164,12 @@ export const flags = {
     default: "",
     defaultDescription: "made from --host, or the first --tls-name or the host name if that is 0.0.0.0",
     describe: "URL under which clients reach this gateway, for share links and the console",
+  },
+  "console-url": {
+    type: "string",
+    default: "",
+    defaultDescription: "none",
+    describe: "URL or :PORT of the console, to which a browser that opens the S3 port is sent",
   },
   processes: { type: "number", default: 1, describe: "Number of processes that share the port; one uses one core" },
   domain: {
@@ -279,6 +290,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       host: values.host,
       port: values.port,
       ...(values["public-url"] !== "" && { publicUrl: parseGatewayUrl(values["public-url"]) }),
+      ...(values["console-url"] !== "" && { consoleUrl: values["console-url"] }),
       ...(values.region !== "" && { region: values.region }),
       domains: values.domain.map(String),
       ...(websitePort !== undefined && { websitePort }),

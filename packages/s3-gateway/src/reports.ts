@@ -11,7 +11,7 @@ const reportEveryMs = 3_000;
 /** The first and the last report delay the gateway's start and stop by this much at most. */
 const timeoutMs = 1_000;
 
-type Identity = Pick<GatewayReport, "address" | "url" | "version">;
+type Identity = Pick<GatewayReport, "address" | "url" | "version" | "settings" | "listensEverywhere">;
 
 export interface ReportsOptions {
   readonly fs: Pick<QuorumFs, "gateways">;
@@ -91,14 +91,26 @@ export class Reports {
 
 /** @param listener the bound port, whether it serves HTTPS, and the extra names in its certificate */
 export function gatewayIdentity(
-  { host, publicUrl }: S3GatewayConfig,
+  config: S3GatewayConfig,
   listener: { readonly port: number; readonly hasTls: boolean; readonly names: readonly string[] },
 ): Identity {
+  const { host, publicUrl } = config;
   const { port, hasTls, names } = listener;
   const isWildcardHost = host === "0.0.0.0" || host === "::";
   const address = addressOf(isWildcardHost ? hostname() : host, port);
   const name = names.find((one) => !one.startsWith("*"));
   const publicAddress = isWildcardHost && name !== undefined ? addressOf(name, port) : address;
   const url = publicUrl ?? `${hasTls ? "https" : "http"}://${publicAddress}`;
-  return { address, url, version: installedVersion() };
+  const listText = (items: readonly string[] = []) => [...items].sort().join(",");
+  const settings = {
+    "allow-http": config.allowsHttp || !hasTls ? "true" : "",
+    domain: listText(config.domains.filter((domain) => domain !== "localhost")),
+    "website-port": String(config.websitePort ?? ""),
+    "website-domain": listText(config.websiteDomains),
+    region: config.region ?? "us-east-1",
+    "cors-origin": listText(config.corsOrigins),
+    "public-acls": config.publicAcls,
+    "kms-auto-encryption": config.encryptsByDefault ? "true" : "",
+  };
+  return { address, url, version: installedVersion(), settings, listensEverywhere: isWildcardHost };
 }

@@ -1,6 +1,6 @@
 import { homedir, hostname, networkInterfaces } from "node:os";
 import { addressOf, isLoopback } from "@quorumfs/core";
-import { exposureWarning, installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
+import { exposureWarning, installedVersion, outerAddress, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { healthRoute, type HttpHandler, sendJson, serveHttp } from "@quorumfs/service/http";
 import { createLog } from "@quorumfs/service/log";
@@ -10,7 +10,7 @@ import { handshakePath, handshakeRoute } from "./adapters/handshake.js";
 import { leaveHealthCheckNote } from "./adapters/health-check-note.js";
 import { onMountedVolume } from "./adapters/mounted-volume.js";
 import { stopGraceMs } from "./adapters/role-process.js";
-import { addressAt, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
+import { addressAt, type Peer, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
 import { flags } from "./flags.js";
 import { SecretExchange } from "./minio/adapters/secret-exchange.js";
 import { systemFiles } from "./minio/adapters/system-files.js";
@@ -81,8 +81,13 @@ async function start(config: ServerConfig): Promise<Running> {
   const exposure = exposureWarning(directory.secretFile);
   if (exposure) log.warn("secret.exposed", { reason: exposure });
   void keepBallast(config.dataDirectory, log);
-  const onReady = (disks: string | undefined) =>
-    process.stdout.write(`${disks ? `storage ${disks}\n` : ""}${overview(config, directory)}`);
+  const onReady = (disks: string | undefined) => {
+    const lines = overview(config, directory);
+    // Test containers that were written for MinIO wait for this line, some on each of the two streams.
+    const apiLine = /^API: .*\n/m.exec(lines)?.[0];
+    if (apiLine && logFormat !== "json" && !process.stderr.isTTY) process.stderr.write(apiLine);
+    process.stdout.write(`${disks ? `storage ${disks}\n` : ""}${lines}`);
+  };
   const server = new Server({ config, secret, directory, onReady, clock: systemClock(), random: systemRandom(), log });
   const readyz: HttpHandler = async (_request, response) => {
     const waitingFor = await server.waitingFor();
@@ -119,14 +124,16 @@ function overview({ self, listen, superNodes, s3Port, minio }: ServerConfig, dir
   const scheme = isLoopback(self.host) && isLoopback(listen) ? "http" : "https";
   const [first = self] = superNodes;
   const consolePeer = superNodes.includes(self) ? self : first;
+  const login = `login quorumfs login ${addressAt(consolePeer)} --secret-file ${directory.secretFile}`;
   if (minio) {
+    // A certificate is unlikely to have the outer address.
+    const nameOf = (peer: Peer) => (isLoopback(peer.host) && minio.scheme === "http" && outerAddress()) || peer.host;
     const { host, port = self.port + portOffsets.console } = minio.console;
-    const s3Url = urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host });
+    const s3Url = urlOf(minio, { host: minio.s3Host, port: s3Port, machine: nameOf(self) });
     return [
       `s3 ${s3Url}`,
-      ...(port === "off" ? [] : [`console ${urlOf(minio, { host, port, machine: consolePeer.host })}`]),
-      `login quorumfs login ${addressAt(consolePeer)}`,
-      // Test containers that were written for MinIO wait for this line.
+      ...(port === "off" ? [] : [`console ${urlOf(minio, { host, port, machine: nameOf(consolePeer) })}`]),
+      login,
       `API: ${s3Url}`,
       `ready ${addressAt(self)}\n`,
     ].join("\n");
@@ -135,7 +142,7 @@ function overview({ self, listen, superNodes, s3Port, minio }: ServerConfig, dir
     `s3 ${scheme}://${addressOf(self.host, s3Port)}`,
     `authority ${directory.path("s3", "tls", "authority.pem")}`,
     `console ${scheme}://${addressAt(consolePeer, "console")}`,
-    `login quorumfs login ${addressAt(consolePeer)} --secret-file ${directory.secretFile}`,
+    login,
     `ready ${addressAt(self)}\n`,
   ].join("\n");
 }

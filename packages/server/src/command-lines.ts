@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { addressAt, endpointsOf, portOffsets, type ServerConfig } from "./config.js";
 import { copyDirectoryName } from "./disks/server-copy.js";
 import type { Role } from "./flags.js";
+import { joinCommand } from "./join-command.js";
 
 export interface LaunchContext {
   /** Whether this machine is creating a new cluster. */
@@ -41,6 +42,7 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
   const { self, listen, tlsNames, minio } = config;
   const superNodes = endpointsOf(config).join(",");
   const socketDirectory = join(config.dataDirectory, "sockets");
+  const consolePort = minio?.console.port ?? self.port + portOffsets.console;
   switch (role) {
     case "supernode":
       return {
@@ -56,7 +58,8 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
           ? config.disks.map((disk) => join(disk, copyDirectoryName)).join(",")
           : "",
         "console-host": minio?.console.host ?? listen,
-        "console-port": minio?.console.port ?? self.port + portOffsets.console,
+        "console-port": consolePort,
+        "console-join-command": joinCommand(config),
         "console-login": minio?.root.isEnabled ? "root-user" : config.firstKey ? "first-key" : "",
       };
     case "datanode":
@@ -75,6 +78,7 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
         port: config.s3Port,
         processes: config.s3Processes,
         endpoint: superNodes,
+        "console-url": minio?.redirectUrl ?? `:${consolePort}`,
         "socket-dir": socketDirectory,
         "tls-name": [...tlsNames, self.host].join(","),
         "metrics-host": listen,

@@ -199,7 +199,7 @@ function listOf(value: unknown): readonly string[] {
     .filter((text) => text !== "");
 }
 
-function isWildcard(host: string | undefined): boolean {
+export function isWildcard(host: string | undefined): boolean {
   return host === "0.0.0.0" || host === "::";
 }
 

@@ -83,8 +83,9 @@ export const ownFlags = {
 const managedFlags: ReadonlySet<string> = new Set([
   ...Object.keys(ownFlags),
   ...["advertise", "join", "supernode", "endpoint", "metrics-host", "metrics-port", "node-id", "initial-nodes"],
-  ...["tls", "insecure", "authority-dir", "spare", "lifecycle-day", "count-operations", "socket-dir", "copy-dir"],
+  ...["tls", "insecure", "authority-dir", "spare", "count-operations", "socket-dir", "copy-dir"],
   ...["console-host", "console-port", "console-token", "console-token-file", "console-login"],
+  ...["console-url", "console-join-command"],
 ]);
 
 function withoutManagedFlags(all: Settings, ...alsoExcluded: readonly string[]): Settings {

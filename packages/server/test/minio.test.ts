@@ -8,6 +8,7 @@ import { commandLine, roleEnvironment } from "../src/command-lines.js";
 import { serverConfigOf } from "../src/config.js";
 import { formatServerCopy } from "../src/disks/server-copy.js";
 import { flags } from "../src/flags.js";
+import { joinCommand } from "../src/join-command.js";
 import { systemFiles } from "../src/minio/adapters/system-files.js";
 import { expandRanges, parseMinioCommand } from "../src/minio/command.js";
 import { translateMinio } from "../src/minio/settings.js";
@@ -167,6 +168,7 @@ test.each([
   ["API_STALE_UPLOADS_EXPIRY=24h", "--abandon-uploads=24h"],
   ["PROMETHEUS_AUTH_TYPE=public", "--minio-metrics=public"],
   ["BROWSER=off", "--console-port=off"],
+  ["BROWSER_REDIRECT_URL=https://ui.example.com", "--console-url=https://ui.example.com"],
   ["BROWSER=F", "--console-port=off"],
   ["CONSOLE_ADDRESS=localhost:9001 BROWSER_REDIRECT_URL=https://ui.example.com", "--console-name=ui.example.com"],
 ])("%s becomes %s", async (variables, flag) => {
@@ -314,3 +316,19 @@ test("empty directories in the drive become buckets, and others are named", asyn
 test("a data directory of quorumfs-server can be the drive", async () => {
   expect(await configOf("server ~/ours")).toMatchObject({ dataDirectory: `${root}/ours` });
 });
+
+test.each(["", "--certs-dir ~/certs"])(
+  "the command for a new machine has the settings in use, with %j",
+  async (more) => {
+    const peers = "--peers minio1,minio2 --secret-file secret";
+    const line = `server ~/data --console-address :9001 --website-port 8080 --zone a ${more} ${peers}`;
+    const first = await configOf(line, `${user} SITE_REGION=eu-west-1 KMS_SECRET_KEY=${namedKey}`);
+    const command = joinCommand(first);
+    expect(command).not.toMatch(/--zone|password|main:|minio2/);
+    const typed = command.replace("quorumfs-server", "").replace("DIRECTORY", "~/data").replaceAll("'", "");
+    const next = await configOf(`${typed} ${peers}`, "");
+    expect([next.s3, next.supernode]).toEqual([first.s3, first.supernode]);
+    // Whoever forgets the variables must not give the cluster the default password.
+    expect(next.minio).toMatchObject({ root: { keepsExisting: true }, keepsRoles: true });
+  },
+);

@@ -15,6 +15,7 @@ import {
 } from "../settings.js";
 import { suggest } from "../suggestions.js";
 import { findContext, readContexts } from "./context-file.js";
+import { localServerAddress } from "./local-server.js";
 import { loginInEnvironment } from "./logins.js";
 
 export type Parsed =
@@ -146,9 +147,10 @@ async function chosenCluster(
     return { ...address, context: name };
   }
   const login = await loginInEnvironment(environment);
+  if (!login) return localServerAddress(environment);
   // Keep the default endpoint too, for a tunnel to a cluster whose own address is unreachable. This is safe because the
   // login is valid for no other cluster.
-  return login && { endpoints: [...new Set([...login.endpoints, ...commonSettings.endpoint.default])] };
+  return { endpoints: [...new Set([...login.endpoints, ...commonSettings.endpoint.default])] };
 }
 
 function parserFor(

@@ -11,6 +11,7 @@ import {
   type SettingKind,
   withPublicAccess,
 } from "@quorumfs/core";
+import { gatewaysOf, websiteAddressText } from "@quorumfs/diagnostics";
 import { readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -198,7 +199,10 @@ export const settings = command({
 });
 
 async function print(context: Context, name: string, info: BucketSettingsInfo): Promise<void> {
-  const { buckets, keys } = await context.cluster();
+  const cluster = await context.cluster();
+  const { buckets, keys } = cluster;
+  const { website } = info.settings;
+  const siteAddress = website && websiteAddressText(name, await gatewaysOf(cluster, operationOptions(context)));
   const bucket = await buckets.info(name, operationOptions(context));
   const anonymousRules = await keys.removeAnonymousRules(name, { ...operationOptions(context), dryRun: true });
   const { policy, ...withoutPolicy } = info.settings;
@@ -242,7 +246,7 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     lifecycle: [["lifecycle", info.settings.lifecycle ? [`see \`quorumfs lifecycle list ${name}\``] : []]],
     notifications: [["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []]],
     leadingSlash: info.settings.leadingSlash ? [["leading slash", ["dropped from the keys of S3 requests"]]] : [],
-    website: info.settings.website ? [["website", websiteLines(info.settings.website)]] : [],
+    website: website ? [["website", websiteLines(website).concat(siteAddress ?? [])]] : [],
     snapshotSchedule: info.settings.snapshotSchedule
       ? [["snapshots", [scheduleText(info.settings.snapshotSchedule)]]]
       : [],

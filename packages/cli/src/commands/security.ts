@@ -4,6 +4,7 @@ import { parseDuration, QuorumError } from "@quorumfs/core";
 import { authorityFileName, clientCommands } from "@quorumfs/diagnostics";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, fingerprintOf } from "@quorumfs/security";
+import { urlForOthers } from "../adapters/local-server.js";
 import { loginInUse } from "../adapters/logins.js";
 import { writeText } from "../adapters/write-text.js";
 import { command, group } from "../command.js";
@@ -119,7 +120,7 @@ const authority = command({
     const file = resolve(name);
     await writeText(file, certificate);
     const fingerprint = fingerprintOf(certificate).toString("hex");
-    const urls = [...new Set(gateways.filter(({ state }) => state === "up").map(({ url }) => url))];
+    const urls = [...new Set(gateways.filter(({ state }) => state === "up").map(urlForOthers))];
     const commands = clientCommands({ url: urls[0] ?? "https://GATEWAY:9000", authorityFile: shellQuote(file) });
     const lines = [
       `Saved the cluster's certificate as ${file}`,

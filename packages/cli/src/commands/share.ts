@@ -1,4 +1,6 @@
-import { parseDuration } from "@quorumfs/core";
+import { isLoopback, parseDuration } from "@quorumfs/core";
+import { gatewaysOf } from "@quorumfs/diagnostics";
+import { urlForOthers } from "../adapters/local-server.js";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { timeText } from "../output/wording.js";
@@ -22,12 +24,24 @@ export const share = command({
     ["$0 share files/inbox/scan.pdf --upload", "A link for curl -T scan.pdf LINK"],
   ],
   async run({ operands: [name = ""], values }, context) {
-    const { expires, upload, "version-id": versionId, url: gatewayUrl } = values;
-    const options = { ...operationOptions(context), validMs: parseDuration(expires), upload, versionId, gatewayUrl };
-    const link = await (await context.cluster()).share(name, options);
+    const { expires, upload, "version-id": versionId, url } = values;
+    const options = { ...operationOptions(context), validMs: parseDuration(expires), upload, versionId };
+    const cluster = await context.cluster();
+    const gateways = url === undefined ? await gatewaysOf(cluster, operationOptions(context)) : [];
+    const running = gateways.filter(({ state }) => state === "up");
+    const urls = [...running.map((gateway) => gateway.url), ...running.map(urlForOthers)];
+    const link = await cluster.share(name, { ...options, gatewayUrl: url ?? urls.find((one) => !isLocal(one)) });
     await context.printer.one(link, link.url);
     context.printer.note(
       `Works until ${timeText(link.expiresAt)}.${upload ? " Upload with: curl -T FILE 'LINK'" : ""}`,
     );
+    if (url === undefined && isLocal(link.url))
+      context.printer.note(
+        "It works only on the server's machine. For others, give --url, or the server --public-url.",
+      );
   },
 });
+
+function isLocal(url: string): boolean {
+  return isLoopback(new URL(url).hostname);
+}

@@ -1,9 +1,10 @@
 /** Share links and the list of gateways, with a gateway in this process. */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { AccessKeys, silentLog } from "@quorumfs/core";
+import { websiteAddressText } from "@quorumfs/diagnostics";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
-import { startCluster } from "@quorumfs/test-support";
+import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 const credentials = new AccessKeys();
@@ -95,4 +96,34 @@ test("a gateway is listed until it stops, links use its public URL, and it repor
   await second.close();
   expect((await fs.keys.list())[0].lastUsedAt).toBeDefined();
   expect(await fs.gateways.list()).toMatchObject([{ address: gateway.address, url: `http://${gateway.address}` }]);
+});
+
+test("bucket set says where a website is served, and doctor names the gateways that differ", async () => {
+  const bench = new CliBench(fs);
+  const run = async (line) => (await bench.run(line.split(" "), { connectTo: () => cluster.client() })).out;
+  expect(await run("bucket set files --website")).toContain("not served: no running gateway has --website-port");
+  const second = await startGateway({ websiteDomains: ["web.test"] });
+  try {
+    await waitUntil("it has reported", async () => (await fs.gateways.list()).length === 2);
+    expect(await run("bucket settings files")).toContain(`at http://files.web.test:${second.address.split(":")[1]}/`);
+    const { findings } = JSON.parse(await run("doctor --no-disk -o json"));
+    expect(findings.filter(({ check }) => check === "gateways")).toMatchObject([
+      { level: "warning", message: expect.stringMatching(`differ in --website-domain: .*off at ${gateway.address}`) },
+    ]);
+  } finally {
+    bench.close();
+    await second.close();
+  }
+});
+
+test.each([
+  ["site", "box:9000", "", "at http://site.localhost:8080/ on the gateway's machine"],
+  ["site", "10.0.0.11:9000", "", "without a host name"],
+  ["site", "10.0.0.11:9000", "web.test", "at http://site.web.test:8080/"],
+  ["www.test", "10.0.0.11:9000", "", "at http://www.test:8080/"],
+])("the website %s, on a port of its own at %s with the domain %j, is %s", (bucket, address, domain, expected) => {
+  const settings = { "website-port": "8080", "website-domain": domain };
+  expect(websiteAddressText(bucket, [{ address, url: `http://${address}`, state: "up", settings }])).toContain(
+    expected,
+  );
 });

@@ -28,11 +28,21 @@ export interface GatewayInfo {
   readonly fault?: string | undefined;
   /** Why Vault refuses a gateway that is up. Only requests that need a named key fail. */
   readonly keyServiceFault?: string | undefined;
+  /**
+   * The settings that its clients notice, by the name of their flag, such as `allow-http`. Lists have commas, and an
+   * empty value means off. Absent for a gateway that is down, or of 0.4.0.
+   */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
+  /** Whether it listens on all addresses of its machine. Present together with `settings`. */
+  readonly listensEverywhere?: boolean | undefined;
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
 
-export interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version" | "fault" | "keyServiceFault"> {
+export interface GatewayReport extends Pick<
+  GatewayInfo,
+  "address" | "url" | "version" | "fault" | "keyServiceFault" | "settings" | "listensEverywhere"
+> {
   /** The names of the access keys that were used since the last report. */
   readonly usedKeys: readonly string[];
   /** Removes the gateway from the list. */
@@ -152,8 +162,12 @@ export function gatewaysOf(control: ControlPlane): Gateways {
   return {
     async list(options = {}) {
       const { gateways } = await control.ask(AccessServiceService.listGateways, {}, toCallOptions(options));
-      return gateways.map(({ up, lastSeenAtMs, fault, keyServiceFault, ...gateway }) => ({
+      return gateways.map(({ up, lastSeenAtMs, fault, keyServiceFault, settings, ...gateway }) => ({
         ...gateway,
+        ...(settings && {
+          settings: Object.fromEntries(settings.flags),
+          listensEverywhere: settings.listensEverywhere,
+        }),
         ...(fault !== undefined && { fault }),
         ...(keyServiceFault !== undefined && { keyServiceFault }),
         state: up ? "up" : "down",
@@ -165,7 +179,11 @@ export function gatewaysOf(control: ControlPlane): Gateways {
     },
     async report(report, options = {}) {
       const heldKeys = report.heldKeys && { ...report.heldKeys, versions: [...report.heldKeys.versions] };
-      const request = { ...report, usedKeys: [...report.usedKeys], heldKeys };
+      const settings = report.settings && {
+        flags: new Map(Object.entries(report.settings)),
+        listensEverywhere: report.listensEverywhere === true,
+      };
+      const request = { ...report, usedKeys: [...report.usedKeys], heldKeys, settings };
       const answer = await control.channel.unary(AccessServiceService.reportGateway, request, toCallOptions(options));
       if (answer.keysRound !== undefined) options.onKeysRound?.(answer.keysRound);
     },

@@ -170,7 +170,7 @@ export function noSuperNodeError(endpoints: readonly string[], cause: QuorumErro
     code: "unavailable",
     message:
       `no SuperNode answers at ${endpoints.join(" or ")}${reason}; ` +
-      "start a cluster with `npm start`, or give the address of a running one",
+      "start the server, or if it has another address now, name that or run `quorumfs login HOST`",
     cause,
   });
 }

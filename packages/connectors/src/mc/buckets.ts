@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { invalidArgument } from "@quorumfs/core";
 import { childrenOf, S3Refusal, textOf } from "../s3/adapters/s3-connection.js";
 import { unlessMissing } from "../unless-missing.js";
-import { makeDirectory } from "./adapters/local.js";
+import { makeDirectory, statLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
 import { forEach, decodeKey, type Remote } from "./remote.js";
 
@@ -98,9 +98,16 @@ async function eachOperand(operands: readonly string[], task: (operand: string) 
   if (failures.length > 0) throw failures[0];
 }
 
+/** Scripts use `mc mb` in the drive for `mkdir`. But `ALIAS/BUCKET` with a mistyped alias must fail. */
+async function isLocalPath(operand: string, mc: Invocation): Promise<boolean> {
+  if (mc.find(operand)) return false;
+  const [first = "", second] = operand.split("/");
+  return first === "" || !second || (await statLocal(first)) === "folder";
+}
+
 async function makeBucket(operand: string, mc: Invocation): Promise<void> {
-  // Scripts use `mc mb /data/NAME` for `mkdir`.
-  if (operand.startsWith("/") && !mc.has("with-lock") && !mc.has("with-versioning")) await makeDirectory(operand);
+  if ((await isLocalPath(operand, mc)) && !mc.has("with-lock") && !mc.has("with-versioning"))
+    await makeDirectory(operand);
   else {
     const remote = await mc.remote(operand, "bucket");
     // A user who may only create buckets cannot ask.

@@ -22,6 +22,8 @@ export interface BucketDetails {
   readonly bucket: BucketView;
   readonly revision: number;
   readonly settings: BucketSettings;
+  /** Completes "The site is ...": where it is served, or why not. */
+  readonly websiteAddress: string | null;
   /** What the policy, the ACL and the key `anonymous` allow. Of a policy that does more than allow plain prefixes, only the public part. */
   readonly grants: readonly GrantView[];
   /** The keys that have rules for the bucket, with only those rules. Null without the `operate` right. */

@@ -80,6 +80,8 @@ export interface JoinView {
   readonly token: string | null;
   /** The `--peers` for a new `quorumfs-server`; null if the cluster has no secret, which that command needs. */
   readonly peers: readonly string[] | null;
+  /** That command with this machine's settings, but without `--peers`, `--host` and `--secret-file`. */
+  readonly command: string;
 }
 
 /** The sum of the buckets that the login may see, without copies. */
@@ -197,6 +199,8 @@ export interface SuperNodeView {
 }
 
 export interface GatewayView {
+  /** It listens on all addresses of its machine. */
+  readonly listensEverywhere?: boolean | undefined;
   /** The versions of named keys that objects need and it lacks, in words. Absent if none. */
   readonly missingKeys?: readonly string[];
   /** Why it cannot serve although it is up. */

@@ -34,6 +34,8 @@ export interface KeyView {
   readonly limit: string | null;
   /** Set for a role. */
   readonly trust: RoleTrust | null;
+  /** Set if the server takes the key's secret from its settings, so that it cannot be changed here. */
+  readonly setBy?: "the cluster secret" | "MINIO_ROOT_PASSWORD" | "--secret-key" | undefined;
   readonly state: "active" | "disabled" | "expired" | "revoked";
   readonly createdAtMs: number;
   readonly expiresAtMs: number | null;

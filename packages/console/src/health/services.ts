@@ -17,7 +17,7 @@ export async function fetchServices(
   const held = gateways.length > 0 ? await reportedKeys(client, call) : [];
   return {
     superNodes,
-    gateways: gateways.map(({ address, url, version, state, fault, lastSeenAt }) => {
+    gateways: gateways.map(({ address, url, version, state, fault, lastSeenAt, listensEverywhere }) => {
       const versions = held?.find((one) => one.address === address && one.isUp)?.keys?.versions ?? [];
       const missingKeys = versions.filter(({ isNeeded, isHeld }) => isNeeded && !isHeld).map(keyVersionText);
       return {
@@ -25,6 +25,7 @@ export async function fetchServices(
         url,
         version,
         state,
+        ...(listensEverywhere && { listensEverywhere }),
         ...(fault !== undefined && { fault }),
         ...(missingKeys.length > 0 && { missingKeys }),
         lastSeenAtMs: lastSeenAt.getTime(),

@@ -8,6 +8,7 @@ import {
   type PolicyAction,
   withPublicAccess,
 } from "@quorumfs/core";
+import { gatewaysOf, websiteAddressText } from "@quorumfs/diagnostics";
 import type {
   BucketDetails,
   FolderSizes,
@@ -77,6 +78,7 @@ async function bucketDetails(context: RequestContext): Promise<BucketDetails> {
     bucket: bucketView(info),
     revision,
     settings,
+    websiteAddress: (settings.website && websiteAddressText(name, await gatewaysOf(cluster, { signal }))) ?? null,
     grants: grantViews(name, settings, keys ?? []),
     keys: keys && keysOfBucket(keys, name).filter((key) => key.name !== anonymousName),
     lastLifecyclePass: lastPass

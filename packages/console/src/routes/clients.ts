@@ -4,6 +4,7 @@ import type { KeyPair } from "@quorumfs/core";
 import { authorityFileName, clientCommands } from "@quorumfs/diagnostics";
 import { isEncrypted } from "@quorumfs/service/http";
 import type { ClientsView } from "../api/index.js";
+import { s3UrlFor } from "../api/s3-url.js";
 import { isReachable } from "../views/s3-reach.js";
 import type { RequestContext, Routes } from "./route.js";
 
@@ -37,7 +38,10 @@ export async function runningGateways({ client, request, signal }: RequestContex
   const addresses = nodes.map(({ address }) => address);
   return gateways
     .filter(({ state }) => state === "up")
-    .map((gateway) => ({ url: gateway.url, isReachable: isReachable(gateway, addresses, arrival) }));
+    .map((gateway) => ({
+      url: s3UrlFor(gateway, new URL(arrival.origin).hostname),
+      isReachable: isReachable(gateway, addresses, arrival),
+    }));
 }
 
 /** Behind a proxy that ends TLS, only the header Origin has the right scheme. `serveHttp` has checked its host. */

@@ -3,6 +3,7 @@ import { clusterRights, formatAccessRule, invalidArgument, rights } from "@quoru
 import { Fields } from "@quorumfs/service/http";
 import { wallDate } from "../adapters/wall-date.js";
 import type { KeyList, KeySecret, KeyView } from "../api/index.js";
+import type { ConsoleConfig } from "../config.js";
 import { storeReadyMade } from "../ready-made-policies.js";
 import { keyView } from "../views/key-view.js";
 import { readFields, required, textList, textMap } from "./fields.js";
@@ -14,8 +15,17 @@ const passwordCharsMin = 8;
 const ownGraceMsMin = 60_000;
 const allRights = [...rights, "bypass", ...clusterRights] as const;
 
-export const keyRoutes: Routes = {
-  "GET /api/keys": async (context): Promise<KeyList> => ({ keys: await listKeys(await context.client(), context) }),
+interface ServerKeys {
+  readonly login: ConsoleConfig["login"];
+  readonly machinesAccessKey: string | undefined;
+}
+
+export const keyRoutes = ({ login, machinesAccessKey }: ServerKeys): Routes => ({
+  "GET /api/keys": async (context): Promise<KeyList> => {
+    const setBy = ({ name, pairs }: KeyView): KeyView["setBy"] =>
+      pairs.some(({ accessKey }) => accessKey === machinesAccessKey) ? "the cluster secret" : settingOf(name, login);
+    return { keys: (await listKeys(await context.client(), context)).map((key) => ({ ...key, setBy: setBy(key) })) };
+  },
   "POST /api/keys": async (context): Promise<KeySecret> => {
     const { name, allow, expiresAt, grants, password } = await readKeyRequest(context);
     const cluster = await context.client();
@@ -35,6 +45,7 @@ export const keyRoutes: Routes = {
   },
   "POST /api/keys/change": async (context) => {
     const { name, allow, expiresAt, grants, password } = await readKeyRequest(context);
+    if (password !== undefined) refuseIfInSettings(name, login);
     const cluster = await context.client();
     await storeReadyMade(cluster, grants.policies, context.signal);
     // A request without rules leaves the key's rules as they are.
@@ -58,6 +69,7 @@ export const keyRoutes: Routes = {
     const fields = await readFields(context, ["name", "graceMs"]);
     const options = { graceMs: required(fields.number("graceMs"), "graceMs"), signal: context.signal };
     const name = required(fields.text("name"), "name");
+    refuseIfInSettings(name, login);
     if (options.graceMs < ownGraceMsMin && (await isOwnKey(name, context))) {
       throw invalidArgument(
         "that would log you out before you could save the new secret; let the old one work for a while",
@@ -69,7 +81,19 @@ export const keyRoutes: Routes = {
     await (await client()).keys.delete(query.required("name"), { signal });
     response.statusCode = 204;
   },
-};
+});
+
+/** The setting from which each start of the server sets this key's secret. */
+function settingOf(name: string, login: ServerKeys["login"]): KeyView["setBy"] {
+  if (login === "root-user" && name === "root") return "MINIO_ROOT_PASSWORD";
+  return login === "first-key" && name === "default" ? "--secret-key" : undefined;
+}
+
+function refuseIfInSettings(name: string, login: ServerKeys["login"]): void {
+  const setting = settingOf(name, login);
+  if (setting)
+    throw invalidArgument(`the next start would undo that; change ${setting} on all machines, and restart them`);
+}
 
 export async function listKeys(client: QuorumFs, { clock, signal }: RequestContext): Promise<readonly KeyView[]> {
   const keys = await client.keys.list({ signal });

@@ -16,8 +16,9 @@ export function maintenanceRoutes(options: {
   readonly endpoints: readonly string[];
   readonly version: string;
   readonly hasSecret: boolean;
+  readonly joinCommand: string | undefined;
 }): Routes {
-  const { endpoints, version, hasSecret } = options;
+  const { endpoints, version, hasSecret, joinCommand = "quorumfs-server" } = options;
   return {
     "POST /api/layout/plan": async (context): Promise<PlanView> => {
       const { signal } = context;
@@ -41,7 +42,7 @@ export function maintenanceRoutes(options: {
       const { tls } = await cluster.status({ signal });
       const token = tls === "off" ? null : (await cluster.security.createJoinToken({ signal })).token;
       const peers = hasSecret ? (await cluster.superNodes.list({ signal })).map(({ address }) => address).sort() : null;
-      return { endpoints, token, peers };
+      return { endpoints, token, peers, command: joinCommand };
     },
     "POST /api/doctor": async ({ client, request, clock, signal }): Promise<DoctorReport> => {
       const fields = new Fields(await readJson(request, clock), ["disks"]);

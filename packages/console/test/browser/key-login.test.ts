@@ -131,6 +131,20 @@ test("without a gateway, a share link leads to the console, and can last a month
   await page.close();
 });
 
+test("the secret's key has no buttons, and the Cluster page has no figures before it knows them", async () => {
+  const { page } = await openPage(browser);
+  await page.route(/\/api\/(stream|cluster)/, () => undefined);
+  await page.goto(`${cluster.consoleUrl}/#/nodes`);
+  await logIn(page, cluster.adminKey);
+  await page.getByText("Waiting for the list of nodes").waitFor();
+  expect(await page.getByText(/none have joined|0 B/).count()).toBe(0);
+  await page.goto(`${cluster.consoleUrl}/#/keys`);
+  const row = page.getByRole("row").filter({ hasText: "set by the cluster secret" });
+  await row.waitFor();
+  expect(await row.getByRole("button").count()).toBe(0);
+  await page.close();
+});
+
 test("shows the login form when the key is revoked", async () => {
   const key = await cluster.keyFor("leaver", "read:builds");
   const { page } = await openPage(browser);

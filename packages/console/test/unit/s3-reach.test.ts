@@ -1,4 +1,5 @@
 import { expect, test } from "@jest/globals";
+import { s3UrlFor } from "../../src/api/s3-url.js";
 import { isReachable } from "../../src/views/s3-reach.js";
 
 // The gateway listens on port 9000 of the machine `box`, and the console on port 9001.
@@ -17,3 +18,14 @@ test.each([
   const arrival = { origin, localPort: 9001, remoteAddress };
   expect(isReachable({ url, address: "box:9000" }, ["127.0.0.1:7001"], arrival)).toBe(expected);
 });
+
+test.each([
+  [true, "http://127.0.0.1:9000", "10.0.0.11", "http://10.0.0.11:9000"],
+  [false, "http://127.0.0.1:9000", "10.0.0.11", "http://127.0.0.1:9000"],
+  [true, "https://s3.example", "10.0.0.11", "https://s3.example"],
+])(
+  "of a gateway on all addresses (%s) with the URL %s, a browser that came by %s is told %s",
+  (listensEverywhere, url, host, expected) => {
+    expect(s3UrlFor({ listensEverywhere, url }, host)).toBe(expected);
+  },
+);

@@ -114,7 +114,27 @@ export function checkGateways({ gateways = [] }: Facts): readonly CheckResult[] 
       "check its log: it has crashed, hangs, or is cut off or locked out; one that is gone is forgotten after an hour";
     return state === "down" ? [warning(`${name} does not report`, advice)] : [];
   });
-  return faultsOrOk(faults, `${countText(gateways.length, "S3 gateway")}, all serving`);
+  return faultsOrOk(
+    [...faults, ...differingSettings(gateways)],
+    `${countText(gateways.length, "S3 gateway")}, all serving`,
+  );
+}
+
+/** Clients would otherwise find out when their usual gateway fails. */
+function differingSettings(gateways: NonNullable<Facts["gateways"]>): readonly CheckResult[] {
+  const flags = new Set(gateways.flatMap(({ settings = {} }) => Object.keys(settings)));
+  return [...flags].flatMap((flag) => {
+    const values = [...new Set(gateways.flatMap(({ settings }) => settings?.[flag] ?? []))];
+    if (values.length < 2) return [];
+    const groups = values.map((value) => {
+      const addresses = gateways.flatMap(({ address, settings }) => (settings?.[flag] === value ? address : []));
+      return `${value === "true" ? "on" : value || "off"} at ${addresses.join(", ")}`;
+    });
+    return warning(
+      `the S3 gateways differ in --${flag}: ${groups.join("; ")}`,
+      "start them with the same setting, so that clients can turn from one to another",
+    );
+  });
 }
 
 /** Checks that there are enough DataNodes for the replica count. */

@@ -31,8 +31,28 @@ export function checkTls(facts: Facts): readonly CheckResult[] {
       );
     }
     case "required":
-      return faultsOrOk([], "required");
+      return faultsOrOk(plainGateways(facts), "required");
   }
+}
+
+function plainGateways({ gateways = [] }: Facts): readonly CheckResult[] {
+  const open = gateways.filter(
+    ({ address, settings, listensEverywhere }) =>
+      settings?.["allow-http"] && (listensEverywhere || !isOnThisMachine(address)),
+  );
+  if (open.length === 0) return [];
+  return [
+    warning(
+      `required between the nodes, but S3 takes plain HTTP from other machines at ${open.map(({ address }) => address).join(", ")}`,
+      "unless only a proxy or a trusted network reaches it, leave out --allow-http, or give `server DIRECTORY` a --certs-dir",
+    ),
+  ];
+}
+
+export function checkPassword({ hasDefaultPassword }: Facts): readonly CheckResult[] {
+  if (!hasDefaultPassword) return [];
+  const advice = "restart each machine with MINIO_ROOT_USER and MINIO_ROOT_PASSWORD";
+  return [warning("the user minioadmin has the default password, which everybody knows", advice)];
 }
 
 function isOnThisMachine(address: string): boolean {

@@ -24,7 +24,7 @@ import {
 import { checkPolicies } from "./check-policies.js";
 import { checkQuarantine } from "./check-quarantine.js";
 import { checkShards } from "./check-shards.js";
-import { checkTls } from "./check-tls.js";
+import { checkPassword, checkTls } from "./check-tls.js";
 import type { Facts } from "./facts.js";
 import type { Finding, CheckResult } from "./finding.js";
 import { checkNamedKeys } from "./check-keys.js";
@@ -54,6 +54,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   load: checkLoad,
   files: checkFileDescriptors,
   tls: checkTls,
+  password: checkPassword,
   policies: checkPolicies,
   versions: checkVersions,
   nodejs: checkRuntime,

@@ -41,6 +41,8 @@ export interface Facts {
   readonly plaintextCallers: readonly PlaintextCallerInfo[];
   /** The named policies, and those of service accounts. */
   readonly policies?: readonly { readonly title: string; readonly text: string }[];
+  /** Whether MinIO's default user and password work. */
+  readonly hasDefaultPassword?: boolean;
   /** Errors of the last hour, newest first. */
   readonly errors: readonly ClusterEvent[];
 }
@@ -122,7 +124,7 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
     processes,
     disks,
     plaintextCallers,
-    policies: status.tls === "off" ? [] : await track("policies", () => policiesOf(cluster, call)),
+    ...(status.tls !== "off" && (await track("policies", () => accessFactsOf(cluster, call)))),
     gatewayKeys: (gateways.length > 0 && (await reportedKeys(cluster, call))) || [],
     sites: await siteBucketsOf(cluster, status, call),
     errors: recentErrors,
@@ -150,15 +152,23 @@ export async function gatewaysOf(cluster: QuorumFs, call: OperationOptions): Pro
 }
 
 /** None if the caller may not see them. */
-async function policiesOf(cluster: QuorumFs, call: OperationOptions): Promise<NonNullable<Facts["policies"]>> {
+async function accessFactsOf(
+  cluster: QuorumFs,
+  call: OperationOptions,
+): Promise<Pick<Facts, "policies" | "hasDefaultPassword">> {
   try {
     const [named, keys] = await Promise.all([cluster.access.policies(call), cluster.keys.list(call)]);
-    return [
+    const policies = [
       ...named.map(({ name, policy }) => ({ title: `policy ${name}`, text: policy })),
       ...keys.flatMap(({ name, limit }) => (limit ? [{ title: `the limit of ${name}`, text: limit }] : [])),
     ];
+    const pair = { accessKey: "minioadmin", secretKey: "minioadmin" };
+    const user = keys.find(({ enabled, pairs }) => enabled && pairs.some((one) => one.accessKey === pair.accessKey));
+    // Secrets cannot be read, but a dry run tells whether this one would be a change.
+    const trial = user && (await cluster.keys.set(user.name, { ...call, pair, dryRun: true }));
+    return { policies, hasDefaultPassword: trial?.changed.length === 0 };
   } catch (thrown) {
-    if (isNotOffered(thrown)) return [];
+    if (isNotOffered(thrown)) return {};
     throw thrown;
   }
 }

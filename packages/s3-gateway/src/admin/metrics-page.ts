@@ -39,7 +39,7 @@ const apiNames: Readonly<Record<string, string>> = {
   UploadPartCopy: "copyobjectpart",
   ListParts: "listobjectparts",
 };
-const notOfS3 = new Set(["Health", "Metrics", "Admin", "Preflight"]);
+const notOfS3 = new Set(["Health", "Metrics", "Admin", "Preflight", "ConsoleRedirect"]);
 
 export class MetricsPage {
   readonly #sources: MetricsSources;

@@ -328,6 +328,7 @@ export const operationNames: readonly string[] = [
   "Health",
   "Metrics",
   "Preflight",
+  "ConsoleRedirect",
   "Admin",
   "Website",
   ...stsOperationNames,

@@ -11,6 +11,7 @@ import { type RequestHead, requestHeadOf } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 import { isStsRequest, stsResponder } from "../sts/sts.js";
 import { SiteResponder } from "../website/site-responder.js";
+import { consoleRedirect } from "./console-redirect.js";
 import { FailureLog } from "./failure-log.js";
 import { answerHealth, healthPrefix } from "./health.js";
 import type { Incoming, Responder } from "./responder.js";
@@ -130,6 +131,8 @@ export class RequestHandler {
       return new SiteResponder(incoming, { bucket: site, context, s3Responder: this.#s3Responder });
     const address = addressOf(head, config.domains);
     if (address.bucket === undefined && isStsRequest(head)) return stsResponder(incoming, this.#options);
+    const redirect = address.bucket === undefined && config.consoleUrl && consoleRedirect(incoming, config.consoleUrl);
+    if (redirect) return redirect;
     const scope = metricsScopeOf(head, address);
     if (scope) return metricsResponder(incoming, this.#options, () => metricsPage(scope));
     if (isAdminRequest(head, address, context.buckets)) return adminResponder(incoming, this.#options);

@@ -38,6 +38,6 @@ export interface ResponderOptions {
   readonly refusals: RefusalLog;
   readonly reports: Pick<Reports, "keyUsed">;
   readonly health: Health;
-  readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins" | "transfersMax" | "minioMetrics">;
+  readonly config: Pick<S3GatewayConfig, "domains" | "consoleUrl" | "corsOrigins" | "transfersMax" | "minioMetrics">;
   readonly proxies: readonly IpRange[];
 }

@@ -18,6 +18,8 @@ export interface MinioSettings {
   readonly s3Host: string;
   /** Without a port, the console has its usual one. */
   readonly console: { readonly host: string; readonly port: number | "off" | undefined };
+  /** Where browsers at the S3 port are sent, if not to the console's port. Empty: nowhere. */
+  readonly redirectUrl: string | undefined;
   readonly scheme: "http" | "https";
   readonly root: RootUser;
   readonly buckets: readonly DefaultBucket[];
@@ -74,7 +76,7 @@ export function translateMinio(
   }
   const [certificate, key] = certificates.pair ?? [];
   const origins = variables.take("API_CORS_ALLOW_ORIGIN")?.match(/[^\s,]+/g) ?? [];
-  const consoleName = consoleNameOf(variables);
+  const consoleUrl = consoleUrlOf(variables);
   const metricsAuth = variables.take("PROMETHEUS_AUTH_TYPE")?.toLowerCase();
   if (metricsAuth !== undefined && metricsAuth !== "jwt" && metricsAuth !== "public") {
     throw invalidArgument("MINIO_PROMETHEUS_AUTH_TYPE must be jwt or public");
@@ -91,7 +93,7 @@ export function translateMinio(
       : { "allow-http": "true", "console-allow-http": "true" }),
     "public-url": variables.take("SERVER_URL"),
     // Elsewhere, the console answers to every name unless some are listed.
-    "console-name": isLoopback(consoleHost) ? consoleName : undefined,
+    "console-name": isLoopback(consoleHost) ? consoleUrl?.hostname : undefined,
     domain: variables.take("DOMAIN")?.replaceAll(" ", ""),
     "cors-origin": corsOriginsOf(origins, context.environment).join(","),
     region: variables.take("SITE_REGION", "REGION_NAME", "REGION"),
@@ -102,10 +104,15 @@ export function translateMinio(
     "log-level": flags.quiet === "true" ? "warn" : undefined,
     "log-format": flags.json === "true" ? "json" : undefined,
   };
-  const root = rootUserOf(variables, { hasPeers: drives.peers.length > 0 });
+  const hasPeers =
+    drives.peers.length > 0 ||
+    command.ourArgs.some((arg) => /^--peers(=|$)/.test(arg)) ||
+    Boolean(context.environment[environmentName("peers")]);
+  const root = rootUserOf(variables, { hasPeers });
   const [roles, webhooks] = [openIdRolesOf(variables), webhookTargetsOf(variables)];
   const buckets = parseDefaultBuckets([...drives.buckets, variables.take("DEFAULT_BUCKETS") ?? ""].join(","));
   const consolePort = variables.takeSwitch("BROWSER") ? page?.port : "off";
+  const redirectUrl = variables.takeSwitch("BROWSER_REDIRECT") && consolePort !== "off" ? consoleUrl?.origin : "";
   const notices = [
     ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
     ...(metricsAuth === "jwt" && consolePort !== "off" ? [ownMetricsNotice] : []),
@@ -126,13 +133,14 @@ export function translateMinio(
     minio: {
       s3Host,
       console: { host: consoleHost, port: consolePort },
+      redirectUrl,
       scheme,
       root,
       buckets,
       bucketDirectory: drives.bucketDirectory,
       webhooks,
       roles,
-      keepsRoles: drives.peers.length > 0 && !mentionsOpenId(variables),
+      keepsRoles: hasPeers && !mentionsOpenId(variables),
       usesSeveralDrives: drives.disks.length > 0,
       workingDirectory:
         drives.disks.length > 0 && drives.peers.length < peersToRebuildMin ? drives.dataDirectory : undefined,
@@ -180,11 +188,11 @@ function corsOriginsOf(origins: readonly string[], environment: Environment): re
 }
 
 /** Leaves a URL with a path untaken, so that it is named as ignored. */
-function consoleNameOf(variables: Variables): string | undefined {
+function consoleUrlOf(variables: Variables): URL | undefined {
   const text = variables.peek("BROWSER_REDIRECT_URL") ?? "";
-  if (!URL.canParse(text) || new URL(text).pathname !== "/") return undefined;
+  if (!/^https?:/i.test(text) || !URL.canParse(text) || new URL(text).pathname !== "/") return undefined;
   variables.take("BROWSER_REDIRECT_URL");
-  return new URL(text).hostname;
+  return new URL(text);
 }
 
 function certificatesOf({ flags }: MinioCommand, { files, homeDirectory }: MinioContext) {

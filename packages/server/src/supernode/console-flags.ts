@@ -39,6 +39,11 @@ export const consoleFlags = {
     default: "key",
     describe: "Login that the console asks for; quorumfs-server sets first-key or root-user if it has created one",
   },
+  "console-join-command": {
+    type: "string",
+    describe: "Command that the console shows for a new machine; quorumfs-server sets it",
+    defaultDescription: "quorumfs-server",
+  },
   "console-cert": {
     type: "string",
     describe: "File with a certificate that browsers know, for the console; read again when it changes",

@@ -12,6 +12,7 @@ export interface ConsoleSettings {
   readonly names: readonly string[];
   readonly allowsHttp: boolean;
   readonly login: ConsoleConfig["login"];
+  readonly joinCommand?: string | undefined;
   /** Undefined: use the SuperNode's own certificate, if the cluster has TLS. */
   readonly certificate: CertificateSettings | undefined;
   readonly kms?: KmsSettings | undefined;
@@ -84,6 +85,7 @@ export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): Cons
   return (
     settings && {
       ...settings,
+      joinCommand: values["console-join-command"],
       kms: kmsSettingsOf(values),
       ...(values["kms-auto-encryption"] && { encryptsByDefault: true }),
     }
@@ -105,6 +107,14 @@ function certificateSettings({ certificate, key }: ConsoleFlags): CertificateSet
   throw invalidArgument("--console-cert and --console-key must be given together");
 }
 
-export function consoleConfig({ host, port, names, token, allowsHttp, login }: ConsoleSettings): ConsoleConfig {
-  return { host, port, names, allowsHttp, login, token: token?.reveal() };
+export function consoleConfig({
+  host,
+  port,
+  names,
+  token,
+  allowsHttp,
+  login,
+  joinCommand,
+}: ConsoleSettings): ConsoleConfig {
+  return { host, port, names, allowsHttp, login, joinCommand, token: token?.reveal() };
 }

@@ -118,6 +118,7 @@ const oneMachine: Cases = {
   "audit-keep": ["30d", () => expectSettings("datanode", { node: { auditKeepMs: 30 * dayMs } })],
   "audit-size": ["1GiB", () => expectSettings("datanode", { node: { auditBytesMax: 2 ** 30 } })],
   "dead-after": ["1h", () => expectSettings("supernode", { superNode: { deadAfterMs: hourMs } })],
+  "lifecycle-day": ["1h", () => expectSettings("supernode", { superNode: { lifecycleDayMs: hourMs } })],
   "allow-http": [true, () => expectStatus(403, { host: outerHost, path: "/uploads/small" })],
   "public-url": [
     "https://files.test",

@@ -19,7 +19,7 @@ import {
 } from "@aws-sdk/client-s3";
 import { silentLog } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
-import { systemRandom } from "@quorumfs/platform";
+import { outerAddress, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { Secret } from "@quorumfs/service/settings";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, waitUntil } from "@quorumfs/test-support";
@@ -62,10 +62,12 @@ function startContainer(command: readonly string[], variables: Readonly<Record<s
   const env = imageEnvironment({ QUORUMFS_PORT: String(port), ...variables });
   const child = spawn(`${imageBin}/docker-entrypoint.sh`, command, { env, cwd: directory });
   const ended = once(child, "close");
-  let output = "";
+  let [output, errors] = ["", ""];
+  child.stderr.on("data", (text) => (errors += text));
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += text));
   return {
     output: () => output,
+    errors: () => errors,
     /** Waits as `depends_on` does. */
     healthy: async () => {
       const check = `curl -f http://localhost:${port + 181}/minio/health/live`;
@@ -169,6 +171,7 @@ test("the health checks with mc pass, and what it lacks fails with nothing done"
   const withoutNode = await inImage("mc ready local", { ...local, NODE_OPTIONS: "--does-not-start" });
   expect(withoutNode.stdout).toBe("The cluster 'local' is ready\n");
   await expect(inImage("mc ready other")).rejects.toThrow("no alias other");
+  await expect(inImage("mc mb other/bucket")).rejects.toThrow("no alias other");
   await expect(inImage("mc admin heal local")).rejects.toThrow("lacks this form of `admin heal`");
   await expect(inImage("mc rm -r --force --older-than 7d local/site", local)).rejects.toThrow("lacks --older-than");
   expect(await anonymous("GET", "site/a")).toBe(200);
@@ -197,7 +200,7 @@ test(
     const has = (name: string) => async () =>
       (await send(new ListBucketsCommand({}))).Buckets.some(({ Name }) => Name === name);
     const until = (name: string) => waitUntil(name, has(name), startMs);
-    await inImage("mkdir data/late && touch data/late/.gitkeep && mkdir data/plain");
+    await inImage("mkdir data/late && touch data/late/.gitkeep && cd data && mc mb -p plain");
     for (const Bucket of ["late", "plain"]) {
       await until(Bucket);
       await send(new DeleteBucketCommand({ Bucket }));
@@ -236,7 +239,49 @@ test("the root user logs in to the console over plain HTTP", async () => {
   const request = { method: "POST", headers: { ...headers, cookie }, body: JSON.stringify({ validMs: 600_000 }) };
   const { url } = (await (await fetch(`${api}/files/share?bucket=site&path=a`, request)).json()) as { url: string };
   expect([new URL(url).hostname, await (await fetch(url)).text()]).toEqual([outerHost, "x"]);
+
+  const read = async (path: string, init = {}) =>
+    (await fetch(`${api}/${path}`, { headers: { cookie }, ...init })).json();
+  expect(await read("clients")).toMatchObject({ endpoints: [{ url: s3Url() }] });
+  expect((await read("join", request)).command).toMatch(/^quorumfs-server server DIRECTORY .* --region=eu-west-1/);
+  const owned = (await read("keys")).keys.flatMap(({ name, setBy }) => (setBy ? `${name}: ${setBy}` : []));
+  expect(owned).toEqual(["admin: the cluster secret", "root: MINIO_ROOT_PASSWORD"]);
+  for (const [path, fields] of Object.entries({ rotate: { graceMs: 600_000 }, change: { password: "another one" } })) {
+    const refusal = await read(`keys/${path}`, { ...request, body: JSON.stringify({ name: "root", ...fields }) });
+    expect(JSON.stringify(refusal)).toContain("change MINIO_ROOT_PASSWORD");
+  }
 });
+
+test("a browser that opens the S3 port is sent to the console, and nobody else", async () => {
+  const answerTo = async (flags: string, path = "") =>
+    (await inImage(`curl -s -o /dev/null -w '%{http_code} %{redirect_url}' ${flags} ${s3Url()}/${path}`)).stdout.trim();
+  const browser = "-A Mozilla/5.0 -H 'Accept: text/html'";
+  expect(await answerTo(browser)).toBe(`307 http://${outerHost}:${port + 182}/`);
+  expect(await answerTo(browser, "site/a")).toBe("200");
+  for (const flags of ["", `${browser} -H 'Host: proxy.example'`]) expect(await answerTo(flags)).not.toContain("307");
+});
+
+test(
+  "beside the server, commands need only its variables, and what it prints works",
+  async () => {
+    await waitUntil(
+      "the server is ready",
+      () => /^ready /m.test(container.output()) && /^API: /m.test(container.errors()),
+      startMs,
+    );
+    const url = `http://${outerAddress() ?? "127.0.0.1"}:${port + 181}`;
+    expect(container.output()).toContain(`s3 ${url}\n`);
+    const variables = { QUORUMFS_PORT: port, MINIO_ROOT_USER: root.accessKey, MINIO_ROOT_PASSWORD_FILE: "password" };
+    expect((await inImage("quorumfs doctor --no-disk || true", variables)).stdout).toMatch(
+      /^warning +tls .*plain HTTP/m,
+    );
+    const link = new URL((await inImage("quorumfs share site/a", variables)).stdout);
+    expect([link.origin, await (await fetch(link)).text()]).toEqual([url, "x"]);
+    const login = /^login (.*)/m.exec(container.output())[1];
+    expect((await inImage(`${login} && quorumfs status`, { HOME: `${directory}/home` })).stdout).toContain("N = 1");
+  },
+  startMs,
+);
 
 describeProgram("mc")("the real mc", () => {
   const mc = async (...args: readonly string[]) => {
@@ -349,24 +394,36 @@ test("one machine of several that has no root user in its settings leaves the cl
   expect(key?.pairs.map(({ accessKey }) => accessKey)).toEqual([root.accessKey]);
 });
 
-test("the root user's service accounts outlive a new password, but not a new name or the default password", async () => {
-  await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
-  await cluster.keys.create("deputy", { parent: "root" });
-  const survives = async (accessKey: string, password: string) => {
-    await cluster.keys.enable("deputy");
-    await setRootUser(
-      cluster,
-      { accessKey, secretKey: new Secret(password), isEnabled: true, isDefault: false },
-      silentLog,
-    );
-    return (await cluster.keys.list()).find(({ name }) => name === "deputy")?.enabled;
-  };
-  expect(await survives(root.accessKey, "third password")).toBe(true);
-  expect(await survives("minioadmin", "minioadmin")).toBe(false);
-  expect(await survives("minioadmin", "minioadmin")).toBe(true);
-  expect(await survives("minioadmin", "a real password")).toBe(false);
-  expect(await survives("minioadmin", "another password")).toBe(true);
-});
+test(
+  "the root user's service accounts outlive a new password, but not a new name or the default password, of which doctor warns",
+  async () => {
+    await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+    await cluster.keys.create("deputy", { parent: "root" });
+    const survives = async (accessKey: string, password: string) => {
+      await cluster.keys.enable("deputy");
+      await setRootUser(
+        cluster,
+        { accessKey, secretKey: new Secret(password), isEnabled: true, isDefault: false },
+        silentLog,
+      );
+      return (await cluster.keys.list()).find(({ name }) => name === "deputy")?.enabled;
+    };
+    expect(await survives(root.accessKey, "third password")).toBe(true);
+    expect(await survives("minioadmin", "minioadmin")).toBe(false);
+    expect(await survives("minioadmin", "minioadmin")).toBe(true);
+    const warnsOfPassword = async (MINIO_ROOT_PASSWORD: string) => {
+      const variables = { QUORUMFS_PORT: port, MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD };
+      const { stdout } = await inImage("quorumfs doctor --no-disk || true", variables);
+      expect(stdout).toMatch(/ tls /);
+      return /^warning +password /m.test(stdout);
+    };
+    expect(await warnsOfPassword("minioadmin")).toBe(true);
+    expect(await survives("minioadmin", "a real password")).toBe(false);
+    expect(await warnsOfPassword("a real password")).toBe(false);
+    expect(await survives("minioadmin", "another password")).toBe(true);
+  },
+  startMs,
+);
 
 test("the root user is disabled if the settings say so, or if the cluster refuses its name or password", async () => {
   await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);

@@ -39,7 +39,7 @@ function start(number: number, password: string): Program {
   const program = new Program(
     binary("server"),
     ["server", drives, ...own, "--port", String(port)],
-    { HOME: directory, MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD: password, MINIO_BROWSER: "off" },
+    { HOME: directory, MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD: password },
     join(directory, String(number)),
   );
   machines.set(number, program);
@@ -92,6 +92,17 @@ test("they found one cluster with a random secret, and warn that the default pas
   expect(machines.get(1).stderr).toMatch(/warn.*server\.secret-shared.*default password/i);
   await withS3(1, first, (s3) => s3.createBucket({ Bucket: object.Bucket }));
   await withS3(2, first, (s3) => s3.putObject({ ...object, Body: "Bring milk." }));
+});
+
+test("a login at one machine's console holds at the others", async () => {
+  const api = (number: number) => `http://${hostOf(number)}:${port + 80}/api`;
+  const headers = { "x-quorumfs-console": "1", "content-type": "application/json" };
+  const body = JSON.stringify({ accessKey: "minioadmin", secretKey: first });
+  const login = await fetch(`${api(1)}/login`, { method: "POST", headers, body });
+  const [cookie] = login.headers.get("set-cookie").split(";");
+  for (const number of [2, 3]) {
+    await waitUntil("it lists the keys", async () => (await fetch(`${api(number)}/keys`, { headers: { cookie } })).ok);
+  }
 });
 
 test("a new password on one machine splits nothing, and the old one no longer gets the secret anywhere", async () => {

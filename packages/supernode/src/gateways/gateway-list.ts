@@ -26,6 +26,8 @@ const firstReportMs = 4_000;
 const gatewaysMax = 1000;
 const textCharsMax = 300;
 const faultCharsMax = 1000;
+/** Longer settings are left out, so that the list of all gateways fits into a message. */
+const settingsCharsMax = 2000;
 
 type Identity = Omit<ReportGatewayRequest, "usedKeys">;
 
@@ -83,6 +85,7 @@ export class GatewayList {
     fault,
     keyServiceFault,
     heldKeys,
+    settings,
   }: ReportGatewayRequest): void {
     if ([address, urlText, version].some((text) => text.length > textCharsMax || !/^[!-~]+$/.test(text))) {
       throw invalidArgument(`a gateway's address, URL and version must each have 1 to ${textCharsMax} characters`);
@@ -91,7 +94,8 @@ export class GatewayList {
     const known = this.#reports.get(address);
     if (known?.url !== url || known.version !== version || known.stopping !== stopping) this.#unstored.add(address);
     const faults = { fault: fault?.slice(0, faultCharsMax), keyServiceFault: keyServiceFault?.slice(0, faultCharsMax) };
-    this.#note({ address, url, version, stopping, heldKeys, ...faults }, { isInherited: false });
+    const kept = [...(settings?.flags ?? [])].join().length <= settingsCharsMax ? settings : undefined;
+    this.#note({ address, url, version, stopping, heldKeys, settings: kept, ...faults }, { isInherited: false });
     for (const report of this.#reports.values()) {
       if (this.#reports.size <= gatewaysMax) {
         if (this.#ageMs(report) < forgetAfterMs) break;
@@ -113,7 +117,8 @@ export class GatewayList {
         const hasCrashed = !stopping && ageMs >= downAfterMs && ageMs < forgetAfterMs;
         const isListed = up || hasCrashed || this.#isOnDeadHost(report);
         const faults = up && { ...(fault && { fault }), ...(keyServiceFault && { keyServiceFault }) };
-        return isListed ? { address, url, version, lastSeenAtMs, up, ...faults } : [];
+        const settings = up ? report.settings : undefined;
+        return isListed ? { address, url, version, lastSeenAtMs, up, settings, ...faults } : [];
       })
       .sort((a, b) => (a.address < b.address ? -1 : 1));
   }
@@ -167,7 +172,7 @@ export class GatewayList {
   }
 
   #note(
-    { address, url, version, stopping, fault, keyServiceFault, heldKeys }: Identity,
+    { address, url, version, stopping, fault, keyServiceFault, heldKeys, settings }: Identity,
     { isInherited }: Pick<Report, "isInherited">,
   ): void {
     const { clock } = this.#options;
@@ -181,6 +186,7 @@ export class GatewayList {
       fault,
       keyServiceFault,
       heldKeys,
+      settings,
       isInherited,
       ...times,
     });
@@ -211,6 +217,7 @@ export class GatewayList {
           fault: undefined,
           keyServiceFault: undefined,
           heldKeys: undefined,
+          settings: undefined,
         }).finish();
       try {
         await disk.commit([this.#table.write(Buffer.from(address), row)]);

@@ -1,6 +1,7 @@
 /** Where S3 clients reach the cluster, and how they are set up. */
 import { computed, signal } from "alien-signals";
 import type { ClientCommands, ClientsView } from "../../../src/api/index.js";
+import { s3UrlFor } from "../../../src/api/s3-url.js";
 import { api } from "../api.js";
 import { cluster } from "../store.js";
 import { button } from "../ui/button.js";
@@ -18,8 +19,8 @@ import { note } from "../ui/state.js";
 const programs = ["aws", "rclone", "mc"] as const;
 
 const insideText =
-  "This is the address inside the server's network. Behind a published port or a proxy, put in the outer one, " +
-  "or give that to the server as --public-url or MINIO_SERVER_URL.";
+  "If clients reach S3 through a proxy or another published port, put in that address, " +
+  "or give it to the server as --public-url or MINIO_SERVER_URL.";
 
 /** One line with the S3 address. Hidden while no gateway is running. */
 export function s3Address(): HTMLElement {
@@ -94,7 +95,8 @@ function steps({ authorityFile, endpoints, isReachable }: ClientsView, keyLines:
 }
 
 function runningUrls(): readonly string[] {
-  return [...new Set(cluster()?.gateways.flatMap(({ state, url }) => (state === "up" ? url : [])))];
+  const running = cluster()?.gateways.filter(({ state }) => state === "up");
+  return [...new Set(running?.map((gateway) => s3UrlFor(gateway, location.hostname)))];
 }
 
 /** The browser reaches this console's machine, so it most likely reaches that machine's gateway too. */

@@ -179,7 +179,9 @@ function rightsCell(key: KeyView): Child {
   return ruleList(key.rules, { ...key, groups: [...key.groups, ...mapped] });
 }
 
-function nameCell({ name, userName, label, pairs, parent, trust }: KeyView): Child {
+function nameCell(key: KeyView): Child {
+  const { name, userName, pairs, parent, trust, setBy } = key;
+  const label = setBy === "the cluster secret" ? "Cluster secret" : key.label;
   if (trust)
     return [name, h("div", { class: "muted small break" }, trust.login ? "logins at " : "tokens of ", trust.issuer)];
   return [
@@ -203,14 +205,18 @@ function nameCell({ name, userName, label, pairs, parent, trust }: KeyView): Chi
 }
 
 function actions(key: KeyView, all: Identities): Child {
-  const { name, state, trust } = key;
+  const { name, state, trust, setBy } = key;
+  const origin = setBy && h("span", { class: "muted small" }, `set by ${setBy}`);
+  // The settings decide the rights of these keys too.
+  if (origin && setBy !== "--secret-key") return origin;
   const { reload } = all;
   const plainButton = (label: string, action: () => unknown): Child =>
     button(label, action, { class: "button plain", "aria-label": `${label} ${name}` });
   return [
     trust && plainButton("Revoke sessions", () => revokeSessions(name)),
     // A role has no secret to show, but one that was revoked needs a new one.
-    (trust ? state === "revoked" : name !== "anonymous") && plainButton("Rotate", () => rotateKey(key, reload)),
+    origin ??
+      ((trust ? state === "revoked" : name !== "anonymous") && plainButton("Rotate", () => rotateKey(key, reload))),
     plainButton("Edit", () => editKey(key, all)),
     plainButton(state === "disabled" ? "Enable" : "Disable", () => toggle(key, reload)),
     iconButton("trash", `Delete ${name}`, () => remove(key, reload)),

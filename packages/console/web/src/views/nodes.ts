@@ -1,7 +1,8 @@
 /** Cluster administration: all nodes at `#/nodes`, one of them at `#/nodes/ID`. */
-import { signal } from "alien-signals";
+import { computed, signal } from "alien-signals";
 import { mayInCluster } from "../rights.js";
 import { route } from "../router.js";
+import { cluster } from "../store.js";
 import { button } from "../ui/button.js";
 import { slot } from "../ui/dynamic.js";
 import { h } from "../ui/h.js";
@@ -25,6 +26,7 @@ import { volumeSpacePanel } from "./space.js";
 const seconds = signal(300);
 
 export function nodesView(): HTMLElement {
+  const isKnown = computed(() => Boolean(cluster()?.connected || cluster()?.machines.length));
   return h(
     "div",
     { class: "view" },
@@ -34,6 +36,13 @@ export function nodesView(): HTMLElement {
         segments: [id = ""],
       } = route();
       if (view !== "nodes") return undefined;
+      if (!isKnown())
+        return h(
+          "div",
+          { class: "stack page" },
+          conditionList(),
+          h("p", { class: "empty" }, "Waiting for the list of nodes …"),
+        );
       return id === "" ? allNodes() : nodePage(id, seconds);
     }),
   );

@@ -56,6 +56,8 @@ export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts
     security: security && {
       clusterId,
       hasSecret: secret !== undefined,
+      machinesAccessKey: secret?.key.accessKey,
+      cookieKey: secret && Buffer.from(secret.sign("console cookies"), "hex"),
       linkKey: secret && Buffer.from(secret.sign("console links"), "hex"),
       tlsMode: security.tlsMode,
       authority: () => security.tls.authority,

@@ -10,16 +10,17 @@ import { type EditedBucket, type SettingRow, settingsDialog } from "./edited-buc
 
 export const websiteRow: SettingRow = { title: "Website", text: websiteText, change: changeWebsite };
 
-function websiteText({ settings: { website } }: BucketDetails): string {
+function websiteText({ settings: { website }, websiteAddress }: BucketDetails): string {
   if (!website) return "Off.";
   const { index, error, redirects, redirectAll } = website;
-  if (redirectAll) return `Redirects to ${redirectAll.host}.`;
+  const where = websiteAddress ? ` The site is ${websiteAddress}` : "";
+  if (redirectAll) return `Redirects to ${redirectAll.host}.${where}`;
   const parts = [
     `${index} for folders`,
     error && `${error} for errors`,
     redirects && plural(redirects.length, "redirect rule"),
   ];
-  return `Serves the public files, with ${parts.filter(Boolean).join(", ")}.`;
+  return `Serves the public files, with ${parts.filter(Boolean).join(", ")}.${where}`;
 }
 
 function changeWebsite(bucket: EditedBucket): Promise<void> {

@@ -60,9 +60,8 @@ function steps(): Child {
 function serverSteps(join: JoinView, peers: readonly string[]): HTMLElement {
   const host = signal("");
   const peersText = shellQuote(peers.map((address) => address.replace(/:7000$/, "")).join(","));
-  const command = (): string =>
-    `quorumfs-server --peers ${peersText} \\\n` +
-    `  --host ${shellQuote(host().trim() || "OWN_ADDRESS")} --secret-file secret`;
+  const template = `${join.command} --peers ${peersText} --host OWN_ADDRESS --secret-file secret`;
+  const command = (): string => template.replaceAll("OWN_ADDRESS", (word) => shellQuote(host().trim() || word));
   const ignoreEnter = (event: KeyboardEvent): void => {
     if (event.key === "Enter") event.preventDefault();
   };
@@ -79,8 +78,8 @@ function serverSteps(join: JoinView, peers: readonly string[]): HTMLElement {
       h(
         "p",
         { class: "hint" },
-        "Copy the cluster's secret to that machine first, as the file “secret”. If the other machines have flags such as " +
-          "--disks, --zone or --encrypt-with, add them.",
+        "Copy the cluster's secret to that machine first, as the file “secret”, and any other file that the command names. " +
+          "Fill in the words in capitals, set the same variables as here, and add its own --disks or --zone.",
         peers.length < 3 && " For three SuperNodes, list three machines in --peers, in the same order on each.",
       ),
     ),

@@ -1,5 +1,6 @@
 /** The SuperNodes and the S3 gateways. */
 import type { GatewayView, SuperNodeView } from "../../../../src/api/index.js";
+import { s3UrlFor } from "../../../../src/api/s3-url.js";
 import { cluster } from "../../store.js";
 import { button } from "../../ui/button.js";
 import { keyed } from "../../ui/dynamic.js";
@@ -44,11 +45,15 @@ function superNodeItem({ address, leader, role, state }: SuperNodeView): HTMLEle
   return listItem(h("strong", {}, address), leader ? "leads" : duty, stateBadge(nodeStateStyle(state)));
 }
 
-function gatewayItem({ url, address, version, state, lastSeenAtMs }: GatewayView): HTMLElement {
+function gatewayItem({ url, address, version, state, lastSeenAtMs, listensEverywhere }: GatewayView): HTMLElement {
   const facts = [
     !url.endsWith(address) && `at ${address}`,
     `version ${version}`,
     state === "down" && `last seen at ${formatClock(lastSeenAtMs)}`,
   ];
-  return listItem(h("strong", {}, url), facts.filter(Boolean).join(" · "), stateBadge(nodeStateStyle(state)));
+  return listItem(
+    h("strong", {}, s3UrlFor({ url, listensEverywhere }, location.hostname)),
+    facts.filter(Boolean).join(" · "),
+    stateBadge(nodeStateStyle(state)),
+  );
 }

@@ -356,6 +356,20 @@ export interface ReportGatewayRequest {
     | undefined;
   /** Absent until it has read the cluster's record of named keys. */
   heldKeys?: HeldKeys | undefined;
+  settings?: GatewaySettings | undefined;
+}
+
+/** The settings that clients notice when they turn to another gateway. */
+export interface GatewaySettings {
+  /** Values by the name of their flag. Lists have commas, and an empty value means off. */
+  flags: Map<string, string>;
+  /** It listens on all addresses of its machine. */
+  listensEverywhere: boolean;
+}
+
+export interface GatewaySettings_FlagsEntry {
+  key: string;
+  value: string;
 }
 
 export interface ReportGatewayResponse {
@@ -415,7 +429,11 @@ export interface Gateway {
     | string
     | undefined;
   /** See ReportGatewayRequest.key_service_fault. Only for a gateway that is up. */
-  keyServiceFault?: string | undefined;
+  keyServiceFault?:
+    | string
+    | undefined;
+  /** Only for a gateway that is up. Gateways of 0.4.0 report none. */
+  settings?: GatewaySettings | undefined;
 }
 
 export interface CreateLinkRequest {
@@ -3424,6 +3442,7 @@ function createBaseReportGatewayRequest(): ReportGatewayRequest {
     fault: undefined,
     keyServiceFault: undefined,
     heldKeys: undefined,
+    settings: undefined,
   };
 }
 
@@ -3452,6 +3471,9 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     }
     if (message.heldKeys !== undefined) {
       HeldKeys.encode(message.heldKeys, writer.uint32(658).fork()).join();
+    }
+    if (message.settings !== undefined) {
+      GatewaySettings.encode(message.settings, writer.uint32(666).fork()).join();
     }
     return writer;
   },
@@ -3533,6 +3555,14 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
             message.heldKeys = HeldKeys.decode(reader, reader.uint32());
             continue;
           }
+          case 83: {
+            if (tag !== 666) {
+              break;
+            }
+
+            message.settings = GatewaySettings.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3560,6 +3590,154 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     message.heldKeys = (object.heldKeys !== undefined && object.heldKeys !== null)
       ? HeldKeys.fromPartial(object.heldKeys)
       : undefined;
+    message.settings = (object.settings !== undefined && object.settings !== null)
+      ? GatewaySettings.fromPartial(object.settings)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseGatewaySettings(): GatewaySettings {
+  return { flags: new Map(), listensEverywhere: false };
+}
+
+export const GatewaySettings: MessageFns<GatewaySettings> = {
+  encode(message: GatewaySettings, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    message.flags.forEach((value, key) => {
+      GatewaySettings_FlagsEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    if (message.listensEverywhere !== false) {
+      writer.uint32(16).bool(message.listensEverywhere);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GatewaySettings {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGatewaySettings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = GatewaySettings_FlagsEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.flags.set(entry1.key, entry1.value);
+            }
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.listensEverywhere = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GatewaySettings>, I>>(base?: I): GatewaySettings {
+    return GatewaySettings.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GatewaySettings>, I>>(object: I): GatewaySettings {
+    const message = createBaseGatewaySettings();
+    message.flags = (() => {
+      const m = new Map();
+      (object.flags as Map<string, string> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.String(value));
+        }
+      });
+      return m;
+    })();
+    message.listensEverywhere = object.listensEverywhere ?? false;
+    return message;
+  },
+};
+
+function createBaseGatewaySettings_FlagsEntry(): GatewaySettings_FlagsEntry {
+  return { key: "", value: "" };
+}
+
+export const GatewaySettings_FlagsEntry: MessageFns<GatewaySettings_FlagsEntry> = {
+  encode(message: GatewaySettings_FlagsEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GatewaySettings_FlagsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGatewaySettings_FlagsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GatewaySettings_FlagsEntry>, I>>(base?: I): GatewaySettings_FlagsEntry {
+    return GatewaySettings_FlagsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GatewaySettings_FlagsEntry>, I>>(object: I): GatewaySettings_FlagsEntry {
+    const message = createBaseGatewaySettings_FlagsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
@@ -4097,6 +4275,7 @@ function createBaseGateway(): Gateway {
     lastSeenAtMs: 0,
     fault: undefined,
     keyServiceFault: undefined,
+    settings: undefined,
   };
 }
 
@@ -4122,6 +4301,9 @@ export const Gateway: MessageFns<Gateway> = {
     }
     if (message.keyServiceFault !== undefined) {
       writer.uint32(650).string(message.keyServiceFault);
+    }
+    if (message.settings !== undefined) {
+      GatewaySettings.encode(message.settings, writer.uint32(658).fork()).join();
     }
     return writer;
   },
@@ -4195,6 +4377,14 @@ export const Gateway: MessageFns<Gateway> = {
             message.keyServiceFault = reader.string();
             continue;
           }
+          case 82: {
+            if (tag !== 658) {
+              break;
+            }
+
+            message.settings = GatewaySettings.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4219,6 +4409,9 @@ export const Gateway: MessageFns<Gateway> = {
     message.lastSeenAtMs = object.lastSeenAtMs ?? 0;
     message.fault = object.fault ?? undefined;
     message.keyServiceFault = object.keyServiceFault ?? undefined;
+    message.settings = (object.settings !== undefined && object.settings !== null)
+      ? GatewaySettings.fromPartial(object.settings)
+      : undefined;
     return message;
   },
 };
