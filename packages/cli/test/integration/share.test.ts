@@ -127,3 +127,7 @@ test.each([
     expected,
   );
 });
+
+test("a gateway whose port is taken names the flag of each command that starts one", async () => {
+  await expect(startGateway({ port: Number(gateway.address.split(":")[1]) })).rejects.toThrow(/--s3-port.*--address/);
+});

@@ -157,7 +157,7 @@ export function checkReplicas(facts: Facts): readonly CheckResult[] {
         `${summary}: each file has only one copy, and is lost if that disk fails`,
         disks > 0
           ? `put copies on different disks, which needs room for them: quorumfs layout apply --replicas ${Math.min(3, disks)}`
-          : "add two machines, and run: quorumfs layout apply --replicas 3",
+          : "once three machines have joined, run: quorumfs layout apply --replicas 3",
       ),
     ];
   }

@@ -34,7 +34,7 @@ interface Translation<Document> {
   /** The error for a GET if the bucket does not have this setting. */
   readonly missing: readonly [code: S3ErrorCode, message: string];
   /** The status of a successful PUT, which is 200 for some settings and 204 for others. */
-  readonly putStatus: number;
+  readonly putStatus: number | ((call: Call) => number);
 }
 
 /** Builds the GET, PUT and DELETE operations for one kind of bucket setting. */
@@ -57,7 +57,7 @@ export function operationsFor<Kind extends keyof BucketSettings>(
       const change = { [kind]: await parse(body, call) };
       checkChange(call, change, invalid);
       await changeSettings(call, change, optionsOf?.(body));
-      return { status: putStatus };
+      return { status: typeof putStatus === "number" ? putStatus : putStatus(call) };
     },
     delete: async (call: Call): Promise<Answer> => {
       await changeSettings(call, { [kind]: null });
@@ -158,7 +158,8 @@ export const bucketTagging = operationsFor("tags", {
   answer: (tags) => ({ status: 200, body: tagsToXml(Object.entries(tags)) }),
   invalid: "InvalidTag",
   missing: ["NoSuchTagSet", "The TagSet does not exist"],
-  putStatus: 200,
+  // S3 answers 204. MinIO answers 200, and minio-js accepts nothing else.
+  putStatus: (call) => (call.header("user-agent")?.includes("minio-js") ? 200 : 204),
 });
 
 const blockElements = {

@@ -1,9 +1,9 @@
 /**
  * The server's data directory: one directory for each of its processes, and the id of the cluster that it belongs to.
  */
-import { existsSync, mkdirSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { invalidArgument, type LogFields } from "@quorumfs/core";
 import { doubledFile, localError, privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
@@ -131,7 +131,7 @@ export class DataDirectory {
         throw invalidArgument(`${dataDirectory} was used as MinIO's drive; pass --data-dir ${this.path(storeName)}`);
       }
     }
-    mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
+    makeDirectory(dataDirectory);
     releaseBallastIfFull(dataDirectory);
     await ownWhenFree(this.#config);
     // The DataNodes create it anew. Kubernetes may have opened it to a group, which would keep them from using it.
@@ -160,5 +160,17 @@ export class DataDirectory {
     if (!this.#isEmpty) throw invalidArgument("this machine belongs to a cluster; name its secret with --secret-file");
     if (this.#config.sharedRoot) this.#lacksSecret = true;
     else await this.storeSecret(ClusterSecret.generate(systemRandom()));
+  }
+}
+
+function makeDirectory(path: string): void {
+  try {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+  } catch (error) {
+    // With `recursive`, Node.js reports a read-only volume as a missing file. This throws the real reason.
+    let above = path;
+    while (!existsSync(above)) above = dirname(above);
+    accessSync(above, constants.W_OK);
+    throw error;
   }
 }

@@ -1,5 +1,5 @@
 /** The image's entrypoint with what Compose files for MinIO give it, run as processes without a container. */
-import { execFile, spawn } from "node:child_process";
+import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
@@ -474,6 +474,17 @@ test("MinIO's variables do not turn a container that has a store into a new, emp
   expect(await argumentsWith(`${directory}/empty`)).toBe("[server]\n");
   expect(await argumentsWith(`${directory}/data/_quorumfs`)).toBe("[]\n");
 });
+
+const mayMount = spawnSync("unshare", ["--mount", "true"]).status === 0;
+
+(mayMount ? test : test.skip)(
+  "a start on a read-only volume says so",
+  async () => {
+    const command = "mkdir ro && unshare --mount sh -c 'mount -t tmpfs -o ro none ro && minio server ro'";
+    await expect(inImage(command, { QUORUMFS_PORT: port })).rejects.toThrow(/cannot use .*read-only/);
+  },
+  60_000,
+);
 
 test("a command that is not MinIO's does not run as root", async () => {
   const own = process.getuid?.();

@@ -12,7 +12,7 @@ export interface S3ServerOptions {
   readonly host: string;
   /** 0 takes any free port. */
   readonly port: number;
-  /** The flag that sets the port, for messages. Default: `--port`. */
+  /** The flag that sets the port, for messages. Default: those of the S3 port. */
   readonly flag?: string;
   /** If set, the port also accepts TLS. */
   readonly tls?: TlsSource | undefined;
@@ -152,7 +152,7 @@ class OpenConnections {
 function listen(
   server: Server,
   where: { readonly host: string; readonly port: number },
-  flag = "--port",
+  flag = "--port (quorumfs-server: --s3-port, or --address after `server`)",
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const onError = (cause: NodeJS.ErrnoException): void => {
