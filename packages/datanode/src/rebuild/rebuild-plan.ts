@@ -37,6 +37,9 @@ export const rebuildRowChecks = {
   ...Object.fromEntries(["chunks", "chunk-leases", "chunk-kept", "chunk-owners"].map((name) => [name, isChunkRow])),
 };
 
+/** A row that may be outdated is never served. */
+type Remains = Omit<DamagedStore, "unproven" | "file">;
+
 export interface RebuildPlan extends RebuiltStore {
   /** The keys of the records that are known to be lost. */
   readonly lostKeys: readonly Buffer[];
@@ -48,7 +51,7 @@ export interface RebuildPlan extends RebuiltStore {
 }
 
 /** @returns undefined if nothing says which node the store belongs to */
-export function planRebuild(remains: DamagedStore, identityCopy: IdentityCopy | undefined): RebuildPlan | undefined {
+export function planRebuild(remains: Remains, identityCopy: IdentityCopy | undefined): RebuildPlan | undefined {
   const disk = tablesOf(remains);
   const hasLost = (table: string): boolean => remains.table(table).lost.length > 0;
   const identity = identityWrites(disk, { copy: identityCopy, mayBeLost: hasLost("node") });
@@ -72,7 +75,7 @@ export function planRebuild(remains: DamagedStore, identityCopy: IdentityCopy | 
     // No row fails its checksum as surely as an empty one.
     ...lostKeys.map((key) => ({ table: disk.table("records"), key, value: Buffer.alloc(0) })),
   ];
-  function* writes(): Generator<{ table: string; key: Uint8Array; value: Uint8Array | undefined }> {
+  function* writes(): RebuiltStore["writes"] {
     yield* keptRows(remains);
     for (const { table, key, value } of repairs) yield { table: table.name, key, value };
   }
@@ -80,7 +83,7 @@ export function planRebuild(remains: DamagedStore, identityCopy: IdentityCopy | 
   return { writes: writes(), areCommitsLost, lostKeys, lostRanges: ranges, isOnlyCopy, damage: remains.damage };
 }
 
-function* keptRows(remains: DamagedStore): Generator<{ table: string; key: Buffer; value: Buffer }> {
+function* keptRows(remains: Remains): RebuiltStore["writes"] {
   // Without its stamps, readers of the change feed learn that they have missed changes.
   const droppedNodeRows = remains.table("changes").lost.length > 0 ? /^(summarized$|feed-run-)/ : /^summarized$/;
   for (const table of remains.tableNames.filter((name) => !derivedTables.includes(name))) {
@@ -97,7 +100,7 @@ function* keptRows(remains: DamagedStore): Generator<{ table: string; key: Buffe
   }
 }
 
-function lostRecordsOf(remains: DamagedStore): { readonly lostKeys: Buffer[]; readonly ranges: readonly LostRange[] } {
+function lostRecordsOf(remains: Remains): { readonly lostKeys: Buffer[]; readonly ranges: readonly LostRange[] } {
   const records = remains.table("records");
   const ranges = records.lost.filter((range) => !soleKeyOf(range));
   const lostKeys = records.lost.flatMap((range) => soleKeyOf(range) ?? []);
@@ -109,11 +112,7 @@ function lostRecordsOf(remains: DamagedStore): { readonly lostKeys: Buffer[]; re
 }
 
 /** Restores the ceiling and the floors, if either is lost. Too high a value only makes the replica refuse more. */
-function boundWrites(
-  remains: DamagedStore,
-  disk: Pick<Disk, "table">,
-  isCeilingGuessed: boolean,
-): readonly TableWrite[] {
+function boundWrites(remains: Remains, disk: Pick<Disk, "table">, isCeilingGuessed: boolean): readonly TableWrite[] {
   const floors = new Floors(disk);
   const known = new Ceiling({ disk, highestFloor: floors.highest }).counter ?? 0;
   // Nothing bounds the lost counters then. This is beyond any file's number of writes, and only the only copy goes on.
@@ -126,7 +125,7 @@ function boundWrites(
 }
 
 /** Lets the classes that read a store's small tables read what is left of them. */
-function tablesOf(remains: DamagedStore): Pick<Disk, "table"> {
+function tablesOf(remains: Remains): Pick<Disk, "table"> {
   return {
     table: (name) => ({
       name,
