@@ -96,9 +96,10 @@ async function writePart(
     throw new S3Error("EntityTooLarge", "Your proposed upload exceeds the maximum allowed size");
   }
   const source = key?.encrypt(body, number) ?? { content: body, ...(size !== undefined && { size }) };
-  const sha256 = body.awaitsSha256;
+  // The first part may be the only one. Its hash is then the file's etag, which `sync` and `replicate` compare.
+  const sha256 = body.awaitsSha256 || number === 1;
   const content = await fs.uploads.part(name, { uploadId, number, signal, sha256, ...source });
-  const digests = body.check(sha256 ? content.etag : undefined);
+  const digests = body.check(body.awaitsSha256 ? content.etag : undefined);
   const { checksum } = factsOfBody(digests);
   if (uploadChecksum && checksum && checksum.algorithm !== uploadChecksum.algorithm) {
     throw new S3Error(

@@ -72,18 +72,18 @@ async function startUpload(object, more = {}) {
 }
 
 describe("in a versioned bucket", () => {
-  test("a large part gets a SHA-256 only for a signature or a checksum, and else an etag of its own", async () => {
+  test("a large part gets a SHA-256 if it is the first, or for a signature or a checksum, and else its own etag", async () => {
     const object = { Bucket: "docs", Key: "hashed" };
     const content = randomBytes(200_000);
     const unsigned = () => ({ Body: Readable.from([content]), ContentLength: content.length });
-    const etagAfter = async (part) => {
+    const etagAfter = async (part, PartNumber = 2) => {
       const { UploadId } = await s3("CreateMultipartUpload", object);
-      const { ETag } = await s3("UploadPart", { ...object, UploadId, PartNumber: 1, ...part });
+      const { ETag } = await s3("UploadPart", { ...object, UploadId, PartNumber, ...part });
       expect(ETag).toBe(`"${hash("md5", content)}"`);
       await s3("CompleteMultipartUpload", {
         ...object,
         UploadId,
-        MultipartUpload: { Parts: [{ PartNumber: 1, ETag }] },
+        MultipartUpload: { Parts: [{ PartNumber, ETag }] },
       });
       const read = await fs.get("docs/hashed");
       expect(content.equals(read.content)).toBe(true);
@@ -92,6 +92,7 @@ describe("in a versioned bucket", () => {
 
     expect(await etagAfter({ Body: content })).toBe(hash("sha256", content));
     expect(await etagAfter({ ...unsigned(), ChecksumAlgorithm: "SHA256" })).toBe(hash("sha256", content));
+    expect(await etagAfter(unsigned(), 1)).toBe(hash("sha256", content));
     const etag = await etagAfter(unsigned());
     expect(etag).toMatch(/^0{16}[0-9a-f]{48}$/);
     expect(await etagAfter(unsigned())).not.toBe(etag);
