@@ -82,8 +82,26 @@ export async function keyBed(site: Disaster) {
     }
   }
 
+  function changeOld(change) {
+    const changed = (one) => (one.version === old.version ? { ...one, ...change } : one);
+    return newRecord().update((keys) => ({ ...keys, versions: keys.versions.map(changed) }));
+  }
+
   await report("gateway:9000", [old, next]);
   const underOld = await encrypt();
   const { world } = site;
-  return { site, world, fs, gateway, underOld, newRecord, writerWith, encrypt, report, rewrap, assertNothingNeeds };
+  return {
+    site,
+    world,
+    fs,
+    gateway,
+    underOld,
+    newRecord,
+    writerWith,
+    encrypt,
+    report,
+    rewrap,
+    changeOld,
+    assertNothingNeeds,
+  };
 }

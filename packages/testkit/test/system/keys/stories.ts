@@ -138,6 +138,24 @@ const fence = {
     await assert.doesNotReject(underOld.put("box/a"));
   }),
 
+  "the next rewrap lifts the fence of one that was killed": story(async ({ fs, underOld, rewrap, changeOld }) => {
+    await underOld.put("box/a");
+    await fs.snapshots.create("box", { name: "then" });
+    await rewrap();
+    await changeOld({ retiringBy: "killed" });
+    await fs.recovery.settleEncryptedWrites();
+    await assert.rejects(fs.restore("box/a", { snapshot: "then" }), /kms keep/);
+    assert.deepEqual(await rewrap(), []);
+    await assert.doesNotReject(fs.restore("box/a", { snapshot: "then" }));
+  }),
+
+  "and finds a write that has escaped the fence": story(async ({ fs, underOld, rewrap, changeOld }) => {
+    await rewrap({ beforeMark: () => underOld.put("box/a") });
+    await changeOld({ state: "unneeded" });
+    assert.deepEqual(await rewrap(), [old.version]);
+    assert.equal(versionOf((await fs.stat("box/a")).file), next.version);
+  }),
+
   "a second site brings nothing under an unneeded version, and says so": siteStory({}, async (a, b) => {
     const [source, copy] = [await keyBed(a), await keyBed(b)];
     assert.deepEqual(await copy.rewrap(), [old.version]);
