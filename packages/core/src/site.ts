@@ -29,6 +29,8 @@ export interface BucketSite {
   readonly schedule?: { readonly every: string; readonly keep: number; readonly lock?: string | undefined } | undefined;
   /** The turn at which a bucket that took writes here last became a copy. */
   readonly writableUntil?: number | undefined;
+  /** The elements of S3's replication configuration as they were put at this site, in XML. */
+  readonly ruleDocument?: string | undefined;
 }
 
 interface Sited {

@@ -45,6 +45,8 @@ export interface ReplicateOptions extends OperationOptions {
   /** Also copy the cluster's users, groups and policies. Needs the `operate` right. */
   readonly withUsers?: boolean | undefined;
   readonly ruleId?: string | undefined;
+  /** For gateways: what GetBucketReplication returns. A `ruleId` without it removes it. */
+  readonly ruleDocument?: string | undefined;
   /** For gateways: the caller's name in the event. */
   readonly actsFor?: string | undefined;
 }

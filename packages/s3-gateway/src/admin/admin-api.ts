@@ -22,7 +22,7 @@ const alternatives: readonly (readonly [RegExp, string])[] = [
   [/heal(?!th)/, "the cluster repairs itself; use `quorumfs scrub start` and `quorumfs jobs`"],
   [/^pools/, "use `quorumfs node remove` and `quorumfs layout show`"],
   [/^rebalance/, "use `quorumfs layout apply`"],
-  [/replicat|remote-target/, "use `quorumfs replicate`"],
+  [/replicat|remote-target/, "use `quorumfs site replicate`; for an S3 store, `quorumfs replicate`"],
   [/^tier/, "there are no tiers; `quorumfs bucket set` gives storage classes their own redundancy"],
   [/job/, "use `quorumfs replicate`, `quorumfs lifecycle run` or `quorumfs jobs`"],
   [/^(ex|im)port-/, "use `quorumfs export` and `quorumfs apply`, or `quorumfs backup`"],

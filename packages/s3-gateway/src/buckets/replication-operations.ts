@@ -1,7 +1,7 @@
 /** A bucket's second site as S3's replication configuration. It copies everything, so a rule that asks for less is refused. */
 import { auditNameOf, QuorumError } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
-import { element, text } from "../http/xml.js";
+import { element, escaped, text } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -9,6 +9,8 @@ import { documentBytesMax, messageAsSentence, requireOnlyChildren, xmlAnswer } f
 
 const arnPattern = /^arn:(?:aws:s3::|(?:quorumfs|minio):replication:[\w-]*:([\w-]+)):([^:]+)$/;
 const alwaysOn = ["DeleteMarkerReplication", "DeleteReplication", "ExistingObjectReplication"];
+const ruleElements = ["ID", "Priority", "Status", "Prefix", "Filter", "Destination", ...alwaysOn];
+const knownElements = ["Role", "Rule", ...ruleElements, "Bucket"];
 
 export const bucketReplication = {
   async get(call: Call): Promise<Answer> {
@@ -16,6 +18,7 @@ export const bucketReplication = {
     const site = call.access.originalOf(name) ? undefined : (await call.fs.buckets.info(name)).site;
     if (site?.role !== "source" && site?.role !== "demoted")
       throw new S3Error("ReplicationConfigurationNotFoundError", "The replication configuration was not found");
+    if (site.ruleDocument) return xmlAnswer("ReplicationConfiguration", [site.ruleDocument]);
     const enabled = text("Status", "Enabled");
     const rule = element(
       "Rule",
@@ -35,7 +38,12 @@ export const bucketReplication = {
     const [rule, second] = requireOnlyChildren(root, ["Role", "Rule"]).all("Rule");
     if (!rule) throw malformed();
     if (second) throw unsupported("A bucket can have one replication rule");
-    const options = { peer: siteOfRule(rule, name), ruleId: rule.text("ID"), actsFor: auditNameOf(call.identity) };
+    const options = {
+      peer: siteOfRule(rule, name),
+      ruleId: rule.text("ID"),
+      ruleDocument: contentOf(root),
+      actsFor: auditNameOf(call.identity),
+    };
     await call.fs.sites.replicate(name, options).catch(rethrow);
     return { status: 200 };
   },
@@ -48,9 +56,16 @@ export const bucketReplication = {
   },
 };
 
+/** Writes the known elements anew, so that an answer is well-formed whatever was sent. */
+function contentOf(parent: XmlElement): string {
+  const children = knownElements.flatMap((name) => parent.all(name).map((child) => element(name, contentOf(child))));
+  return children.join("") || (parent.value.trim() && escaped(parent.value));
+}
+
 /** @returns undefined if the rule names no site */
 function siteOfRule(rule: XmlElement, bucket: string): string | undefined {
-  requireOnlyChildren(rule, ["ID", "Priority", "Status", "Prefix", "Filter", "Destination", ...alwaysOn]);
+  requireOnlyChildren(rule, ruleElements);
+  if (!/^\d{1,9}$/.test(rule.text("Priority")?.trim() ?? "0")) throw malformed();
   const [filter, destination] = [rule.first("Filter"), rule.first("Destination")];
   if (!destination) throw malformed();
   if (rule.text("Prefix") || filter?.text("Prefix") || filter?.first("And") || filter?.first("Tag"))

@@ -318,7 +318,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
       { user: root.accessKey, svcaccs: [{ accessKey: "deputy" }, { accessKey: "narrow" }] },
     ]);
     expect(others.map(({ code, output }) => [code, /`quorumfs \w+/.exec(JSON.stringify(output))?.[0]])).toEqual(
-      ["notify", "wait", "node", "replicate", "doctor"].map((command) => [1, `\`quorumfs ${command}`]),
+      ["notify", "wait", "node", "site", "doctor"].map((command) => [1, `\`quorumfs ${command}`]),
     );
   });
 

@@ -34,6 +34,8 @@ export interface RolesOptions extends SettingsOptions {
 
 /** Each keeps a request open on the source's change feed, and adds 200 bytes to the cluster view. */
 const replicatedMax = 200;
+/** A rule that was put through S3 is part of the view too. */
+const ruleCharsMax = 2048;
 
 export class Roles {
   readonly #options: RolesOptions;
@@ -48,6 +50,8 @@ export class Roles {
     if (isInternalBucket(name) || state.requireBucket(name).durability === Durability.DURABILITY_MEMORY)
       throw invalidArgument(`bucket ${name} is internal or has the durability memory, and cannot be replicated`);
     if ((request.ruleId?.length ?? 0) > 255) throw invalidArgument("the id of a rule has at most 255 characters");
+    if ((request.ruleDocument?.length ?? 0) > ruleCharsMax)
+      throw invalidArgument(`a replication configuration has at most ${ruleCharsMax} characters`);
     if (request.withUsers && !peer.sharesUsers) throw refused(`site ${peer.name} was added without --users`);
     await this.#change(name, by, (site, turn) => {
       requireWritable(name, site);
@@ -74,6 +78,7 @@ export class Roles {
         withSettings,
         withUsers,
         ruleId: request.ruleId ?? running?.ruleId ?? peer.name,
+        ruleDocument: request.ruleDocument ?? (request.ruleId === undefined ? running?.ruleDocument : undefined),
       };
     });
     await awaitDataNodes(name, this.#options);
@@ -208,8 +213,8 @@ function copyOf(theirs: BucketSite, { name, clusterId }: Site, turn: number): Bu
 }
 
 /** What a bucket keeps when it follows another site, whatever that says. */
-function ownPart(own: BucketSite | undefined, turn: number): Pick<BucketSite, "schedule" | "writableUntil"> {
-  return { schedule: own?.schedule, writableUntil: own?.role === "copy" ? own.writableUntil : turn };
+function ownPart(own: BucketSite | undefined, turn: number): Pick<BucketSite, "schedule" | "writableUntil" | "ruleDocument"> {
+  return { schedule: own?.schedule, ruleDocument: own?.ruleDocument, writableUntil: own?.role === "copy" ? own.writableUntil : turn };
 }
 
 function requireWritable(name: string, site: BucketSite | undefined): void {

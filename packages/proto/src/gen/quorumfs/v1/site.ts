@@ -98,7 +98,8 @@ export interface SetBucketSiteRequest {
   /** For "replicate". Absent means unchanged. */
   withSettings?: boolean | undefined;
   withUsers?: boolean | undefined;
-  ruleId?:
+  ruleId?: string | undefined;
+  ruleDocument?:
     | string
     | undefined;
   /** For "promote": do not wait for a handover. */
@@ -834,6 +835,7 @@ function createBaseSetBucketSiteRequest(): SetBucketSiteRequest {
     withSettings: undefined,
     withUsers: undefined,
     ruleId: undefined,
+    ruleDocument: undefined,
     force: false,
     actsFor: undefined,
     schedule: undefined,
@@ -859,6 +861,9 @@ export const SetBucketSiteRequest: MessageFns<SetBucketSiteRequest> = {
     }
     if (message.ruleId !== undefined) {
       writer.uint32(50).string(message.ruleId);
+    }
+    if (message.ruleDocument !== undefined) {
+      writer.uint32(74).string(message.ruleDocument);
     }
     if (message.force !== false) {
       writer.uint32(56).bool(message.force);
@@ -933,6 +938,14 @@ export const SetBucketSiteRequest: MessageFns<SetBucketSiteRequest> = {
             message.ruleId = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.ruleDocument = reader.string();
+            continue;
+          }
           case 7: {
             if (tag !== 56) {
               break;
@@ -980,6 +993,7 @@ export const SetBucketSiteRequest: MessageFns<SetBucketSiteRequest> = {
     message.withSettings = object.withSettings ?? undefined;
     message.withUsers = object.withUsers ?? undefined;
     message.ruleId = object.ruleId ?? undefined;
+    message.ruleDocument = object.ruleDocument ?? undefined;
     message.force = object.force ?? false;
     message.actsFor = object.actsFor ?? undefined;
     message.schedule = (object.schedule !== undefined && object.schedule !== null)
