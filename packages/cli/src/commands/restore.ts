@@ -7,7 +7,7 @@ import { type Context, operationOptions } from "../context.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
 import { literalOption } from "../options/shared-options.js";
 import { versionChoiceOf, versionOptions } from "../options/version-options.js";
-import { printable, timeText } from "../output/wording.js";
+import { printable, shellQuote, timeText } from "../output/wording.js";
 import { dryRunOption } from "../transfer/dry-run.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { type Selection, selectRemote, splitRemote } from "../transfer/remote-files.js";
@@ -77,6 +77,7 @@ export const undelete = command({
   operands: "<remote>",
   shape: "BUCKET/PATH",
   describe: "Bring back the last version of deleted files, in a versioned bucket",
+  details: "To bring them back from a snapshot, use quorumfs snapshot restore --only-deleted.",
   options: sharedOptions,
   canBeSilent: true,
   examples: [
@@ -85,7 +86,6 @@ export const undelete = command({
   ],
   async run({ operands: [remote = ""], values }, context) {
     const selection = await selectRemote(context, remote, { ...values, filter: await filterOf(context, values) });
-    await requireVersioning(context, selection, { mustBeOn: false });
     async function* steps(): AsyncGenerator<Step> {
       for await (const { latest, match } of findHistories(context, selection, (version) => !version.isDeleteMarker)) {
         if (latest.isDeleteMarker && match) yield { latest, source: match };
@@ -94,9 +94,24 @@ export const undelete = command({
         else throw new QuorumError({ code: "not_found", message: `${remote} has no version to bring back` });
       }
     }
-    await apply(context, steps(), { dryRun: values["dry-run"] });
+    try {
+      await requireVersioning(context, selection, { mustBeOn: false });
+      await apply(context, steps(), { dryRun: values["dry-run"] });
+    } catch (thrown) {
+      throw await withSnapshotHint(context, selection, QuorumError.from(thrown));
+    }
   },
 });
+
+async function withSnapshotHint(context: Context, { name, glob }: Selection, error: QuorumError): Promise<QuorumError> {
+  const { bucket, rest } = splitRemote(name);
+  const { versioning, snapshots } = (await context.cluster()).buckets.known().find((one) => one.name === bucket) ?? {};
+  const { code, message, details } = error;
+  if (!snapshots?.length || code !== (versioning ? "not_found" : "precondition_failed")) return error;
+  const where = shellQuote(`${bucket}/${glob?.base ?? rest}`.replace(/\/$/, ""));
+  const hint = `a snapshot may have it: see quorumfs snapshot list ${bucket}, then run quorumfs snapshot restore ${where} NAME --only-deleted`;
+  return new QuorumError({ code, message: `${message}; ${hint}`, details, cause: error });
+}
 
 /**
  * @param options.mustBeOn set if files will be deleted, because a delete can be permanent while versioning is suspended

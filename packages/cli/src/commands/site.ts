@@ -1,4 +1,4 @@
-import type { Login, QuorumFs, SnapshotSchedule } from "@quorumfs/client";
+import type { Login, QuorumFs, SnapshotInfo, SnapshotSchedule } from "@quorumfs/client";
 import {
   checkSnapshotSchedule,
   invalidArgument,
@@ -200,10 +200,10 @@ const promote = command({
         completeUntil ? `the copy has every change until ${completeUntil}` : "the copy is not known to be complete",
       );
     if (copy?.diverged) context.printer.note(`that leaves out ${countText(copy.diverged, "file")} in which it differs`);
-    const newest = copy && (await snapshots.list(bucket, call)).at(-1);
+    const newest = copy && snapshotToGoBackTo(await snapshots.list(bucket, call));
     if (newest)
       context.printer.note(
-        `its newest snapshot is from ${newest.createdAt.toISOString()}; to go back to that moment, run: quorumfs snapshot restore ${bucket} ${newest.name}`,
+        `its snapshot ${newest.name} is from ${newest.createdAt.toISOString()}; to go back to that moment, run: quorumfs snapshot restore ${bucket} ${newest.name}`,
       );
     if (force && !isSure) await confirm(context, `Write ${bucket} here from now on, without what has not arrived?`);
     await sites.promote(bucket, { ...call, force });
@@ -211,6 +211,17 @@ const promote = command({
     await showRole(context, bucket, facts, `bucket ${bucket} takes writes at this site; send its clients here`);
   },
 });
+
+/**
+ * The source's newest, since the copy's own are no consistent moment. But the undo of a restore has the damage, and so
+ * may all since the snapshot that was restored.
+ */
+function snapshotToGoBackTo(all: readonly SnapshotInfo[]): SnapshotInfo | undefined {
+  const undoPrefix = /^undo\d+-/;
+  const arrived = all.filter(({ own }) => !own);
+  const wanted = arrived.at(-1)?.name.replace(undoPrefix, "");
+  return arrived.find(({ name }) => name === wanted) ?? all.findLast(({ name }) => !undoPrefix.test(name));
+}
 
 const follow = command({
   ...oneBucket,

@@ -93,18 +93,27 @@ const restore = command({
   shape: "BUCKET[/PREFIX] NAME",
   describe: "Make a bucket, a directory or a file equal to a snapshot",
   details:
-    "It deletes the files that were added since, and copies no content. First it takes a snapshot, whose restore\n" +
-    "undoes this one. If it is interrupted, run it again.",
-  options: { yes: { type: "boolean", default: false, describe: "Do not ask for confirmation" } },
+    "Without --only-deleted, it deletes the files that were added since. It copies no content. First it takes a\n" +
+    "snapshot, whose restore undoes this one. If it is interrupted, run it again.",
+  options: {
+    "only-deleted": { type: "boolean", default: false, describe: "Bring back deleted files, and change nothing else" },
+    "dry-run": { type: "boolean", default: false, describe: "Only list what would be restored and deleted" },
+    yes: { type: "boolean", default: false, describe: "Do not ask for confirmation" },
+  },
   canBeSilent: true,
-  examples: [["$0 snapshot restore photos/2026 monday", "Asks before it changes anything"]],
+  examples: [
+    ["$0 snapshot restore photos/2026 monday", "Asks before it changes anything"],
+    ["$0 snapshot restore photos monday --only-deleted", "Keeps what was added or changed since"],
+  ],
   async run({ operands: [where = "", name = ""], values }, context) {
     const { printer } = context;
     if (mayLackPath(where)) throw invalidArgument(`to restore the whole bucket, leave out the slash of ${where}`);
+    const onlyDeleted = values["only-deleted"];
+    if (values["dry-run"]) return listChanges(context, { where, name, onlyDeleted });
     const { snapshots } = await context.cluster();
     const counts = { restored: 0, deleted: 0, skipped: 0 };
     const countsText = () => `${countText(counts.restored, "file")} restored, ${counts.deleted} deleted`;
-    if (!values.yes && !(await confirmChanges(context, { where, name }))) {
+    if (!values.yes && !onlyDeleted && !(await confirmChanges(context, { where, name }))) {
       await noteIfEmpty(context, where);
       return printer.one({ earlierUndos: [], ...counts }, countsText());
     }
@@ -112,6 +121,7 @@ const restore = command({
     const result = await snapshots
       .restore(where, name, {
         ...operationOptions(context),
+        onlyDeleted,
         onUndo(undo, earlier) {
           printer.note(`to undo this: quorumfs snapshot restore ${shellQuote(where)} ${undo.name}`);
           if (earlier.length > 0)
@@ -130,6 +140,23 @@ const restore = command({
     throw new QuorumError({ code: "precondition_failed", message });
   },
 });
+
+async function listChanges(
+  context: Context,
+  { where, name, onlyDeleted }: { readonly where: string; readonly name: string; readonly onlyDeleted: boolean },
+): Promise<void> {
+  const { snapshots } = await context.cluster();
+  const rows = context.printer.rows<{ path: string; action: "restore" | "delete"; dryRun: true }>({
+    line: ({ path, action }) => `would ${action} ${printable(path)}`,
+  });
+  let isEqual = true;
+  for await (const { kind, path } of snapshots.diff(where, name, { ...operationOptions(context), onlyDeleted })) {
+    isEqual = false;
+    await rows.add({ path, action: kind === "added" ? "delete" : "restore", dryRun: true });
+  }
+  await rows.end();
+  if (isEqual) context.printer.note("quorumfs: nothing to restore");
+}
 
 /** A mistyped path equals its snapshot too. So does one that a restore has just deleted, so this is no error. */
 async function noteIfEmpty(context: Context, where: string): Promise<void> {

@@ -78,6 +78,24 @@ test("a restore asks first, stays within its directory, and says how to undo it"
   expect(await run("cat docs/site/added")).toBe("new");
 });
 
+test("a dry run lists what a restore would do, and takes no snapshot", async () => {
+  const before = await fs.snapshots.list("docs");
+  expect(await run("snapshot restore docs/site one --dry-run")).toBe(
+    "would delete site/added\nwould restore site/changed\nwould restore site/large\n",
+  );
+  expect(await json("snapshot restore docs one --dry-run --only-deleted")).toEqual([
+    { path: "site/large", action: "restore", dryRun: true },
+  ]);
+  expect(await fs.snapshots.list("docs")).toEqual(before);
+});
+
+test("undelete points to a restore that brings back deleted files and changes nothing else", async () => {
+  const { err } = await attempt("undelete -r docs/site");
+  const advised = /run quorumfs (.*)/.exec(err)[1].replace("NAME", "one");
+  expect(await run(advised)).toBe("1 file restored, 0 deleted\n");
+  expect(await run("snapshot diff docs/site one")).toBe("added    site/added\nchanged  site/changed\n");
+});
+
 test("a restore tells a mistyped path from one that has not changed", async () => {
   expect((await attempt("snapshot restore docs/sit one --yes")).err).toContain("docs/sit has no files");
   expect((await attempt("snapshot restore docs/site/same one --yes")).err).toBe("");

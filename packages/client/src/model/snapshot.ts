@@ -77,6 +77,8 @@ export interface ListSnapshotsOptions extends OperationOptions {
 }
 
 export interface DiffSnapshotOptions extends OperationOptions {
+  /** Leaves out the changed and added files. */
+  readonly onlyDeleted?: boolean | undefined;
   /** The name of another snapshot to compare with, instead of the current files. */
   readonly to?: string | undefined;
 }
@@ -90,6 +92,8 @@ export type SnapshotDifference = { readonly path: string } & (
 export interface RestoreSnapshotOptions extends OperationOptions {
   /** The name of the snapshot that is taken first. Default: `undo1-NAME`, then `undo2-NAME`, and so on. */
   readonly undoName?: string | undefined;
+  /** Brings back only the files that were deleted since, and leaves the changed and added ones. */
+  readonly onlyDeleted?: boolean | undefined;
   /** Called before the first change, which waits for it. The arguments are those of {@link SnapshotRestore}. */
   readonly onUndo?: (undo: SnapshotInfo, earlierUndos: readonly SnapshotInfo[]) => void | Promise<void>;
   readonly onFile?: (path: string, outcome: "restored" | "deleted" | "skipped") => void;

@@ -21,7 +21,7 @@ export interface DiffDeps {
 export async function* diffSnapshot(
   { fs, calls }: DiffDeps,
   { where, name }: SnapshotPart,
-  { to, ...call }: DiffSnapshotOptions,
+  { to, onlyDeleted, ...call }: DiffSnapshotOptions,
 ): AsyncGenerator<SnapshotDifference, void, undefined> {
   const [bucket = ""] = where.split("/", 1);
   const { snapshots } = await fs.buckets.info(bucket, call);
@@ -37,12 +37,14 @@ export async function* diffSnapshot(
   for await (const before of older) {
     const { path } = before;
     for (; after && comparePaths(after.path, path) < 0; after = (await newer.next()).value)
-      yield { kind: "added", path: after.path, after };
+      if (!onlyDeleted) yield { kind: "added", path: after.path, after };
     if (after?.path === path) {
-      if (!(await areEqual(calls, [before, after], call))) yield { kind: "changed", path, before, after };
+      if (!onlyDeleted && !(await areEqual(calls, [before, after], call)))
+        yield { kind: "changed", path, before, after };
       after = (await newer.next()).value;
     } else yield { kind: "deleted", path, before };
   }
+  if (onlyDeleted) return;
   for (; after; after = (await newer.next()).value) yield { kind: "added", path: after.path, after };
 }
 

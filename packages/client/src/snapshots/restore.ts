@@ -23,12 +23,12 @@ const bucketCharsMax = 63;
 export async function restoreSnapshot(
   deps: RestoreDeps,
   part: SnapshotPart,
-  { undoName, onUndo, onFile, ...call }: RestoreSnapshotOptions,
+  { undoName, onlyDeleted, onUndo, onFile, ...call }: RestoreSnapshotOptions,
 ): Promise<SnapshotRestore> {
   const { fs } = deps;
   const [bucket = ""] = part.where.split("/", 1);
   const counts = { restored: 0, deleted: 0, skipped: 0 };
-  const { done: isEqual } = await diffSnapshot(deps, part, call).next();
+  const { done: isEqual } = await diffSnapshot(deps, part, { ...call, onlyDeleted }).next();
   const { earlierUndos, nextName } = await undosOf(fs, { bucket, name: part.name }, call);
   if (isEqual) return { earlierUndos, ...counts };
   const refusal = siteWriteRefusal(await fs.buckets.info(bucket, call), undefined);
@@ -37,7 +37,7 @@ export async function restoreSnapshot(
   await onUndo?.(undo, earlierUndos);
 
   // The loops share this generator. One that fails closes it, which ends the others.
-  const differences = diffSnapshot(deps, part, { ...call, to: undo.name });
+  const differences = diffSnapshot(deps, part, { ...call, onlyDeleted, to: undo.name });
   const loops = Array.from({ length: changesAtOnce }, async () => {
     for await (const difference of differences) {
       const outcome = await revert(deps, difference, { bucket, snapshot: part.name, call });

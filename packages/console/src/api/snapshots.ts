@@ -8,7 +8,7 @@
  * | `GET /api/snapshots/diff?bucket&name&prefix&to` | | {@link SnapshotDiff} |
  * | `POST /api/snapshots?bucket` | `{ name }`, which is optional | {@link SnapshotView} |
  * | `POST /api/snapshots/lock?bucket&name` | `{ untilMs }` | {@link SnapshotView} |
- * | `POST /api/snapshots/restore?bucket&name` | `{ prefix }` | {@link SnapshotRestoreView} |
+ * | `POST /api/snapshots/restore?bucket&name` | `{ prefix, onlyDeleted }`; the latter is optional | {@link SnapshotRestoreView} |
  * | `DELETE /api/snapshots?bucket&name` | | 204 |
  */
 export interface SnapshotList {

@@ -39,10 +39,14 @@ export const snapshotRoutes: Routes = {
   },
   "POST /api/snapshots/restore": async (context): Promise<SnapshotRestoreView> => {
     const { client, query, signal } = context;
-    const prefix = required((await readFields(context, ["prefix"])).text("prefix"), "prefix");
+    const fields = await readFields(context, ["prefix", "onlyDeleted"]);
+    const [prefix, onlyDeleted] = [required(fields.text("prefix"), "prefix"), fields.flag("onlyDeleted")];
     const where = `${query.required("bucket")}/${prefix}`;
     const { snapshots } = await client();
-    const { undo, restored, deleted, skipped } = await snapshots.restore(where, query.required("name"), { signal });
+    const { undo, restored, deleted, skipped } = await snapshots.restore(where, query.required("name"), {
+      onlyDeleted,
+      signal,
+    });
     return { undo: undo?.name ?? null, restored, deleted, skipped };
   },
   "DELETE /api/snapshots": async ({ client, query, response, signal }) => {

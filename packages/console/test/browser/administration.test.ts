@@ -591,6 +591,16 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await submit("Restore");
     expect(await contentOf(`${name}/plan.txt`)).toBe("first draft");
 
+    await admin.delete(`${name}/plan.txt`);
+    await admin.put(`${name}/plan.txt.new`, "newer");
+    await follow("monday");
+    await pressOnRow("plan.txt", "Enter");
+    await press("Restore this file");
+    await see("This brings back 1 file, and deletes 0 newer files.");
+    await submit("Restore");
+    expect(await contentOf(`${name}/plan.txt`)).toBe("first draft");
+    await follow(name);
+
     await press("Lock monday");
     await submit("Lock");
     await page.getByLabel("Delete monday").waitFor({ state: "detached" });

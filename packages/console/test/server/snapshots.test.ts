@@ -47,6 +47,13 @@ test("restores a folder, and names the snapshot that undoes that", async () => {
   expect((await json("GET snapshots/diff name=one&to=undo1-one")).files).toHaveLength(3);
 });
 
+test("can bring back only the deleted files", async () => {
+  await client.put("files/b/added", "newer");
+  const result = await json("POST snapshots/restore name=one", { prefix: "b/", onlyDeleted: true });
+  expect(result).toMatchObject({ restored: 1, deleted: 0 });
+  await client.snapshots.delete("files", result.undo);
+});
+
 test("deletes a snapshot unless it is locked", async () => {
   const untilMs = Date.now() + 3_600_000;
   await send("POST snapshots/lock name=one", { untilMs });

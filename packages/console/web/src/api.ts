@@ -152,8 +152,8 @@ export const api = {
     send<SnapshotView>("POST", "snapshots", { bucket }, { name }),
   lockSnapshot: (snapshot: SnapshotName, untilMs: number) =>
     send<SnapshotView>("POST", "snapshots/lock", snapshot, { untilMs }),
-  restoreSnapshot: (snapshot: SnapshotName, prefix: string) =>
-    send<SnapshotRestoreView>("POST", "snapshots/restore", snapshot, { prefix }),
+  restoreSnapshot: (snapshot: SnapshotName, body: { prefix: string; onlyDeleted: boolean }) =>
+    send<SnapshotRestoreView>("POST", "snapshots/restore", snapshot, body),
   deleteSnapshot: (snapshot: SnapshotName) => send<undefined>("DELETE", "snapshots", snapshot),
   keys: (signal: AbortSignal) => get<KeyList>("keys", {}, signal),
   createKey: (request: KeyRequest) => send<KeySecret>("POST", "keys", {}, request),

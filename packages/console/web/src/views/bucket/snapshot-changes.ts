@@ -42,23 +42,36 @@ export function compareSnapshot(snapshot: SnapshotName, all: readonly SnapshotVi
   });
 }
 
-export async function restoreSnapshot(snapshot: SnapshotName): Promise<void> {
-  const prefix = signal("");
+export async function restoreSnapshot(snapshot: SnapshotName, path = ""): Promise<void> {
+  const prefix = signal(path);
+  const scope = signal("all");
   const show = ({ added, changed, deleted }: SnapshotDiff): Child =>
-    h("p", {}, `This brings back ${plural(changed + deleted, "file")}, and deletes ${plural(added, "newer file")}.`);
+    h("p", {}, () =>
+      scope() === "deleted"
+        ? `This brings back ${plural(deleted, "file")}.`
+        : `This brings back ${plural(changed + deleted, "file")}, and deletes ${plural(added, "newer file")}.`,
+    );
   const result = await formDialog({
     title: `Restore snapshot ${snapshot.name}?`,
     action: "Restore",
     isDanger: true,
     build: () => [
-      textField({ label: "Only paths that begin with", value: prefix, input: { placeholder: "all files" } }),
+      textField({ label: "Only this folder or file", value: prefix, input: { placeholder: "all files" } }),
+      selectField({
+        label: "What to take back",
+        value: scope,
+        choices: [
+          ["all", "all changes"],
+          ["deleted", "only deletions"],
+        ],
+      }),
       keyed(
         () => prefix(),
         (typed) => differences({ ...snapshot, prefix: typed }, show),
       ),
       h("p", { class: "muted" }, "It first takes a snapshot, so that you can undo it. Keep this page open meanwhile."),
     ],
-    submit: () => api.restoreSnapshot(snapshot, prefix()),
+    submit: () => api.restoreSnapshot(snapshot, { prefix: prefix(), onlyDeleted: scope() === "deleted" }),
   });
   if (!result) return;
   const { undo, restored, deleted, skipped } = result;

@@ -13,6 +13,7 @@ import { icon } from "../../ui/icons.js";
 import { loadable } from "../../ui/loadable.js";
 import { panel } from "../../ui/panel.js";
 import { note } from "../../ui/state.js";
+import { restoreSnapshot } from "../bucket/snapshot-changes.js";
 import { renameEntry } from "./actions.js";
 import { deleteEntries } from "./delete.js";
 import { explainPanel } from "./explain.js";
@@ -107,9 +108,17 @@ function actions({ bucket, file }: FileStat, versioning: () => Versioning): HTML
     { class: "row end" },
     may("delete", name) && button("Delete", remove, { class: "button danger" }),
     may(["write", "delete"], name) && button("Rename", rename),
+    restoreButton(name),
     button([icon("link"), "Share"], () => shareFile(name)),
     h("a", { class: "button primary", href: api.contentUrl(name), download: "" }, icon("download"), "Download"),
   );
+}
+
+/** Only for the file of a snapshot. */
+function restoreButton({ bucket: readAs, path }: FileName): Child {
+  const bucket = snapshotSources.get(readAs);
+  if (bucket === undefined || !may("admin", { bucket })) return undefined;
+  return button("Restore this file", () => restoreSnapshot({ bucket, name: readAs.slice(`${bucket}--`.length) }, path));
 }
 
 function facts(stat: FileStat, versioning: () => Versioning, reload: () => void): HTMLElement {
