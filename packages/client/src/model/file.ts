@@ -38,6 +38,8 @@ export interface FileInfo {
   readonly modifiedAt: WallDate;
   /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
+  /** Above 128 KiB: a restore has made it, without copying content. `list` may leave this out. */
+  readonly isRestored?: boolean;
   /**
    * In a bucket that has been versioned, except in `list`: decimal digits, or `"null"` for the one version that was
    * written while versioning was off or suspended. Unlike `version`, it never changes.
@@ -174,6 +176,7 @@ export function toFileInfo(bucket: string, file: WireFile): FileInfo {
     modifiedAt: wallDate(file.modifiedAtMs),
     // fromEntries defines properties rather than assigning them, so that `__proto__` is a name like any other.
     attributes: file.attributes.size === 0 ? noAttributes : Object.fromEntries(file.attributes),
+    ...(file.restored && { isRestored: true }),
   };
   const { versionId, lock } = file;
   return versionId === undefined ? info : { ...info, versionId, ...(lock && { lock: toFileLock(lock) }) };

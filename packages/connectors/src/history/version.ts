@@ -37,6 +37,7 @@ export interface SourceVersion extends Version {
 export interface Copy extends Version {
   /** Whether an import of this source has written it, and not an application. */
   readonly isImported?: boolean;
+  readonly isRestored?: boolean;
   /** The SDK's `sequence`, `version` and `etag`. */
   readonly sequence: number;
   readonly revision: number;

@@ -220,12 +220,16 @@ export class BucketCopy {
       this.#save({ ...start, checkpoint: replicator.checkpoint, uncheckedSnapshots: [...unchecked] });
     const problem = ({ message }: QuorumError) => log.warn("site.failed", { bucket: first.name, reason: message });
     const common = { once: false, clock, random, signal: stop.signal, reporter: { note: noop, detail: noop, problem } };
+    const beforeRestore = async (atMs: number): Promise<void> => {
+      // During a comparison, the copy may still lack most files of a snapshot.
+      if (!replicator.checkpoint.pass) await snapshots.beginLastBefore(atMs);
+    };
     const replicator = new Replicator(
       {
         ...common,
         source,
         target: this.#target,
-        copier: new SiteHistories({ ...sides, clock }),
+        copier: new SiteHistories({ ...sides, beforeRestore, clock }),
         retries: new Retries(common),
         stop,
         save,

@@ -14,11 +14,14 @@ import {
 import { alignKey, pairedHistories } from "../history/walk.js";
 import type { ComparedPath, Copier, Evidence, Outcome } from "../replicate/reconcile.js";
 import type { Task } from "../replicate/target.js";
-import { hasSameAttributes, type SiteBucket } from "./site-bucket.js";
+import { findHeld } from "./restored-content.js";
+import { type Addition, hasSameAttributes, type SiteBucket } from "./site-bucket.js";
 
 interface Sides {
-  readonly source: Pick<SiteBucket, "versions" | "history" | "versionOf" | "has" | "read">;
+  readonly source: Pick<SiteBucket, "versions" | "history" | "versionOf" | "has" | "read" | "inSnapshot">;
   readonly target: SiteBucket;
+  /** Called before the copy repeats a restore, which the source has made at this time. */
+  readonly beforeRestore: (atMs: number) => Promise<void>;
   readonly clock: Clock;
 }
 
@@ -127,9 +130,15 @@ export class SiteHistories implements Copier {
     return hasNewNull;
   }
 
-  async #add(key: Key, listed: Copy, options: Parameters<SiteBucket["add"]>[2]): Promise<Expected> {
+  async #add(key: Key, listed: Copy, options: Addition): Promise<Expected> {
     const { source, target } = this.#sides;
     if (listed.isMarker) return target.add(listed, undefined, options);
+    const held = listed.isRestored && (await findHeld(this.#sides, listed, key.source));
+    if (held) {
+      await this.#sides.beforeRestore(listed.modifiedMs);
+      const expected = await target.addHeld(listed, held, options);
+      if (expected) return expected;
+    }
     const content = await source.read(listed);
     return consuming(content.body, async () => {
       const found = source.versionOf(content.file);

@@ -32,6 +32,18 @@ const keptPathBytesMax = 900;
 /** Ends the id of a copy whose number could not be kept. */
 const renumbered = siteVersionId("", "");
 
+/** A version, or the file of a snapshot. */
+export interface HeldFile {
+  readonly file: Copy;
+  readonly snapshot?: string;
+}
+
+export interface Addition {
+  readonly expected: Expected;
+  readonly reservedIds: number;
+  readonly keepsNumber: boolean;
+}
+
 export class SiteBucket extends ClusterVersions {
   readonly #keys: KeyRecord | undefined;
 
@@ -45,6 +57,20 @@ export class SiteBucket extends ClusterVersions {
     const { cluster, name, call } = this.options;
     for await (const entry of cluster.versions(name, { ...call, snapshot }))
       if (entry.kind === "version") yield this.versionOf(entry);
+  }
+
+  /** Oldest first. */
+  snapshotNames(): readonly string[] {
+    const { cluster, name } = this.options;
+    const { snapshots = [] } = cluster.buckets.known().find((one) => one.name === name) ?? {};
+    return snapshots.map((one) => one.name);
+  }
+
+  /** @returns undefined if the file or the snapshot is missing */
+  async inSnapshot(snapshot: string, key: string): Promise<Copy | undefined> {
+    const { cluster, name, call } = this.options;
+    const found = await unlessRefused(cluster.stat(`${snapshotBucketName({ bucket: name, snapshot })}/${key}`, call));
+    return found && this.versionOf(found.file);
   }
 
   override async history(key: string): Promise<History<Copy>> {
@@ -63,7 +89,7 @@ export class SiteBucket extends ClusterVersions {
   }
 
   protected override copyOf(file: VersionInfo): Copy {
-    const copy = super.copyOf(file);
+    const copy = { ...super.copyOf(file), isRestored: file.isRestored ?? false };
     return copy.id.endsWith(renumbered) ? { ...copy, id: copy.id.slice(0, -renumbered.length) } : copy;
   }
 
@@ -85,19 +111,45 @@ export class SiteBucket extends ClusterVersions {
   }
 
   /** @param content undefined for a marker. @returns what the next write has to expect */
-  async add(
-    version: Copy,
-    content: ReadResult | undefined,
-    { expected, reservedIds, keepsNumber }: { expected: Expected; reservedIds: number; keepsNumber: boolean },
-  ): Promise<Expected> {
-    const isKept = canKeepVersionId(version.id) && (keepsNumber || numberOfVersionId(version.id) === undefined);
-    const id = isKept ? version.id : version.id + renumbered;
-    const origin = { modifiedAt: dateOf(version.modifiedMs), ...(this.isVersioned && { versionId: id, reservedIds }) };
+  async add(version: Copy, content: ReadResult | undefined, addition: Addition): Promise<Expected> {
+    const [{ expected }, origin] = [addition, this.#originOf(version, addition)];
     if (!content) return this.putMarker(version, { ...expected, origin });
     const file = await this.#notingKey(version, () =>
       this.put(version, content.body, { ...expected, ...storedAs(version), origin }),
     );
     return { ifVersion: file.version };
+  }
+
+  /** Like {@link add}, with content that this bucket holds. @returns undefined if the content has to travel after all */
+  async addHeld(version: Copy, { file: held, snapshot }: HeldFile, addition: Addition): Promise<Expected | undefined> {
+    const { cluster, call } = this.options;
+    const from = snapshot === undefined ? this.idOf(held) : { snapshot };
+    const options = { ...call, ...from, ...addition.expected, origin: this.#originOf(version, addition) };
+    if (!(await this.#isReadable(held, snapshot))) return undefined;
+    const restored = await unlessRefused(
+      this.#notingKey(version, () => cluster.restore(this.nameOf(version), options)),
+    );
+    if (!restored) return undefined;
+    if (restored.file.etag !== held.hash)
+      throw new QuorumError({ code: "not_found", message: `the copy of ${version.key} was replaced meanwhile` });
+    await this.setLock(this.versionOf(restored.file), version.lock);
+    return { ifVersion: restored.file.version };
+  }
+
+  /** Content that is damaged here must not stand in for the source's. */
+  async #isReadable(file: Copy, snapshot: string | undefined): Promise<boolean> {
+    try {
+      await (await this.read(file, snapshot)).body.pipeTo(new WritableStream());
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #originOf({ id, modifiedMs }: Copy, { reservedIds, keepsNumber }: Addition) {
+    const isKept = canKeepVersionId(id) && (keepsNumber || numberOfVersionId(id) === undefined);
+    const versionId = isKept ? id : id + renumbered;
+    return { modifiedAt: dateOf(modifiedMs), ...(this.isVersioned && { versionId, reservedIds }) };
   }
 
   /** Sets what an arriving snapshot shows at a path: nothing, or a file, `from` another snapshot or from its bytes. */
@@ -173,6 +225,15 @@ export class SiteBucket extends ClusterVersions {
 
 export function hasSameAttributes(a: Copy, b: Copy): boolean {
   return isDeepStrictEqual({ ...a.attributes, [s3FactsAttribute]: "" }, { ...b.attributes, [s3FactsAttribute]: "" });
+}
+
+/** A snapshot may go at any time, and DataNodes of release 0.4.0 take a restore with an origin for invalid. */
+function unlessRefused<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return call.catch((thrown: unknown) => {
+    const refusals = ["not_found", "precondition_failed", "permission_denied", "invalid_argument", "corrupt"];
+    if (refusals.includes(QuorumError.from(thrown).code)) return undefined;
+    throw thrown;
+  });
 }
 
 function storedAs(version: Copy) {

@@ -3,8 +3,10 @@ import {
   backOffMs,
   type Clock,
   type CopiedSnapshots,
+  noop,
   QuorumError,
   type Random,
+  Semaphore,
   type SourceSnapshot,
   type SourceSnapshots,
 } from "@quorumfs/core";
@@ -32,6 +34,7 @@ const backOff = { firstMs: 2000, longestMs: 5 * 60_000 };
 
 export class SnapshotCopy {
   readonly #options: SnapshotCopyOptions;
+  readonly #beginning = new Semaphore({ unitsMax: 1 });
   #wanted: readonly SourceSnapshot[] = [];
   /** By the snapshot's id. */
   #attempts = new Map<number, { dueMs: number; failures: number; problem?: string | undefined }>();
@@ -76,9 +79,22 @@ export class SnapshotCopy {
     }
   }
 
+  /**
+   * A restore at the source first takes a snapshot of what it replaces. If that begins here in time, it keeps those
+   * files, and they need not travel again. Never rejects: `step` makes up for it.
+   */
+  async beginLastBefore(atMs: number): Promise<void> {
+    const { own, confirm } = this.#options;
+    const begin = async () => {
+      const original = (await confirm()).list.findLast(({ createdAtMs }) => createdAtMs <= atMs);
+      if (original) await this.#beginning.run(async () => own.has(original) || (await own.begin(original)));
+    };
+    await begin().catch(noop);
+  }
+
   async #bring(original: SourceSnapshot): Promise<void> {
     const { source, target, own, parallel } = this.#options;
-    const hidden = await own.begin(original);
+    const hidden = await this.#beginning.run(() => own.begin(original));
     // The nearest snapshot that is here has most files that have changed since, and can share their chunks.
     const arrived = this.#wanted.filter((one) => own.has(one));
     const from = (arrived.find(({ createdAtMs }) => createdAtMs > original.createdAtMs) ?? arrived.at(-1))?.name;

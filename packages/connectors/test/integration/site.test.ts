@@ -92,6 +92,38 @@ test("a rule brings a multipart object and its snapshot over as S3 has shown the
   await expect(b.s3("DeleteObject", { Key })).rejects.toMatchObject({ name: "AccessDenied" });
 });
 
+test("the configuration comes back as it was put", async () => {
+  const Destination = { Bucket: `arn:aws:s3:::${Bucket}` };
+  const ReplicationConfiguration = {
+    Role: "arn:aws:iam::1:role/a&b",
+    Rules: [{ ...rule, Priority: 7, Filter: {}, DeleteMarkerReplication: { Status: "Enabled" }, Destination }],
+  };
+  await a.s3("PutBucketReplication", { ReplicationConfiguration });
+  await a.fs.sites.replicate(Bucket);
+  expect((await a.s3("GetBucketReplication")).ReplicationConfiguration).toEqual(ReplicationConfiguration);
+});
+
+test("the copy restores a multipart object from its own snapshot, and does not advise the undo", async () => {
+  const object = { Bucket: "ruined", Key: "parts" };
+  await a.fs.buckets.create("ruined");
+  const { UploadId } = await a.s3("CreateMultipartUpload", object);
+  const { ETag } = await a.s3("UploadPart", { ...object, UploadId, PartNumber: 1, Body: Buffer.alloc(200_000, "p") });
+  const Parts = [{ PartNumber: 1, ETag }];
+  const whole = await a.s3("CompleteMultipartUpload", { ...object, UploadId, MultipartUpload: { Parts } });
+  await a.fs.snapshots.create("ruined", { name: "good" });
+  await a.fs.put("ruined/parts", "evil");
+  await a.fs.sites.replicate("ruined");
+  await arrival("parts", "ruined--good");
+  await a.fs.snapshots.restore("ruined", "good");
+  await arrival("parts", "ruined--undo1-good");
+  await b.cluster.waitUntil("it is restored", async () => (await b.fs.stat("ruined/parts")).file.isRestored);
+  const found = await b.s3("GetObject", object);
+  expect([found.ETag, await found.Body.transformToString()]).toEqual([whole.ETag, "p".repeat(200_000)]);
+  await a.fs.sites.stop("ruined");
+  expect(JSON.parse(await b.cli("site promote ruined --force --yes -o json")).newestSnapshot).toBe("good");
+  await b.fs.sites.stop("ruined");
+});
+
 test("an encrypted object arrives, also in a snapshot that alone still has it", async () => {
   const [attributes, content] = [
     { "s3:envelope": '{"kind":"customer","wrapped":"a"}', "s3:sealed": "{}" },

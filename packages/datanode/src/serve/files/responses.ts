@@ -1,6 +1,7 @@
 import {
   blockOf,
   hasVersions,
+  inlineBytesMax,
   keyNeededError,
   type NodeId,
   QuorumError,
@@ -37,6 +38,7 @@ export function fileInfo(path: string, value: Value, bucket?: BucketView): FileI
     modifiedAtMs: value.modifiedAtMs,
     attributes: mutableCopy(withoutBlock(attributes)),
   };
+  if (value.size > inlineBytesMax && blockOf(value).isRestored) file.restored = true;
   if (!bucket?.versioning && !hasVersions({ attributes })) return file;
   // The version block is a hidden attribute with the version's id and lock. Id 0 means that there is no version.
   const block = blockOf(value);

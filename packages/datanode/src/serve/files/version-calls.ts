@@ -15,6 +15,7 @@ import {
   type VersionChange,
   versionIdText,
   type VersionLock,
+  type VersionOrigin,
   visibleEntry,
 } from "@quorumfs/core";
 import {
@@ -134,10 +135,10 @@ export class VersionCalls {
     const { bucket, call, signal } = scope;
     const { changes, history, snapshots, random } = this.#options;
     const params = parseMutation(request.mutation, random);
-    const isGraft = params.origin?.snapshot !== undefined && request.snapshot !== undefined;
-    if (params.origin && !isGraft) throw invalidArgument("only a put or a delete can have an origin");
+    if (params.origin) checkRestoredOrigin(request, bucket, params.origin);
     call.requestId = params.requestId;
-    const change = changeOf(request, bucket, changes.lockOfNewVersion(bucket));
+    // A version from elsewhere gets the lock that it has there.
+    const change = changeOf(request, bucket, params.origin ? undefined : changes.lockOfNewVersion(bucket));
     if (change.kind === "restore") checkQuota(bucket);
     const file = { ...fileOf(request.path, scope), ...params };
     try {
@@ -247,6 +248,16 @@ export function checkLockable<Lock>(bucket: BucketView, lock: Lock): Lock {
   throw invalidArgument(
     `bucket ${bucket.name} has no Object Lock; turn it on with: quorumfs bucket set ${bucket.name} --lock on`,
   );
+}
+
+/** Only the replicator of a second site restores with an origin: into an arriving snapshot, or as a new version. */
+function checkRestoredOrigin(request: ChangeVersionRequest, bucket: BucketView, origin: VersionOrigin): void {
+  const isGraft = origin.snapshot !== undefined;
+  const isAllowed = isGraft
+    ? request.snapshot !== undefined
+    : request.change?.$case === "restore" && request.mutation?.siteTurn !== undefined;
+  if (!isAllowed) throw invalidArgument("only a put or a delete can have an origin");
+  if (!isGraft && origin.versionId !== undefined && !bucket.versioning) throw notVersioned(bucket);
 }
 
 type TargetedChange = Extract<VersionChange, { version: unknown }>;

@@ -41,6 +41,10 @@ const rules = {
     ["a deleted key never arrives", users, "sides.stored[title] !== null", "false"],
     ["a disabled key stays so", users, "own?.key?.enabled === false", "false"],
   ],
+  "a restore sends no file again": [
+    ["the copy repeats a restore", histories, "listed.isRestored &&", "false &&"],
+    ["the undo begins before the restore", copy, "!replicator.checkpoint.pass", "false"],
+  ],
   "snapshots of files from before the rule arrive, and can be restored": [
     ["a graft keeps its chunks", "core/src/snapshots/graft.ts", "> inlineBytesMax", "< 0"],
   ],

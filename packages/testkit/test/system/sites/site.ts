@@ -27,7 +27,9 @@ class Site extends Disaster {
   }
 
   async versions(bucket = "box") {
-    return (await all(this.fs.versions(bucket))).map(({ sequence: _, version: _version, ...rest }) => rest);
+    return (await all(this.fs.versions(bucket))).map(
+      ({ sequence: _, version: _version, isRestored: _is, ...rest }) => rest,
+    );
   }
 
   snapshot(name: string, options = {}) {

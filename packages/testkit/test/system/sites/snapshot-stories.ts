@@ -63,7 +63,37 @@ function hidden({ fs }) {
     );
 }
 
+/** Replaced chunks stay for a while, so the count includes all that has travelled. */
+async function chunksAt({ fs, world }): Promise<number> {
+  await world.sleep(5000);
+  return (await fs.nodes())[0].load.chunks;
+}
+
+async function restoreAtSource(a, b): Promise<void> {
+  await a.write({ changed: large("good"), deleted: large("gone") });
+  await a.snapshot("good");
+  await b.equals(a);
+  await a.write({ changed: large("evil"), deleted: null });
+  await a.snapshot("evil");
+  await b.equals(a);
+  await a.write({ changed: large("worse") });
+  await b.equals(a);
+  const chunks = await chunksAt(b);
+  await a.fs.snapshots.restore("box", "good");
+  await b.equals(a);
+  assert.equal(await chunksAt(b), chunks);
+  await a.fs.snapshots.delete("box", "good");
+  await b.equals(a);
+  assert.deepEqual(await b.files(), await a.files());
+}
+
 export const snapshotStories = {
+  "a restore sends no file again": story({}, restoreAtSource),
+  "a restore sends no version again, and its locks arrive": story(
+    { bucket: { versioning: "enabled", objectLock: { defaultRetention: { mode: "compliance", days: 1 } } } },
+    restoreAtSource,
+  ),
+
   "snapshots of files from before the rule arrive, and can be restored": story({ before: takeTwo, dataNode }, takeOver),
   "snapshots of versions from before the rule arrive, and can be restored": story(
     { before: takeTwo, dataNode, bucket: { versioning: "enabled" } },

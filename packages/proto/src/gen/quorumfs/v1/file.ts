@@ -195,7 +195,11 @@ export interface FileInfo {
    * its Origin.
    */
   versionId?: string | undefined;
-  lock?: VersionLock | undefined;
+  lock?:
+    | VersionLock
+    | undefined;
+  /** A restore has made it, and it shares the chunks of what was restored. */
+  restored?: boolean | undefined;
 }
 
 export interface FileInfo_AttributesEntry {
@@ -1527,6 +1531,7 @@ function createBaseFileInfo(): FileInfo {
     attributes: new Map(),
     versionId: undefined,
     lock: undefined,
+    restored: undefined,
   };
 }
 
@@ -1555,6 +1560,9 @@ export const FileInfo: MessageFns<FileInfo> = {
     }
     if (message.lock !== undefined) {
       VersionLock.encode(message.lock, writer.uint32(66).fork()).join();
+    }
+    if (message.restored !== undefined) {
+      writer.uint32(72).bool(message.restored);
     }
     return writer;
   },
@@ -1639,6 +1647,14 @@ export const FileInfo: MessageFns<FileInfo> = {
             message.lock = VersionLock.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.restored = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1674,6 +1690,7 @@ export const FileInfo: MessageFns<FileInfo> = {
     message.lock = (object.lock !== undefined && object.lock !== null)
       ? VersionLock.fromPartial(object.lock)
       : undefined;
+    message.restored = object.restored ?? undefined;
     return message;
   },
 };
