@@ -4,13 +4,18 @@ import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { runBinary, type Running } from "@quorumfs/service/process";
 import { thisMachine } from "../adapters/machine.js";
 import { parseList, requireInteger, settings as faultSettings } from "../options.js";
-import { type Operation, operations } from "./operations/operations.js";
+import { type Operation, operations, siteOperations } from "./operations/operations.js";
 import { type DailyConfig, runDaily } from "./run.js";
 
-const names = operations.map(({ name }) => name);
+const names = [...operations, ...siteOperations].map(({ name }) => name);
 
 const settings = {
   servers: { type: "number", default: 1, describe: "Run quorumfs-server on 1 or 3 machines" },
+  "second-site": {
+    type: "boolean",
+    default: false,
+    describe: "Replicate to one more machine, and switch back and forth",
+  },
   minutes: { type: "number", default: 5, describe: "How long to go on; each operation occurs at least once" },
   seed: { ...faultSettings.seed, describe: "Seed for the choice of operations" },
   "ops-rate": { type: "number", default: 10, describe: "Operations per second, at most" },
@@ -44,9 +49,10 @@ export function runDailyCommand(): Promise<void> {
       return {
         servers,
         minutes,
+        hasSecondSite: values["second-site"],
         isBrief: values.brief,
         seed: requireInteger("--seed", seed, { min: 0, max: 2 ** 32 - 1 }),
-        operations: operationsWithout(parseList(values.without ?? "")),
+        operations: operationsWithout(parseList(values.without ?? ""), values["second-site"]),
         operationsPerSecond: requireInteger("--ops-rate", values["ops-rate"], { min: 1, max: 1000 }),
       };
     },
@@ -54,10 +60,10 @@ export function runDailyCommand(): Promise<void> {
   });
 }
 
-function operationsWithout(leftOut: readonly string[]): readonly Operation[] {
+function operationsWithout(leftOut: readonly string[], hasSecondSite: boolean): readonly Operation[] {
   const unknown = leftOut.find((name) => !names.includes(name));
   if (unknown) throw invalidArgument(`unknown operation "${unknown}"; the operations are ${names.join(", ")}`);
-  const left = operations.filter(({ name }) => !leftOut.includes(name));
+  const left = [...operations, ...(hasSecondSite ? siteOperations : [])].filter(({ name }) => !leftOut.includes(name));
   if (left.length === 0) throw invalidArgument("--without leaves no operation");
   return left;
 }

@@ -31,6 +31,7 @@ export class Bucket {
   readonly name: string;
   versioning: "Enabled" | "Suspended" | undefined;
   encryptsByDefault = false;
+  isReplicated = false;
   /** The versions of each key, newest first. No list is empty. */
   readonly histories = new Map<string, readonly Version[]>();
   readonly snapshots = new Map<string, ReadonlyMap<string, Content>>();
@@ -38,6 +39,20 @@ export class Bucket {
 
   constructor(name: string) {
     this.name = name;
+  }
+
+  /** As the other site holds it: without uploads, and a version or snapshot may have arrived with content of its own. */
+  copy(): Bucket {
+    const { name, versioning, encryptsByDefault, isReplicated } = this;
+    const copy = Object.assign(new Bucket(name), { versioning, encryptsByDefault, isReplicated });
+    for (const [key, history] of this.histories)
+      copy.histories.set(
+        key,
+        history.map(({ id, content }) => ({ id, content: content && { ...content } })),
+      );
+    for (const [snapshot, files] of this.snapshots)
+      copy.snapshots.set(snapshot, new Map([...files].map(([key, content]) => [key, { ...content }])));
+    return copy;
   }
 
   current(key: string): Content | undefined {

@@ -12,11 +12,14 @@ import { createBucket, deleteBucket, switchEncryption, switchVersioning, tidyUp 
 import { newKey } from "./operations/keys.js";
 import { untilReady } from "./operations/machines.js";
 import { checkAtRest, type Operation } from "./operations/operations.js";
+import { replicate } from "./operations/sites.js";
 import { traceRequests } from "./trace.js";
 import { User } from "./user.js";
 
 export interface DailyConfig {
   readonly servers: number;
+  /** One more machine, which has a copy of each bucket. */
+  readonly hasSecondSite: boolean;
   readonly seed: number;
   /** The first round is finished even if it takes longer. */
   readonly minutes: number;
@@ -54,7 +57,8 @@ export async function runDaily({ config, machine, printLine }: RunOptions): Prom
     throw new QuorumError({ code: "unavailable", message: `the run needs to mount volumes: ${why}` });
   const startedMs = clock.nowMs();
   const print = (line: string): void => printLine(`${machine.isoTime(clock.wallMs()).slice(11, -1)} ${line}`);
-  const cluster = new Cluster(workspace.path, machine.watchdog);
+  const cluster = new Cluster("main", workspace.path, machine.watchdog);
+  const backup = new Cluster("backup", workspace.path, machine.watchdog);
   const user = new User({ cluster, clock, note: (line) => print(`  ${line}`) });
   const random = new Prng(config.seed);
   const passed: Record<string, number> = {};
@@ -62,6 +66,7 @@ export async function runDaily({ config, machine, printLine }: RunOptions): Prom
 
   function* steps(): Generator<Step> {
     yield { name: "set-up", run: () => setUp(user, cluster, config.servers) };
+    if (config.hasSecondSite) yield { name: "add-site", run: () => addSite(user, backup) };
     yield* rounds(config, random, () => config.isBrief || clock.nowMs() - startedMs >= config.minutes * 60_000);
     yield { name: "rest", run: checkAtRest };
     yield { name: "delete-all", run: deleteAll };
@@ -76,7 +81,7 @@ export async function runDaily({ config, machine, printLine }: RunOptions): Prom
     passed[step.name] = (passed[step.name] ?? 0) + 1;
     if (!config.isBrief) await pause(clock, 1000 / config.operationsPerSecond);
   }
-  await cluster.close(violation !== undefined);
+  for (const one of [cluster, backup]) await one.close(violation !== undefined);
   await workspace.close(violation !== undefined);
   return violation === undefined ? { passed } : { passed, violation, evidence: workspace.path };
 }
@@ -112,6 +117,18 @@ async function setUp(user: User, cluster: Cluster, servers: number): Promise<voi
   for (const name of ["backups", "photos"]) await createBucket(user, name);
   await switchVersioning(user);
   await switchEncryption(user);
+}
+
+async function addSite(user: User, cluster: Cluster): Promise<void> {
+  await cluster.start(1, user.namedKeys);
+  user.otherSite = { cluster, namedKeys: user.namedKeys };
+  for (const server of cluster.servers) {
+    traceRequests(server, user.note);
+    await untilReady(user, [server]);
+    // Its own first bucket is in the way of the copy.
+    await server.s3.deleteBucket({ Bucket: "files" });
+  }
+  for (const bucket of user.buckets) await replicate(user, bucket);
 }
 
 async function deleteAll(user: User): Promise<void> {

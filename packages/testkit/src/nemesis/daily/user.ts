@@ -1,7 +1,7 @@
 /** What operations and checks work with: the cluster as a user reaches it, the model, and seeded choices. */
 import { createCipheriv, createHash } from "node:crypto";
 import type { S3 } from "@aws-sdk/client-s3";
-import { type Clock, inlineBytesMax, pause } from "@quorumfs/core";
+import { assert, type Clock, inlineBytesMax, pause } from "@quorumfs/core";
 import { Prng } from "../../simulation/prng.js";
 import { type Cluster, patienceMs, type Server } from "./adapters/cluster.js";
 import { expectThat } from "./expect.js";
@@ -22,19 +22,40 @@ interface UserOptions {
 
 export class User {
   /** The model. */
-  readonly buckets: Bucket[] = [];
+  buckets: Bucket[] = [];
   /** The operator's copy of the keys, as lines of a key file. Between rotations, every gateway has the same. */
   namedKeys: readonly string[] = [];
   /** Each step gets its own, so that one which has to repeat a request does not change the choices of the next. */
   random = new Prng(0);
   readonly note: (line: string) => void;
   readonly clock: Clock;
-  readonly #cluster: Cluster;
+  /** The site that has the copies, with the keys of its gateways. */
+  otherSite: { readonly cluster: Cluster; namedKeys: readonly string[] } | undefined;
+  #cluster: Cluster;
 
   constructor({ cluster, clock, note }: UserOptions) {
     this.#cluster = cluster;
     this.clock = clock;
     this.note = note;
+  }
+
+  /** A user of the copies, as they must be once everything has arrived. */
+  atOtherSite(): User | undefined {
+    if (!this.otherSite) return undefined;
+    const { cluster } = this.otherSite;
+    const user = new User({ cluster, clock: this.clock, note: (line) => this.note(`at ${cluster.name}, ${line}`) });
+    user.buckets = this.buckets.map((bucket) => bucket.copy());
+    return user;
+  }
+
+  switchSites(): void {
+    assert(this.otherSite !== undefined, "a switch needs a second site");
+    const { cluster, namedKeys } = this.otherSite;
+    this.note(`going on at ${cluster.name}`);
+    this.otherSite = { cluster: this.#cluster, namedKeys: this.namedKeys };
+    this.#cluster = cluster;
+    this.namedKeys = namedKeys;
+    this.buckets = this.buckets.map((bucket) => bucket.copy());
   }
 
   get servers(): readonly Server[] {

@@ -105,11 +105,14 @@ export class Server {
 }
 
 export class Cluster {
+  /** That of its context. */
+  readonly name: "main" | "backup";
   readonly servers: Server[] = [];
   readonly #directory: string;
   readonly #watchdog: Watchdog;
 
-  constructor(directory: string, watchdog: Watchdog) {
+  constructor(name: Cluster["name"], directory: string, watchdog: Watchdog) {
+    this.name = name;
     this.#directory = directory;
     this.#watchdog = watchdog;
   }
@@ -118,9 +121,9 @@ export class Cluster {
   async start(count: number, keys: readonly string[]): Promise<void> {
     const directory = this.#directory;
     // The ports do not depend on the seed, so that runs can share a host.
-    const plan = await Servers.plan(count, { dataDir: directory, random: systemRandom() });
+    const plan = await Servers.plan(count, { dataDir: join(directory, this.name), random: systemRandom() });
     for (const [index, port] of plan.ports.entries()) {
-      const server = new Server({ name: `machine-${index + 1}`, directory, port, args: plan.argsFor(port) });
+      const server = new Server({ name: `${this.name}-${index + 1}`, directory, port, args: plan.argsFor(port) });
       this.#watchdog.add("mount", server.volume);
       await createVolume(server.volume, { kind: "tmpfs", bytes: volumeBytes });
       this.servers.push(server);
@@ -128,17 +131,21 @@ export class Cluster {
     }
     await Promise.all(this.servers.map((server) => server.start()));
     const endpoints = plan.ports.map((port) => serverAddress(port, "supernode"));
-    const { succeeded, stderr } = await this.quorumfs([
-      "login",
-      ...endpoints.slice(0, 1),
-      "--secret-file",
-      plan.secretFile,
-    ]);
-    expectThat(succeeded, stderr);
+    for (const args of [
+      ["login", ...endpoints.slice(0, 1), "--secret-file", plan.secretFile],
+      ["context", "add", this.name, ...endpoints],
+    ]) {
+      const { succeeded, stderr } = await this.#run(args);
+      expectThat(succeeded, stderr);
+    }
   }
 
-  /** Runs the command line, which sees no login but that of this cluster. */
   quorumfs(args: readonly string[]): Promise<Output> {
+    return this.#run([...args, "--context", this.name]);
+  }
+
+  /** Runs the command line, which sees no login but those of this run. */
+  #run(args: readonly string[]): Promise<Output> {
     const { NODE_OPTIONS, NODE_COMPILE_CACHE } = process.env;
     const variables = { HOME: this.#directory, NODE_OPTIONS, NODE_COMPILE_CACHE };
     return execute(process.execPath, [commandScript("quorumfs"), ...args], variables);

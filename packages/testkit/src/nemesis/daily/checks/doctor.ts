@@ -10,6 +10,8 @@ interface Finding {
 
 /** The warnings of these checks are about the host of the run. Their errors count. */
 const aboutTheHost = ["load", "files", "nodejs"];
+/** Said rightly of the copies of a run: the model could not know what a scheduled snapshot holds. */
+const lacksSchedule = "takes no snapshots of its own";
 
 export async function checkDoctorIsContent(user: User): Promise<void> {
   await user.eventually(async () =>
@@ -31,6 +33,7 @@ async function complaints(user: User): Promise<readonly Finding[]> {
   // A single machine is rightly told that it has only one copy.
   const expected = user.servers.length === 1 ? [...aboutTheHost, "replicas"] : aboutTheHost;
   return result.findings.filter(
-    ({ check, level }) => level === "error" || (level === "warning" && !expected.includes(check)),
+    ({ check, level, message }) =>
+      level === "error" || (level === "warning" && !expected.includes(check) && !message.includes(lacksSchedule)),
   );
 }

@@ -4,6 +4,7 @@ import { expectEqual, expectRefusal, isRefused } from "../expect.js";
 import { Bucket, bytesOf, storedBytes } from "../model.js";
 import type { User } from "../user.js";
 import { existingFile, purge, put, remove } from "./objects.js";
+import { deleteCopy, replicate } from "./sites.js";
 import { deleteSnapshot, latestVersionIds } from "./snapshots.js";
 import { abort, beginUpload } from "./uploads.js";
 
@@ -78,7 +79,9 @@ export async function replaceBucket(user: User): Promise<void> {
   await beginUpload(user, bucket);
   await expectRefusal(user.s3.deleteBucket({ Bucket: bucket.name }), "409 BucketNotEmpty");
   await deleteBucket(user, bucket);
-  await checkListings(user, await createBucket(user, bucket.name));
+  const successor = await createBucket(user, bucket.name);
+  await replicate(user, successor);
+  await checkListings(user, successor);
 }
 
 export async function createBucket(user: User, name: string): Promise<Bucket> {
@@ -95,6 +98,7 @@ export async function deleteBucket(user: User, bucket: Bucket): Promise<void> {
     const { Errors = [] } = await user.s3.deleteObjects({ Bucket: bucket.name, Delete: { Objects } });
     expectEqual("the errors of DeleteObjects", Errors, []);
   }
+  await deleteCopy(user, bucket);
   await user.s3.deleteBucket({ Bucket: bucket.name });
   user.buckets.splice(user.buckets.indexOf(bucket), 1);
   await expectRefusal(user.s3.listObjectsV2({ Bucket: bucket.name }), "404 NoSuchBucket");

@@ -11,6 +11,7 @@ import type { Bucket } from "../model.js";
 import type { User } from "../user.js";
 import { start, stop } from "./machines.js";
 import { put, putEncrypted } from "./objects.js";
+import { shareKeys } from "./sites.js";
 import { deleteSnapshot } from "./snapshots.js";
 
 const keyIsMissing = "400 KMS.KMSInvalidStateException";
@@ -36,6 +37,7 @@ export async function rotateKeys(user: User): Promise<void> {
   await putEncrypted(user);
   const fresh = newKey(user);
   user.namedKeys = [fresh, ...old];
+  await shareKeys(user);
   const onEach = (lines: readonly string[]) => servers.map((server) => () => writeKeys(user, server, lines));
   const manual = [
     ...onEach([...old, fresh]),

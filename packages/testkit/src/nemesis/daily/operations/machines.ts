@@ -40,8 +40,8 @@ export async function start(user: User, servers: readonly Server[]): Promise<voi
   await untilReady(user);
 }
 
-export async function untilReady(user: User): Promise<void> {
-  for (const server of user.servers)
+export async function untilReady(user: User, servers = user.servers): Promise<void> {
+  for (const server of servers)
     await user.eventually(async () => ((await server.isReady()) ? [] : [`${server.name} is not ready`]));
 }
 

@@ -29,6 +29,7 @@ import {
   race,
   remove,
 } from "./objects.js";
+import { checkCopy, switchSites } from "./sites.js";
 import { deleteSnapshot, restoreSnapshot, takeSnapshot } from "./snapshots.js";
 import { abortUpload, beginUpload, completeUpload, failCompletion, repeatPart } from "./uploads.js";
 
@@ -73,9 +74,18 @@ export const operations: readonly Operation[] = [
   { name: "rest", times: 1, run: checkAtRest },
 ];
 
+/** These join the others in a run with a second site. */
+export const siteOperations: readonly Operation[] = [
+  { name: "read-copy", times: 3, run: checkCopy },
+  { name: "switch-sites", times: 2, run: switchSites },
+];
+
 export async function checkAtRest(user: User): Promise<void> {
   await checkSpace(user);
   await checkDoctorIsContent(user);
   // Last, so that it finds what a cleanup has wrongly deleted.
   await checkContents(user);
+  await checkCopy(user);
+  const copy = user.atOtherSite();
+  if (copy) await checkSpace(copy);
 }
