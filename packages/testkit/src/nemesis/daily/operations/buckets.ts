@@ -23,6 +23,12 @@ export async function switchEncryption(user: User, bucket = user.bucket()): Prom
   bucket.encryptsByDefault = !bucket.encryptsByDefault;
   const encryption = bucket.encryptsByDefault ? user.random.pick(["aws:kms:main", "AES256"]) : "none";
   await user.quorumfs("bucket", "set", bucket.name, "--encryption", encryption);
+  if (bucket.encryptsByDefault) return;
+  // A gateway goes on encrypting until it has fetched the settings, which may take a second.
+  for (const { name, s3 } of user.servers)
+    await user.eventually(async () =>
+      (await isRefused(s3.getBucketEncryption({ Bucket: bucket.name }), "404")) ? [] : [`${name} still encrypts`],
+    );
 }
 
 /** A day cannot pass in a run, so the rule names a date in the past. */
