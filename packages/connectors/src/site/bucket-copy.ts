@@ -181,9 +181,10 @@ export class BucketCopy {
   #sidesOf({ there, first }: Source, siteTurn: number): Sides {
     const { here, keys, link, random } = this.#options;
     const side = { name: first.name, random, state: first.versioning ? "versioned" : "unversioned" } as const;
+    const writing = { ...this.#call, siteTurn };
     return {
       source: new SiteBucket({ ...side, cluster: there, call: this.#call }),
-      target: new SiteBucket({ ...side, cluster: here, call: { ...this.#call, siteTurn } }, keys.record),
+      target: new SiteBucket({ ...side, cluster: here, call: writing }, keys.record),
       own: link.snapshots(first.name, siteTurn),
     };
   }

@@ -176,3 +176,10 @@ test("the copy reports that its rule is gone, and can go its own way", async () 
   expect(await b.cli("site stop photos")).toContain("is not replicated");
   expect(await b.cli("site remove other")).toContain("no other site");
 });
+
+test("a site tells which nodes of another it cannot reach", async () => {
+  expect(await a.fs.sites.check("other")).toEqual([]);
+  const [{ id, address }] = await b.fs.nodes();
+  await b.cluster.kill(id);
+  expect(await a.fs.sites.check("other")).toEqual([{ node: id, reason: expect.stringContaining(address) }]);
+});
