@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "@jest/globals";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { operations } from "../../src/nemesis/daily/operations/operations.js";
+import { operations, siteOperations } from "../../src/nemesis/daily/operations/operations.js";
 import { build, run, seed } from "../nemesis/program.js";
 
 beforeAll(build, 180_000);
@@ -12,16 +12,18 @@ const onlyOnOneMachine = [
 ];
 
 test.concurrent.each([
-  ["one machine", 1, ["rotate-keys", "rest"]],
-  ["three machines", 3, [...onlyOnOneMachine, "rest"]],
+  ["one machine", "--servers=1", ["rotate-keys", "rest"]],
+  ["three machines", "--servers=3", [...onlyOnOneMachine, "rest"]],
+  ["two sites", "--second-site", [...onlyOnOneMachine, "rotate-keys", "replace-bucket", "read-copy", "rest"]],
 ])(
   `in daily use of %s, answers match the model, df adds up, and doctor tells the truth (seed ${seed})`,
-  async (_, servers, leftOut) => {
+  async (_, setUp, leftOut) => {
     const length = isSoak ? ["--minutes", "5"] : ["--brief", "--without", leftOut.join(",")];
-    const { code, stdout, stderr } = await run(["daily", "--servers", String(servers), "--seed", seed, ...length]);
+    const { code, stdout, stderr } = await run(["daily", setUp, "--seed", seed, ...length]);
     if (stderr.includes("needs to mount volumes")) return console.warn(`SKIPPED: ${stderr}`);
     if (code !== 0) throw new Error(`nemesis exited with ${code}:\n${stderr}`);
-    const expected = operations.map(({ name }) => name).filter((name) => isSoak || !leftOut.includes(name));
+    const all = [...operations, ...(setUp === "--second-site" ? siteOperations : [])];
+    const expected = all.map(({ name }) => name).filter((name) => isSoak || !leftOut.includes(name));
     expect(Object.keys(JSON.parse(stdout).passed)).toEqual(expect.arrayContaining([...expected, "rest", "delete-all"]));
   },
   1_200_000,
