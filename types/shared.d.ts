@@ -1399,6 +1399,8 @@ interface BucketSite {
     | undefined;
   /** The turn at which a bucket that took writes here last became a copy. */
   readonly writableUntil?: number | undefined;
+  /** The elements of S3's replication configuration as they were put at this site, in XML. */
+  readonly ruleDocument?: string | undefined;
 }
 /** How far the copy of a bucket is, whichever site has it. */
 interface SiteBucketStatus {
@@ -1671,6 +1673,8 @@ interface FileInfo {
   readonly modifiedAt: WallDate;
   /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
+  /** Above 128 KiB: a restore has made it, without copying content. `list` may leave this out. */
+  readonly isRestored?: boolean;
   /**
    * In a bucket that has been versioned, except in `list`: decimal digits, or `"null"` for the one version that was
    * written while versioning was off or suspended. Unlike `version`, it never changes.
@@ -3582,6 +3586,8 @@ interface ListSnapshotsOptions extends OperationOptions {
   readonly withSpace?: boolean | undefined;
 }
 interface DiffSnapshotOptions extends OperationOptions {
+  /** Leaves out the changed and added files. */
+  readonly onlyDeleted?: boolean | undefined;
   /** The name of another snapshot to compare with, instead of the current files. */
   readonly to?: string | undefined;
 }
@@ -3605,6 +3611,8 @@ type SnapshotDifference = {
 interface RestoreSnapshotOptions extends OperationOptions {
   /** The name of the snapshot that is taken first. Default: `undo1-NAME`, then `undo2-NAME`, and so on. */
   readonly undoName?: string | undefined;
+  /** Brings back only the files that were deleted since, and leaves the changed and added ones. */
+  readonly onlyDeleted?: boolean | undefined;
   /** Called before the first change, which waits for it. The arguments are those of {@link SnapshotRestore}. */
   readonly onUndo?: (undo: SnapshotInfo, earlierUndos: readonly SnapshotInfo[]) => void | Promise<void>;
   readonly onFile?: (path: string, outcome: "restored" | "deleted" | "skipped") => void;
@@ -4265,6 +4273,8 @@ interface ReplicateOptions extends OperationOptions {
   /** Also copy the cluster's users, groups and policies. Needs the `operate` right. */
   readonly withUsers?: boolean | undefined;
   readonly ruleId?: string | undefined;
+  /** For gateways: what GetBucketReplication returns. A `ruleId` without it removes it. */
+  readonly ruleDocument?: string | undefined;
   /** For gateways: the caller's name in the event. */
   readonly actsFor?: string | undefined;
 }

@@ -213,8 +213,15 @@ function copyOf(theirs: BucketSite, { name, clusterId }: Site, turn: number): Bu
 }
 
 /** What a bucket keeps when it follows another site, whatever that says. */
-function ownPart(own: BucketSite | undefined, turn: number): Pick<BucketSite, "schedule" | "writableUntil" | "ruleDocument"> {
-  return { schedule: own?.schedule, ruleDocument: own?.ruleDocument, writableUntil: own?.role === "copy" ? own.writableUntil : turn };
+function ownPart(
+  own: BucketSite | undefined,
+  turn: number,
+): Pick<BucketSite, "schedule" | "writableUntil" | "ruleDocument"> {
+  return {
+    schedule: own?.schedule,
+    ruleDocument: own?.ruleDocument,
+    writableUntil: own?.role === "copy" ? own.writableUntil : turn,
+  };
 }
 
 function requireWritable(name: string, site: BucketSite | undefined): void {

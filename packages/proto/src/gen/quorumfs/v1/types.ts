@@ -504,7 +504,11 @@ export interface BucketSite {
     | CopySchedule
     | undefined;
   /** The turn at which a bucket that took writes here last became a copy. */
-  writableUntil?: number | undefined;
+  writableUntil?:
+    | number
+    | undefined;
+  /** The elements of S3's replication configuration as they were put at this site, in XML. */
+  ruleDocument?: string | undefined;
 }
 
 /** As the bucket setting `snapshotSchedule`. */
@@ -2956,6 +2960,7 @@ function createBaseBucketSite(): BucketSite {
     ruleId: "",
     schedule: undefined,
     writableUntil: undefined,
+    ruleDocument: undefined,
   };
 }
 
@@ -3002,6 +3007,9 @@ export const BucketSite: MessageFns<BucketSite> = {
     }
     if (message.writableUntil !== undefined) {
       writer.uint32(112).uint64(message.writableUntil);
+    }
+    if (message.ruleDocument !== undefined) {
+      writer.uint32(122).string(message.ruleDocument);
     }
     return writer;
   },
@@ -3131,6 +3139,14 @@ export const BucketSite: MessageFns<BucketSite> = {
             message.writableUntil = reader.safeUint64();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.ruleDocument = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3164,6 +3180,7 @@ export const BucketSite: MessageFns<BucketSite> = {
       ? CopySchedule.fromPartial(object.schedule)
       : undefined;
     message.writableUntil = object.writableUntil ?? undefined;
+    message.ruleDocument = object.ruleDocument ?? undefined;
     return message;
   },
 };
