@@ -163,6 +163,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     changedBuckets,
     isFull,
     isReserveSpent: () => chunks.isReserveSpent,
+    isSealed: (value): boolean => content.keyFence.isSealed(value),
     manifestAgeMaxMs: config.uploadLeaseMs / 2,
     ...ports,
   });

@@ -26,6 +26,7 @@ export function keyFenceRoutes(options: KeyFenceRoutesOptions): readonly Route[]
       }
       while (buckets.named(name)?.snapshots?.list.some(({ ready }) => !ready) && !signal.aborted)
         await pause(clock, snapshotPollMs, signal);
+      await keyFence.seal();
       await settleBucket(options, bucket.id, signal);
       return {};
     }),

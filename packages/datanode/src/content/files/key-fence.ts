@@ -14,10 +14,12 @@ import {
   keyRecordFile,
   type KeyVersion,
   keyVersionText,
+  noop,
   parseKeyRecord,
   QuorumError,
   type RecordedVersion,
   s3EnvelopeAttribute,
+  type Value,
   versionIn,
 } from "@quorumfs/core";
 import type { Buckets } from "../../cluster/buckets.js";
@@ -44,6 +46,8 @@ export class KeyFence {
   readonly #options: KeyFenceOptions;
   readonly #running = new Set<Promise<unknown>>();
   #cached: Promise<readonly RecordedVersion[]> | undefined;
+  /** The versions that the local replica refuses. A restart ends all connections, and so needs to remember none. */
+  #sealed: readonly RecordedVersion[] = [];
 
   constructor(options: KeyFenceOptions) {
     this.#options = options;
@@ -51,9 +55,7 @@ export class KeyFence {
 
   /** Runs a vote that stores these attributes. @throws QuorumError `permission_denied`, `unavailable` instead */
   guard<Result>(attributes: ReadonlyMap<string, string> | undefined, vote: () => Promise<Result>): Promise<Result> {
-    const text = attributes?.get(s3EnvelopeAttribute);
-    const envelope = text && envelopeOf({ attributes: { [s3EnvelopeAttribute]: text } });
-    const used = envelope && versionIn(envelope);
+    const used = versionUsedBy(attributes);
     if (!used) return vote();
     const running = this.#check(used).then(vote);
     this.#running.add(running);
@@ -79,6 +81,21 @@ export class KeyFence {
     await Promise.allSettled(this.#running);
   }
 
+  /** Extends the fence to the local replica, against the late ACCEPTs of writes that have failed. */
+  async seal(): Promise<void> {
+    const versions = await this.#reload();
+    const added = versions.filter((one) => refusalOf([one], one) && !findVersion(this.#sealed, one));
+    this.#sealed = [...this.#sealed, ...added];
+  }
+
+  /** Whether the local replica must refuse a new object. If its fence has been lifted, a retry will pass. */
+  isSealed(value: Value): boolean {
+    const used = this.#sealed.length > 0 && versionUsedBy(value.attributes);
+    if (!used || !findVersion(this.#sealed, used)) return false;
+    this.#reload().catch(noop);
+    return true;
+  }
+
   async #check(used: KeyVersion): Promise<void> {
     if (this.#cached && !refusalOf(await this.#cached, used)) return;
     // Nobody tells this node when a version is needed again.
@@ -87,7 +104,13 @@ export class KeyFence {
   }
 
   #reload(): Promise<readonly RecordedVersion[]> {
-    return (this.#cached = this.#read().catch((cause: unknown) => {
+    const sealed = this.#sealed;
+    const unseal = (versions: readonly RecordedVersion[]) => {
+      // Only a read that began after the last seal may lift it.
+      if (this.#sealed === sealed) this.#sealed = sealed.filter((one) => refusalOf(versions, one));
+      return versions;
+    };
+    return (this.#cached = this.#read().then(unseal, (cause: unknown) => {
       this.#cached = undefined;
       const message = `cannot read the record of named keys: ${QuorumError.from(cause).message}`;
       throw new QuorumError({ code: "unavailable", message, cause });
@@ -111,6 +134,12 @@ export class KeyFence {
     }
     return parseKeyRecord(Buffer.concat(pieces).toString()).versions;
   }
+}
+
+function versionUsedBy(attributes: ReadonlyMap<string, string> | undefined): KeyVersion | undefined {
+  const text = attributes?.get(s3EnvelopeAttribute);
+  const envelope = text ? envelopeOf({ attributes: { [s3EnvelopeAttribute]: text } }) : undefined;
+  return envelope && versionIn(envelope);
 }
 
 function refusalOf(versions: readonly RecordedVersion[], used: KeyVersion): QuorumError | undefined {

@@ -1,5 +1,5 @@
-import type { Clock, ErrorCode, ReplicaReply, ReplicaRequest } from "@quorumfs/core";
-import { assignmentAt } from "@quorumfs/core";
+import type { Clock, ErrorCode, ReplicaReply, ReplicaRequest, Value } from "@quorumfs/core";
+import { assignmentAt, blockOf, isTwinBucketId, sameBallot } from "@quorumfs/core";
 import { type AcceptContext, manifestAgeMaxMsDefault, refusalOfNewValue } from "../../store/records/fresh-value.js";
 import type { ReplicaTarget } from "../../store/records/messages.js";
 import type { VoteBatches } from "../../store/records/vote-batches.js";
@@ -12,11 +12,13 @@ export interface VoteAdmissionOptions {
   /** Whether too little space is left for new content; default: never. */
   readonly isFull?: () => boolean;
   readonly isReserveSpent?: AcceptContext["isReserveSpent"];
+  /** Whether a value needs a version of a named key that is being retired; default: never. */
+  readonly isSealed?: (value: Value) => boolean;
   /** Maximum age of new manifests; default {@link manifestAgeMaxMsDefault}. */
   readonly manifestAgeMaxMs?: number;
 }
 
-/** The checks that can refuse a vote before its file is loaded: layout, ballot owner, bucket and free space. */
+/** The checks that can refuse a vote before its file is loaded: layout, ballot owner, bucket, key and free space. */
 export class VoteAdmission {
   readonly #options: VoteAdmissionOptions;
 
@@ -30,6 +32,7 @@ export class VoteAdmission {
       this.#refusalByLayout(target, partition) ??
       this.#refusalByBallots(request) ??
       this.#refusalByBucket(target, request) ??
+      this.#refusalByKey(target, request) ??
       this.#refusalOfNewValue(request)
     );
   }
@@ -68,6 +71,14 @@ export class VoteAdmission {
     if (!bucket) return unavailable(`the node does not know bucket ${target.bucket} yet`);
     if (bucket.deleting) return refused("not_found", `bucket ${target.bucket} is being deleted`);
     return undefined;
+  }
+
+  /** Only a new version is refused. One that exists must still be copied, amended and voted for again. */
+  #refusalByKey({ bucket }: ReplicaTarget, request: ReplicaRequest): ReplicaReply | undefined {
+    if (request.kind !== "accept" || !request.next || isTwinBucketId(bucket)) return undefined;
+    const { value, ballot } = request;
+    if (!sameBallot(value.version, ballot) || !this.#options.isSealed?.(value)) return undefined;
+    return blockOf(value).id === ballot.counter ? unavailable("a rewrap has retired the object's key") : undefined;
   }
 
   /** Refuses new content if the disk is full, and a new manifest if it is too old. */

@@ -93,6 +93,20 @@ const fence = {
     { nodes: 3 },
   ),
 
+  "the replicas refuse an ACCEPT that has passed its coordinator's fence": story(
+    async ({ fs, underOld, rewrap }) => {
+      await underOld.put("box/a");
+      await rewrap();
+      // To a replica, this is the same as an ACCEPT that was checked before the rewrap, and then delayed.
+      const guard = Object.getOwnPropertyDescriptor(KeyFence.prototype, "guard");
+      KeyFence.prototype.guard = (_attributes, vote) => vote();
+      await underOld.put("box/a").catch(noop);
+      Object.defineProperty(KeyFence.prototype, "guard", guard);
+      assert.equal(versionOf((await fs.stat("box/a")).file), next.version);
+    },
+    { nodes: 3 },
+  ),
+
   "the fence outlasts a restart, also if the record is a large file": story(
     async ({ site, underOld, rewrap, newRecord }) => {
       const earlier = Array.from({ length: 4000 }, (_, index) => ({

@@ -40,8 +40,10 @@ const rules = {
   "a late write replaces nothing, until an operator keeps its key": [
     ["puts are fenced", fence, 'intent.kind !== "put"', "true"],
     ["an unneeded version is fenced", fence, 'known?.state !== "unneeded" && ', ""],
-    ["every DataNode reads the record again", routes, "await keyFence.follow();", ""],
-    ["a refusal needs a new read", fence, "await this.#reload()", "await (this.#cached ?? this.#reload())"],
+    ["a refusal needs a new read", fence, "Of(await this.#reload()", "Of(await (this.#cached ?? this.#reload())"],
+  ],
+  "the replicas refuse an ACCEPT that has passed its coordinator's fence": [
+    ["a replica is fenced before it settles", routes, "await keyFence.seal();", ""],
   ],
   "the fence outlasts a restart, also if the record is a large file": [
     ["a DataNode that starts reads the record", fence, "this.#cached && ", "!this.#cached || "],
@@ -51,7 +53,7 @@ const rules = {
     ["a marked version is fenced", fence, " && !known?.retiringBy", ""],
     ["the fence stands before the count begins", rewrap, "await settle();", ""],
   ],
-  "nor is a restore from a snapshot that the count never sees": [
+  "the next rewrap lifts the fence of one that was killed": [
     ["restores are fenced", changes, "target?.attributes", "undefined"],
   ],
   "a rewrap that fails lifts its fence": [["a failure removes the marks", rewrap, "unmarking({})", "(keys) => keys"]],
@@ -65,7 +67,7 @@ const rules = {
     ["all DataNodes confirm", "client/src/admin/recovery.ts", "if (!channel)", "if (!channel) return; if (false)"],
   ],
   "a vote that only one replica has cast is not lost": [
-    ["undecided votes are settled", routes, "await settleBucket(options, bucket.id, signal);", ""],
+    ["undecided votes are settled", routes, "await keyFence.seal();", "return {};"],
   ],
   "a write right before the mark keeps its key": [["a find removes the mark", record, " && !known.retiringBy", ""]],
   "so does a snapshot that is being taken during the count": [
