@@ -94,23 +94,29 @@ export const undelete = command({
         else throw new QuorumError({ code: "not_found", message: `${remote} has no version to bring back` });
       }
     }
-    try {
-      await requireVersioning(context, selection, { mustBeOn: false });
-      await apply(context, steps(), { dryRun: values["dry-run"] });
-    } catch (thrown) {
-      throw await withSnapshotHint(context, selection, QuorumError.from(thrown));
+    async function* hintedSteps(): AsyncGenerator<Step> {
+      try {
+        yield* steps();
+      } catch (thrown) {
+        await rethrowWithHint(context, selection, thrown);
+      }
     }
+    await requireVersioning(context, selection, { mustBeOn: false }).catch((thrown: unknown) =>
+      rethrowWithHint(context, selection, thrown),
+    );
+    await apply(context, hintedSteps(), { dryRun: values["dry-run"] });
   },
 });
 
-async function withSnapshotHint(context: Context, { name, glob }: Selection, error: QuorumError): Promise<QuorumError> {
+/** Points to the bucket's snapshots if it has no version to bring back. */
+async function rethrowWithHint(context: Context, { name, glob }: Selection, thrown: unknown): Promise<never> {
   const { bucket, rest } = splitRemote(name);
   const { versioning, snapshots } = (await context.cluster()).buckets.known().find((one) => one.name === bucket) ?? {};
-  const { code, message, details } = error;
-  if (!snapshots?.length || code !== (versioning ? "not_found" : "precondition_failed")) return error;
+  const { code, message, details } = QuorumError.from(thrown);
+  if (!snapshots?.length || code !== (versioning ? "not_found" : "precondition_failed")) throw thrown;
   const where = shellQuote(`${bucket}/${glob?.base ?? rest}`.replace(/\/$/, ""));
   const hint = `a snapshot may have it: see quorumfs snapshot list ${bucket}, then run quorumfs snapshot restore ${where} NAME --only-deleted`;
-  return new QuorumError({ code, message: `${message}; ${hint}`, details, cause: error });
+  throw new QuorumError({ code, message: `${message}; ${hint}`, details, cause: thrown });
 }
 
 /**

@@ -96,6 +96,15 @@ test("undelete points to a restore that brings back deleted files and changes no
   expect(await run("snapshot diff docs/site one")).toBe("added    site/added\nchanged  site/changed\n");
 });
 
+test("undelete also points to snapshots if a file's versions are gone", async () => {
+  await fs.buckets.create("purged", { versioning: "enabled" });
+  await fs.snapshots.create("purged");
+  expect(await attempt("undelete purged/a")).toMatchObject({
+    code: 3,
+    err: expect.stringContaining("snapshot restore purged/a"),
+  });
+});
+
 test("a restore tells a mistyped path from one that has not changed", async () => {
   expect((await attempt("snapshot restore docs/sit one --yes")).err).toContain("docs/sit has no files");
   expect((await attempt("snapshot restore docs/site/same one --yes")).err).toBe("");
