@@ -100,7 +100,7 @@ test("the configuration comes back as it was put", async () => {
   };
   await a.s3("PutBucketReplication", { ReplicationConfiguration });
   await a.fs.sites.replicate(Bucket);
-  expect((await a.s3("GetBucketReplication")).ReplicationConfiguration).toEqual(ReplicationConfiguration);
+  expect((await a.s3("GetBucketReplication")).ReplicationConfiguration).toMatchObject(ReplicationConfiguration);
 });
 
 test("the copy restores a multipart object from its own snapshot, and does not advise the undo", async () => {

@@ -1,5 +1,5 @@
 /** A bucket's second site as S3's replication configuration. It copies everything, so a rule that asks for less is refused. */
-import { auditNameOf, QuorumError } from "@quorumfs/core";
+import { auditNameOf, type BucketSite, QuorumError } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { element, escaped, text } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
@@ -18,18 +18,7 @@ export const bucketReplication = {
     const site = call.access.originalOf(name) ? undefined : (await call.fs.buckets.info(name)).site;
     if (site?.role !== "source" && site?.role !== "demoted")
       throw new S3Error("ReplicationConfigurationNotFoundError", "The replication configuration was not found");
-    if (site.ruleDocument) return xmlAnswer("ReplicationConfiguration", [site.ruleDocument]);
-    const enabled = text("Status", "Enabled");
-    const rule = element(
-      "Rule",
-      text("ID", site.ruleId),
-      enabled,
-      text("Priority", "1"),
-      element("Filter", text("Prefix", "")),
-      ...alwaysOn.map((kind) => element(kind, enabled)),
-      element("Destination", text("Bucket", `arn:quorumfs:replication::${site.peer}:${name}`)),
-    );
-    return xmlAnswer("ReplicationConfiguration", [text("Role", ""), rule]);
+    return xmlAnswer("ReplicationConfiguration", configurationOf(name, site));
   },
 
   async put(call: Call): Promise<Answer> {
@@ -55,6 +44,25 @@ export const bucketReplication = {
     return { status: 204 };
   },
 };
+
+/** What was put, and for each element that was left out, the value that is in effect. */
+function configurationOf(bucket: string, { ruleDocument = "", ruleId, peer }: BucketSite): readonly string[] {
+  const root = parseXml(Buffer.from(element("Stored", ruleDocument)), "Stored");
+  const rule = root.first("Rule");
+  const defaults = {
+    ID: escaped(ruleId),
+    Status: "Enabled",
+    Priority: "1",
+    ...(rule?.first("Prefix") ? { Prefix: "" } : { Filter: text("Prefix", "") }),
+    ...Object.fromEntries(alwaysOn.map((kind) => [kind, text("Status", "Enabled")])),
+    Destination: text("Bucket", `arn:quorumfs:replication::${peer}:${bucket}`),
+  };
+  const elements = Object.entries(defaults).map(([name, content]) => {
+    const given = rule?.first(name);
+    return element(name, given ? contentOf(given) : content);
+  });
+  return [text("Role", root.text("Role") ?? ""), element("Rule", ...elements)];
+}
 
 /** Writes the known elements anew, so that an answer is well-formed whatever was sent. */
 function contentOf(parent: XmlElement): string {
