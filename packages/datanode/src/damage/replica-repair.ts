@@ -1,4 +1,4 @@
-import type { Buffer } from "node:buffer";
+import { Buffer } from "node:buffer";
 import { compareBallots, highestUnder, type Log, sameBallot, withContent } from "@quorumfs/core";
 import type { LostRange } from "@quorumfs/storage";
 import { keyAfter, pageOf } from "../store/chunks/row-range.js";
@@ -14,6 +14,9 @@ import { classifyPromise, classifyRow, type NodeFiles, type RowCondition } from 
 export interface KnownKeys {
   keysNear(key: Buffer): readonly Buffer[];
 }
+
+/** No path ends with this byte, which UTF-8 does not use. */
+const straySuffix = Buffer.of(0xff);
 
 type Vote = Omit<ValuedRegister, "promised">;
 
@@ -107,6 +110,21 @@ export class ReplicaRepair {
     const cachedFile = this.#cached(fileOfKey(key));
     if (moved.length > 0 && cachedFile?.unsynced === 0) files.drop(cachedFile);
     return moved.length > 0;
+  }
+
+  /**
+   * Call before a tombstone replaces a forgotten file. If the other replicas have no such file, the row's key may be what
+   * is damaged, and the row the only record of another file.
+   */
+  keepAsStray(file: FileState): void {
+    const state = this.#state;
+    const { records } = state.files;
+    const row = records.get(file.key.bytes);
+    if (!row?.length || classifyRow(file.key, row).kind === "intact") return;
+    if (state.isOnlyCopy(file.partition) || !state.hasOnlyCopies) return;
+    const key = Buffer.concat([file.key.bytes, straySuffix]);
+    state.write(file, [{ table: records, key, value: Buffer.from(row) }]);
+    state.reportDamage(key);
   }
 
   /**

@@ -1,8 +1,18 @@
 import { expect, test } from "@jest/globals";
-import { firstLayout, partitionOf } from "@quorumfs/core";
+import { ceilingStride, firstLayout, partitionOf } from "@quorumfs/core";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { recordKey } from "../../src/store/records/record-key.js";
-import { accept, ask, context, files, keyOf, layout, openReplica } from "../vote/replica/fixture.js";
+import {
+  accept,
+  ask,
+  context,
+  files,
+  keyOf,
+  layout,
+  openReplica,
+  tombstoneOf,
+  valueOf,
+} from "../vote/replica/fixture.js";
 
 const alone = firstLayout([{ id: 1, zone: "", weight: 1 }], 1);
 const invalidKey = Buffer.from("\0\0\0\0a");
@@ -60,4 +70,24 @@ test("a record that another file's has overwritten stays lost", async () => {
   disk.table("records").put(recordKey(files, "lost").bytes, disk.table("records").get(other));
   expect(await replica.repair.rescue(keyOf("lost"), { keysNear: () => [other] })).toBe(false);
   expect(replica.repair.isLost(lost)).toBe(true);
+});
+
+const mixed = {
+  ...layout,
+  partitions: layout.partitions.map((each, index) => (index === partitionOf(files, "a") ? each : alone.partitions[0])),
+};
+
+test.each([
+  ["a tombstone stays as a stray if other partitions have only one copy", mixed, tombstoneOf, 1],
+  ["the file of the other replicas is repaired", mixed, valueOf, 0],
+  ["a tombstone is repaired if all partitions have replicas", layout, tombstoneOf, 0],
+  ["the tombstone of its only replica is given up", alone, tombstoneOf, 0],
+])("an unreadable record that is replaced by %s", async (_, current, voteOf, strays) => {
+  const disk = new MemoryDisk();
+  const { replica, damaged } = openReplica(disk, { context: { ...context, layout: () => current } });
+  disk.table("records").put(keyOf("a"), Buffer.alloc(100));
+  expect(await ask(replica, "a", accept(2 * ceilingStride, voteOf(2 * ceilingStride)))).toEqual({ kind: "ok" });
+  expect(await replica.repair.check(keyOf("a"))).toBe("intact");
+  expect(await replica.repair.check(Buffer.from([...keyOf("a"), 0xff]))).toBe(strays ? "stray" : "absent");
+  expect(damaged).toHaveLength(1 + strays);
 });

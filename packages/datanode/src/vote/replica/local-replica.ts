@@ -435,6 +435,7 @@ export class LocalReplica {
   }
 
   #perform(file: FileState, step: ReplicaStep): void {
+    if (file.forgotten && step.store?.value?.kind === "tombstone") this.repair.keepAsStray(file);
     if (step.store) this.#state.write(file, this.#state.files.store(file, step.store));
     if (step.erase) {
       const { floor } = step.erase;
