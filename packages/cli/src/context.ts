@@ -1,5 +1,5 @@
 import type { Clock } from "@quorumfs/core";
-import type { ConnectOptions, QuorumFs } from "@quorumfs/client";
+import type { ConnectOptions, Login, QuorumFs } from "@quorumfs/client";
 import type { Printer } from "./output/printer.js";
 import type { ClusterAddress, CommonConfig, Environment } from "./settings.js";
 import type { Terminal } from "./terminal.js";
@@ -30,6 +30,8 @@ export interface Context {
     address: ClusterAddress,
     options?: Pick<ConnectOptions, "chunkCache" | "pinWrites" | "connectFromCache">,
   ): Promise<QuorumFs>;
+  /** The login with which this command has connected to a cluster. Undefined if it needed none. */
+  loginOf(address: ClusterAddress): Promise<Login | undefined>;
   /** Whether to print a trace of each operation. */
   readonly explain?: boolean;
   /** The version that reads ask for. Default: the current one. */

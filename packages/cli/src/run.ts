@@ -1,7 +1,7 @@
-import { connect, type QuorumFs, type RenewedLogin } from "@quorumfs/client";
+import { connect, type Login, type QuorumFs, type RenewedLogin } from "@quorumfs/client";
 import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
 import { localServerLogin } from "./adapters/local-server.js";
-import { clusterCacheOptions, followSuperNodes, openLoginFile } from "./adapters/logins.js";
+import { clusterCacheOptions, followSuperNodes, loginInUse, openLoginFile } from "./adapters/logins.js";
 import { type CommandLine, parseCommandLine } from "./adapters/parse-command-line.js";
 import { beforeDoubleDash } from "./command.js";
 import type { Context } from "./context.js";
@@ -92,7 +92,7 @@ function reportFailure(thrown: unknown, printer: Printer, stopping: AbortSignal)
 }
 
 async function withCluster(
-  options: Omit<Context, "cluster" | "clusterId" | "connect"> & Pick<CommandRun, "connectTo">,
+  options: Omit<Context, "cluster" | "clusterId" | "connect" | "loginOf"> & Pick<CommandRun, "connectTo">,
   run: (context: Context) => Promise<void>,
 ): Promise<void> {
   const { config, printer, clock, environment, connectTo = connect } = options;
@@ -101,6 +101,7 @@ async function withCluster(
   const startedAtMs = clock.nowMs();
   const timeoutMs = Math.min(connectTimeoutMs, config.timeoutMs);
   const logins: RenewedLogin[] = [];
+  const serverLogins = new Map<string, Login>();
   const open: Context["connect"] = async (address, extraOptions) => {
     const { endpoints, context, loginFile } = address;
     printer.detail(`connecting to ${endpoints.join(", ")}${context === undefined ? "" : ` (context ${context})`}`);
@@ -113,6 +114,7 @@ async function withCluster(
       const isRefused = QuorumError.from(thrown).code === "permission_denied";
       const ofServer = isRefused && (await localServerLogin(address, environment));
       if (!ofServer) throw thrown;
+      serverLogins.set(endpoints.join(), ofServer);
       return connectTo({ endpoints, timeoutMs, log, login: ofServer, ...extraOptions });
     }
   };
@@ -129,6 +131,8 @@ async function withCluster(
       ...options,
       cluster: sharedConnection,
       connect: open,
+      loginOf: async (address) =>
+        (await loginInUse(address, environment)) ?? serverLogins.get(address.endpoints.join()),
       clusterId: () =>
         (clusterId ??= sharedConnection().then(async (client) => (await client.status({ timeoutMs })).clusterId)),
     });

@@ -1,6 +1,6 @@
 /** The command line of each process that the server runs. Pure. */
 import { join } from "node:path";
-import { addressAt, endpointsOf, portOffsets, type ServerConfig } from "./config.js";
+import { addressAt, endpointsOf, isWildcard, portOffsets, type ServerConfig } from "./config.js";
 import { copyDirectoryName } from "./disks/server-copy.js";
 import type { Role } from "./flags.js";
 import { joinCommand } from "./join-command.js";
@@ -78,13 +78,19 @@ function roleSettings(role: Role, config: ServerConfig, { isFounding, secretFile
         port: config.s3Port,
         processes: config.s3Processes,
         endpoint: superNodes,
-        "console-url": minio?.redirectUrl ?? `:${consolePort}`,
+        "console-url": consoleUrlOf(config, consolePort),
         "socket-dir": socketDirectory,
         "tls-name": [...tlsNames, self.host].join(","),
         "metrics-host": listen,
         "metrics-port": self.port + portOffsets.s3Metrics,
       };
   }
+}
+
+/** A browser keeps the host by which it has reached S3, so the console must listen there too. */
+function consoleUrlOf({ minio }: ServerConfig, port: number | "off"): string {
+  const listensThere = !minio || isWildcard(minio.console.host) || minio.console.host === minio.s3Host;
+  return minio?.redirectUrl ?? (listensThere ? `:${port}` : "");
 }
 
 function waitsOnlyForOwnDisks({ peers, self, disks, passedOn }: ServerConfig): boolean {

@@ -25,7 +25,8 @@ export function joinCommand(config: ServerConfig): string {
     self.port !== ownFlags.port.default && `--port=${self.port}`,
     superNodes.length !== Math.min(peers.length, ownFlags.supernodes.default) && `--supernodes=${superNodes.length}`,
     tlsNames.length > 0 && `--tls-name=${tlsNames.join(",")}`,
-    ...shared,
+    // This can be a command, with a token among its arguments.
+    ...shared.map((arg) => (arg.startsWith("--encrypt-with=") ? "--encrypt-with=KEY_FILE_OR_COMMAND" : arg)),
   ];
   return words.flatMap((word) => (word ? quoted(word) : [])).join(" ");
 }

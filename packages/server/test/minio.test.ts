@@ -332,3 +332,19 @@ test.each(["", "--certs-dir ~/certs"])(
     expect(next.minio).toMatchObject({ root: { keepsExisting: true }, keepsRoles: true });
   },
 );
+
+test("the command for a new machine does not reveal how this one gets its disk key", async () => {
+  const command = joinCommand(await configOf("server ~/data --encrypt-with !fetch-key-with-token"));
+  expect(command.match(/--encrypt-with\S*/g)).toEqual(["--encrypt-with=KEY_FILE_OR_COMMAND"]);
+});
+
+test.each([
+  ["CONSOLE_ADDRESS=:9001", ["--console-url=:9001"]],
+  ["CONSOLE_ADDRESS=127.0.0.1:9001 ADDRESS=127.0.0.1:9000", ["--console-url=:9001"]],
+  ["CONSOLE_ADDRESS=127.0.0.1:9001", []],
+  ["BROWSER=off", []],
+  ["BROWSER_REDIRECT=off", []],
+])("with %s, the gateway's redirect to the console is %j", async (variables, expected) => {
+  const { s3 } = await configOf("server ~/data", `${user} ${variables}`);
+  expect(s3.filter((arg) => arg.startsWith("--console-url"))).toEqual(expected);
+});

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { type GatewayInfo, logIn, type Login } from "@quorumfs/client";
-import { addressOf, isLoopback, type KeyPair } from "@quorumfs/core";
+import { addressOf, isLoopback, type KeyPair, QuorumError } from "@quorumfs/core";
 import { outerAddress } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { readTextFile } from "@quorumfs/service/settings";
@@ -25,8 +25,15 @@ export function localServerAddress(environment: Environment): ClusterAddress | u
 export async function localServerLogin(address: ClusterAddress, environment: Environment): Promise<Login | undefined> {
   const endpoint = address.endpoints.find((one) => isLoopback(one.replace(/:\d+$/, "")));
   if (endpoint === undefined || loginFileInUse(address, environment) !== undefined) return undefined;
-  const key = serverKeyIn(environment);
-  return key && logIn(endpoint, key);
+  try {
+    const key = serverKeyIn(environment);
+    return key && (await logIn(endpoint, key));
+  } catch (thrown) {
+    // They may be meant for another program, such as a MinIO on this machine.
+    const cause = QuorumError.from(thrown);
+    const message = `run \`quorumfs login\`, since the key in the MINIO_ or QUORUMFS_ variables does not work: ${cause.message}`;
+    throw new QuorumError({ code: "permission_denied", message, cause });
+  }
 }
 
 function serverKeyIn(environment: Environment): KeyPair | undefined {

@@ -2,7 +2,6 @@ import type { AccessKeyInfo, RoleTrust, RoleTrustOptions } from "@quorumfs/clien
 import { invalidArgument } from "@quorumfs/core";
 import { fingerprintOf } from "@quorumfs/security";
 import type { InferredOptionTypes } from "yargs";
-import { loginInUse } from "../adapters/logins.js";
 import { readSecret } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -136,8 +135,9 @@ async function listRoles(context: Context): Promise<AccessKeyInfo[]> {
 }
 
 /** Adds what others need to use the role. The fingerprint is that of the authority which this user trusts already. */
-async function withUsage(key: AccessKeyInfo, { config, environment }: Context) {
-  const authority = (await loginInUse(config, environment))?.authority;
+async function withUsage(key: AccessKeyInfo, context: Context) {
+  const { config } = context;
+  const authority = (await context.loginOf(config))?.authority;
   const fingerprint = authority && fingerprintOf(authority).toString("hex");
   const loginCommand = `quorumfs login ${config.endpoints.join(",")} --sso --role ${key.name} --fingerprint ${fingerprint}`;
   return {

@@ -5,7 +5,6 @@ import { authorityFileName, clientCommands } from "@quorumfs/diagnostics";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, fingerprintOf } from "@quorumfs/security";
 import { urlForOthers } from "../adapters/local-server.js";
-import { loginInUse } from "../adapters/logins.js";
 import { writeText } from "../adapters/write-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -109,7 +108,7 @@ const authority = command({
   async run({ operands: [name = authorityFileName] }, context) {
     // Connect first, which reports a login that is missing, or that belongs to another cluster.
     const gateways = await (await context.cluster()).gateways.list(operationOptions(context));
-    const login = await loginInUse(context.config, context.environment);
+    const login = await context.loginOf(context.config);
     if (!login) {
       const message =
         "this connection has no TLS, so there is no certificate; if the cluster has TLS, run quorumfs login";

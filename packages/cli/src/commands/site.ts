@@ -10,7 +10,6 @@ import {
 } from "@quorumfs/core";
 import { siteBucketsOf, siteBucketText, siteGaps } from "@quorumfs/diagnostics";
 import { findContext, readContexts } from "../adapters/context-file.js";
-import { loginInUse } from "../adapters/logins.js";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { type Context, operationOptions } from "../context.js";
@@ -331,7 +330,7 @@ async function register(context: Context, options: { site: Side; at: Side; share
   const known = [...address.endpoints, ...(await cluster.superNodes.list(call)).map((one) => one.address)];
   const remote = known.filter((endpoint) => !/^(127\.|localhost:|\[::1\])/.test(endpoint));
   const endpoints = [...new Set(remote.length > 0 ? remote : known)];
-  const own = await loginInUse(address, context.environment);
+  const own = await context.loginOf(address);
   let login: Login | undefined;
   if (own) {
     await deleteKey(context, cluster, at.clusterId);

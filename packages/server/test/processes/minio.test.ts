@@ -277,6 +277,9 @@ test(
     );
     const link = new URL((await inImage("quorumfs share site/a", variables)).stdout);
     expect([link.origin, await (await fetch(link)).text()]).toEqual([url, "x"]);
+    expect((await inImage("quorumfs cert authority -", variables)).stdout).toContain("BEGIN CERTIFICATE");
+    const foreign = { ...variables, MINIO_ROOT_USER: "of-another-server" };
+    await expect(inImage("quorumfs status", foreign)).rejects.toThrow(/quorumfs login.*MINIO_/);
     const login = /^login (.*)/m.exec(container.output())[1];
     expect((await inImage(`${login} && quorumfs status`, { HOME: `${directory}/home` })).stdout).toContain("N = 1");
   },
