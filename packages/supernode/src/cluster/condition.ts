@@ -144,9 +144,7 @@ function goneNote({ members, healthOf }: MemberHealth, holders: ReadonlySet<Node
   const gone = members.filter(({ id }) => !holders.has(id) && healthOf(id) === "down").map(({ id }) => id);
   if (gone.length === 0) return [];
   const [be, hold] = gone.length === 1 ? ["is", "holds"] : ["are", "hold"];
-  return [
-    `${dataNodes(gone)} ${be} down and ${hold} no files: remove ${gone.length === 1 ? "it" : "them"} with quorumfs node remove --lost`,
-  ];
+  return [`${dataNodes(gone)} ${be} down and ${hold} no files: if this lasts, run quorumfs doctor`];
 }
 
 /**

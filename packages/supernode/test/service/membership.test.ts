@@ -56,7 +56,7 @@ describe("forming", () => {
     expect(await fixture.condition()).toBe("the cluster is still forming: 2 of 3 DataNodes have joined");
     await fixture.startNodes(1);
     expect(await fixture.condition()).toBe(
-      "ready; DataNode 1 is down and holds no files: remove it with quorumfs node remove --lost",
+      "ready; DataNode 1 is down and holds no files: if this lasts, run quorumfs doctor",
     );
     const { layout } = await fixture.cluster();
     expect(layout?.partitions.every(({ nodes }) => !nodes.includes(1))).toBe(true);
