@@ -76,6 +76,7 @@ export interface ServerConfig extends LogConfig {
   /** Whether the server has chosen `dataDirectory` itself, beside MinIO's drives. It may be gone at the next start. */
   readonly hasWorkingDirectory: boolean;
   readonly disks: readonly string[];
+  readonly metadataDirectory?: string | undefined;
   readonly areDisksDrives: boolean;
   /** Whether each disk gets a copy of the SuperNode's store, the secret and the authority. */
   readonly keepsCopiesOnDisks: boolean;
@@ -177,6 +178,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     dataDirectory,
     hasWorkingDirectory,
     disks,
+    metadataDirectory: values["metadata-dir"] as string | undefined,
     areDisksDrives,
     // The copies have secrets, which an encrypted disk of --disks is trusted not to give away.
     keepsCopiesOnDisks: areDisksDrives || (isAlone && disks.length > 1 && !values["encrypt-with"]),

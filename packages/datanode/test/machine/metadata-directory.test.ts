@@ -3,9 +3,13 @@ import { basename, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type Log, silentLog } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
 import { openLmdbDisk } from "@quorumfs/storage";
 import { smallVolume } from "@quorumfs/test-support/disks";
+import { openIdentity, storeMember } from "../../src/cluster/identity.js";
 import { locateStore, type StoreLocationOptions } from "../../src/machine/adapters/metadata-directory.js";
+import { retireStore } from "../../src/machine/adapters/retire-store.js";
+import { saveIdentityCopy } from "../../src/rebuild/adapters/rebuild.js";
 
 const key = Buffer.from("key");
 
@@ -54,6 +58,23 @@ test("nodes share a metadata directory, and each finds its store although both d
   const metadataDirectory = pathOf("new-ssd");
   expect(await read(await locate({ metadataDirectory }))).toBe("second");
   expect(await read(await locate({ metadataDirectory, dataDirectory: pathOf("elsewhere") }))).toBe("first");
+});
+
+test("a replaced disk that returns gets a new store, and its old one is kept", async () => {
+  const home = await locate();
+  await write(home, "old");
+  const directory = join(home, "records");
+  const disk = openLmdbDisk({ directory });
+  await openIdentity({ disk, random: systemRandom() });
+  await storeMember(disk, { clusterId: "c1", nodeId: 2 });
+  await saveIdentityCopy({ disk, directory, log: silentLog });
+  await disk.close();
+  const directories = { dataDirectory: pathOf("hdd"), metadataDirectory: pathOf("ssd") };
+  expect(await retireStore(directories, { clusterId: "c1", nodes: [1] })).toBe(false);
+  expect(await retireStore(directories, { clusterId: "c2", nodes: [2] })).toBe(false);
+  expect(await retireStore(directories, { clusterId: "c1", nodes: [2] })).toBe(true);
+  expect(await read(await locate({ mayBeNew: true }))).toBe("");
+  expect(await read(home)).toBe("old");
 });
 
 test("neither directory is used without the other, and a refusal changes nothing", async () => {

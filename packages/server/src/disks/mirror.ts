@@ -111,10 +111,22 @@ function replacedLine(node: number): string {
   return `replaced ${node}\n`;
 }
 
+function notedAsReplaced(note: string): readonly number[] {
+  return [...note.matchAll(/^replaced (\d+)$/gm)].map(([, node]) => Number(node));
+}
+
+/**
+ * Whether each of two disks has been through a recovery that the other knows nothing of. Both may then have the last
+ * copies of files, so neither may refill the other.
+ */
+export function haveDiverged(notes: readonly string[]): boolean {
+  const [first = [], second = []] = notes.map(notedAsReplaced);
+  return first.some((node) => !second.includes(node)) && second.some((node) => !first.includes(node));
+}
+
 /** The line is written before the recovery starts, which may then fail. */
 function replacedNodes(note: string, members: readonly NodeInfo[]): readonly number[] {
-  const noted = [...note.matchAll(/^replaced (\d+)$/gm)].map(([, node]) => Number(node));
-  return noted.filter((node) => !members.some(({ id, role }) => id === node && role !== "lost"));
+  return notedAsReplaced(note).filter((node) => !members.some(({ id, role }) => id === node && role !== "lost"));
 }
 
 function isSwapped(old: NodeInfo, nodes: readonly NodeInfo[]): boolean {

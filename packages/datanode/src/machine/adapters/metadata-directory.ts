@@ -28,10 +28,13 @@ import { mainStore, spareStore } from "./machine-directory.js";
 
 const idPattern = /^[0-9a-f]{32}$/;
 
-export interface StoreLocationOptions {
+export interface NodeDirectories {
   readonly dataDirectory: string;
   /** Undefined without `--metadata-dir`. */
   readonly metadataDirectory: string | undefined;
+}
+
+export interface StoreLocationOptions extends NodeDirectories {
   /** Whether an empty data directory is known to be a new disk, and not one that is not mounted. */
   readonly mayBeNew: boolean;
   readonly log: Log;
@@ -66,6 +69,12 @@ export async function locateStore(options: StoreLocationOptions): Promise<string
     const message = `cannot use the records of ${dataDirectory}: ${QuorumError.from(cause).message}`;
     throw new QuorumError({ code: "unavailable", message, cause });
   }
+}
+
+/** Where the store is now. Unlike {@link locateStore}, it changes nothing. @throws QuorumError `corrupt` */
+export function storesDirectoryOf({ dataDirectory, metadataDirectory }: NodeDirectories): string {
+  const link = linkOf(dataDirectory);
+  return link && metadataDirectory ? join(metadataDirectory, link.id) : dataDirectory;
 }
 
 async function pair(directories: Directories): Promise<string> {

@@ -5,6 +5,7 @@ import { setStoreAside } from "@quorumfs/storage";
 import { decodeMember } from "../../cluster/identity.js";
 import { readIdentityCopy } from "../../rebuild/adapters/rebuild.js";
 import { mainStore, spareStore } from "./machine-directory.js";
+import { type NodeDirectories, storesDirectoryOf } from "./metadata-directory.js";
 
 /** Moves a node's closed stores into its quarantine. @returns where the main one is now */
 export function setStoresAside(directories: {
@@ -12,9 +13,13 @@ export function setStoresAside(directories: {
   readonly storesDirectory: string;
 }): string {
   const { dataDirectory, storesDirectory } = directories;
-  // First, or the next run would restore the main store from it.
-  if (existsSync(join(dataDirectory, spareStore))) setStoreAside({ dataDirectory, store: spareStore });
+  setSpareAside(dataDirectory);
   return setStoreAside({ dataDirectory: storesDirectory, store: mainStore }).directory;
+}
+
+/** Must go before the main store, or the next run would restore that from it. */
+function setSpareAside(dataDirectory: string): void {
+  if (existsSync(join(dataDirectory, spareStore))) setStoreAside({ dataDirectory, store: spareStore });
 }
 
 /**
@@ -24,10 +29,12 @@ export function setStoresAside(directories: {
  * @throws QuorumError `unavailable` while a DataNode has the directory open
  */
 export async function retireStore(
-  dataDirectory: string,
+  directories: NodeDirectories,
   lost: { readonly clusterId: string; readonly nodes: readonly number[] },
 ): Promise<boolean> {
-  const store = join(dataDirectory, mainStore);
+  const { dataDirectory } = directories;
+  const storesDirectory = storesDirectoryOf(directories);
+  const store = join(storesDirectory, mainStore);
   const row = (await readIdentityCopy(store))?.member;
   const member = row ? decodeMember(Buffer.from(row, "base64")) : undefined;
   if (member?.clusterId !== lost.clusterId || !lost.nodes.includes(member.nodeId)) return false;
@@ -35,7 +42,10 @@ export async function retireStore(
   try {
     // The cluster refuses a lost node's certificate. The store goes last, so that an interrupted call can be repeated.
     rmSync(join(dataDirectory, "tls"), { recursive: true, force: true });
-    setStoresAside({ dataDirectory, storesDirectory: dataDirectory });
+    setSpareAside(dataDirectory);
+    // A store in the metadata directory only loses its link, and stays there like that of a swapped disk.
+    if (storesDirectory === dataDirectory) setStoreAside({ dataDirectory, store: mainStore });
+    else rmSync(join(dataDirectory, mainStore));
     return true;
   } finally {
     unlock();

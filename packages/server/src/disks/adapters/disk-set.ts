@@ -16,7 +16,7 @@ import { ownWhenFree } from "../../adapters/own-when-free.js";
 import type { ServerConfig } from "../../config.js";
 import { systemFiles } from "../../minio/adapters/system-files.js";
 import { type DiskState, mayFill } from "../empty-disks.js";
-import type { MirrorOptions } from "../mirror.js";
+import { haveDiverged, type MirrorOptions } from "../mirror.js";
 import { copyDirectoryName, formatServerCopy, newestCopy, parseServerCopy, type ServerCopy } from "../server-copy.js";
 
 /** A disk that takes longer is left out for now. One that has to spin up takes about 10 s. */
@@ -76,6 +76,7 @@ export class DiskSet {
       if (hasWorkingDirectory || ownClusterId === "") await this.#prepareUnknown(disks, ownClusterId);
       return false;
     }
+    this.#requireOneHistory(disks, newest.clusterId);
     const isOtherCluster = newest.clusterId !== ownClusterId;
     // An operator replaces a stolen authority by moving it away from the store.
     const has = (name: string) => existsSync(join(dataDirectory, name));
@@ -110,11 +111,12 @@ export class DiskSet {
   /** See {@link MirrorOptions.retireStore}. False also while a DataNode has the disk open. */
   async retireStore(path: string, nodes: readonly number[]): Promise<boolean> {
     const clusterId = this.#copy?.clusterId;
-    if (clusterId === undefined || !this.#config.disks.includes(path)) return false;
+    const { disks, metadataDirectory } = this.#config;
+    if (clusterId === undefined || !disks.includes(path)) return false;
     // Loaded late, since the DataNodes of disks run in other processes.
     const { retireStore } = await import("@quorumfs/datanode/role");
     const results = await this.#rounds.run(() =>
-      this.#onEach([{ path }], () => retireStore(path, { clusterId, nodes })),
+      this.#onEach([{ path }], () => retireStore({ dataDirectory: path, metadataDirectory }, { clusterId, nodes })),
     );
     return results.includes(true);
   }
@@ -140,6 +142,17 @@ export class DiskSet {
         this.#warn(disk.path, thrown, log);
       }
     });
+  }
+
+  /** Must come before anything is written, since the copies of one disk would replace those of the other. */
+  #requireOneHistory(disks: readonly DiskState[], clusterId: string): void {
+    const notes = disks.flatMap(({ copy }) => (copy?.clusterId === clusterId ? (copy.files["mirror"] ?? []) : []));
+    if (!haveDiverged(notes)) return;
+    const { dataDirectory, disks: paths } = this.#config;
+    throw invalidArgument(
+      `${paths.join(" and ")} have each served without the other, so each may have files that the other lacks. ` +
+        `Take one out and read it with quorumfs salvage; then move the files in ${dataDirectory} away, and start with an empty disk in place of that one`,
+    );
   }
 
   /**
