@@ -32,7 +32,7 @@ import { type DataNode, startDataNode } from "../datanode.js";
 import { mainStore, spareStore } from "../machine/adapters/machine-directory.js";
 import { locateStore } from "../machine/adapters/metadata-directory.js";
 import type { Slot } from "../machine/adapters/node-process.js";
-import { setStoresAside } from "../machine/adapters/retire-store.js";
+import { setStoresAside } from "./retire-store.js";
 import { startMachine } from "../machine/adapters/start-machine.js";
 import { rebuildDamagedStore, saveIdentityCopy } from "../rebuild/adapters/rebuild.js";
 import { restoreIfLost, spareDirectoryAt } from "../damage/spare/adapters/spare-directory.js";
@@ -46,7 +46,7 @@ import { openEncryption } from "../store/open-encryption.js";
 import { nodeVolumeMeter } from "./node-volumes.js";
 
 /** For `quorumfs-server`, which takes back a disk that it has replaced. */
-export { retireStore } from "../machine/adapters/retire-store.js";
+export { retireStore } from "./retire-store.js";
 
 const version = installedVersion();
 

@@ -8,7 +8,7 @@ import { openLmdbDisk } from "@quorumfs/storage";
 import { smallVolume } from "@quorumfs/test-support/disks";
 import { openIdentity, storeMember } from "../../src/cluster/identity.js";
 import { locateStore, type StoreLocationOptions } from "../../src/machine/adapters/metadata-directory.js";
-import { retireStore } from "../../src/machine/adapters/retire-store.js";
+import { retireStore } from "../../src/adapters/retire-store.js";
 import { saveIdentityCopy } from "../../src/rebuild/adapters/rebuild.js";
 
 const key = Buffer.from("key");

@@ -2,10 +2,10 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { lockDirectory } from "@quorumfs/platform";
 import { setStoreAside } from "@quorumfs/storage";
-import { decodeMember } from "../../cluster/identity.js";
-import { readIdentityCopy } from "../../rebuild/adapters/rebuild.js";
-import { mainStore, spareStore } from "./machine-directory.js";
-import { type NodeDirectories, storesDirectoryOf } from "./metadata-directory.js";
+import { decodeMember } from "../cluster/identity.js";
+import { readIdentityCopy } from "../rebuild/adapters/rebuild.js";
+import { mainStore, spareStore } from "../machine/adapters/machine-directory.js";
+import { type NodeDirectories, storesDirectoryOf } from "../machine/adapters/metadata-directory.js";
 
 /** Moves a node's closed stores into its quarantine. @returns where the main one is now */
 export function setStoresAside(directories: {
