@@ -27,6 +27,8 @@ const failingForMsMin = 5000;
 const outageCodes: readonly ErrorCode[] = ["unavailable", "quorum_unavailable", "unknown_outcome"];
 const reads = new Set(["GetObject", "HeadObject", "ListObjects", "ListObjectsV2"]);
 const writes = new Set(["PutObject", "DeleteObject"]);
+/** A part ends with a vote too, and under overload, parts may be all that gets through. */
+const provingWrites = new Set([...writes, "UploadPart"]);
 
 /** For anybody, so they name no node, address or path. */
 const reasons = {
@@ -98,7 +100,7 @@ export class Health {
   }
 
   noteSuccess(operation: string): void {
-    if (this.#failedWrites && writes.has(operation)) this.#failedWrites = undefined;
+    if (this.#failedWrites && provingWrites.has(operation)) this.#failedWrites = undefined;
   }
 
   noteFailure(operation: string, object: { bucket: BucketInfo; path: string }, failure: S3Error): void {

@@ -103,7 +103,7 @@ test.each([errorOf("resource_exhausted"), errorOf("unknown_outcome", { details: 
     expect(S3Error.from(error).code).toBe("SlowDown");
     await failWrites(error, String);
     expect(await codes()).toEqual([undefined, "writes_fail"]);
-    health.noteSuccess("PutObject");
+    health.noteSuccess("UploadPart");
     expect(await codes()).toEqual(healthy);
   },
 );
