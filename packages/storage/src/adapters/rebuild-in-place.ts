@@ -17,11 +17,15 @@ import type { DamagedFile } from "./damaged-store.js";
 import { writeAllSync } from "./journal-file.js";
 import { pageFile } from "./lmdb-page-file.js";
 
-/** @param writes all that the store is to hold */
+/**
+ * @param writes all that the store is to hold
+ * @param beforeSwitch called once the new trees are ready
+ */
 export function rebuildInPlace(
   { path, pages, encryptedRows }: DamagedFile,
   writes: Iterable<PlacedWrite>,
   keys: DataKeys | undefined,
+  beforeSwitch?: () => void,
 ): void {
   const cipher = keys && new RowCipher({ keys, salt: randomBytes(saltBytes) });
   const rows = encryptedRows && cipher ? encryptedWrites(writes, encryptedRows, cipher) : writes;
@@ -41,6 +45,7 @@ export function rebuildInPlace(
     const metas = appendCommit(rows, { file: fileNow(), highestTxn, endPage, append, flush });
     const damage = findTreeDamage(fileNow(), commitIn(metas));
     if (damage) throw damage;
+    beforeSwitch?.();
     mayHaveSwitched = true;
     writeAllSync(descriptor, metas, 0);
     flush();

@@ -22,6 +22,7 @@ import { segmentBytes } from "./journal-file.js";
 import { appliedWrite } from "./journal-replay.js";
 import type { LmdbWrite } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
+import { requireOwnKeys } from "./own-keys.js";
 import { rebuildInPlace } from "./rebuild-in-place.js";
 import { setStoreAside } from "./set-aside.js";
 import { syncDirectory } from "./sync-directory.js";
@@ -45,7 +46,8 @@ export interface RebuiltStore {
 /**
  * @param plan decides what to keep of the damaged store. If it throws, nothing changes
  * @returns the plan, and the directory that now holds the original; undefined if there was no room to keep it
- * @throws QuorumError `unavailable`: the store is in use, or the new one cannot be written; what `readDamagedStore` throws
+ * @throws QuorumError `unavailable`: the store is in use, or the new one cannot be written; `permission_denied`: the
+ *   keys are not its own; what `readDamagedStore` throws
  */
 export async function rebuildStore<Plan extends RebuiltStore>(
   options: DamagedStoreOptions,
@@ -58,6 +60,7 @@ export async function rebuildStore<Plan extends RebuiltStore>(
     let planned: Plan;
     {
       using damaged = readDamagedStore(options);
+      if (keys && damaged.file) requireOwnKeys(damaged.file, keys);
       planned = plan(damaged);
       rmSync(draft, { recursive: true, force: true });
       const writes = withPosition(planned, damaged.commits);
@@ -109,11 +112,12 @@ async function tryInPlace(
   }
   const unprovenBytes = roomFor(unproven());
   if (!hasRoom(directory, unprovenBytes)) return false;
-  if (unprovenBytes > 0) {
-    await writeStore(join(directory, "rebuilding"), unproven(), keys);
-    setStoreAside({ dataDirectory: dirname(directory), store: join(basename(directory), "rebuilding") });
-  }
-  rebuildInPlace(file, writes, keys);
+  if (unprovenBytes > 0) await writeStore(join(directory, "rebuilding"), unproven(), keys);
+  // No earlier, or each failed attempt would leave another copy, and less room for the next.
+  rebuildInPlace(file, writes, keys, () => {
+    if (unprovenBytes > 0)
+      setStoreAside({ dataDirectory: dirname(directory), store: join(basename(directory), "rebuilding") });
+  });
   // The new tables name no run of the journal, so it does no harm if a crash leaves these.
   for (const name of ["journal-0", "journal-1"]) rmSync(join(directory, name), { force: true });
   return true;

@@ -91,7 +91,7 @@ export class RowCipher {
 
   /** Whether a row was written with an earlier data key. */
   isOutdated(row: Uint8Array): boolean {
-    return (row[offsets.key] ?? 0) + (row[offsets.key + 1] ?? 0) * 256 !== this.#keys.current.number;
+    return keyNumberOf(row) !== this.#keys.current.number;
   }
 
   #decrypt(id: Uint8Array, row: Buffer): { readonly text: Buffer; readonly isAuthentic: boolean } | undefined {
@@ -158,4 +158,8 @@ function nonceOf(row: Buffer): Buffer {
 
 function flip(bytes: Buffer, bit: number): void {
   bytes[bit >>> 3] = (bytes[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
+}
+
+export function keyNumberOf(row: Uint8Array): number {
+  return (row[offsets.key] ?? 0) + (row[offsets.key + 1] ?? 0) * 256;
 }

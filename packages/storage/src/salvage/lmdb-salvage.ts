@@ -66,6 +66,7 @@ export function salvageLmdb(file: PageFile, commit: FoundCommit, rowChecks: RowC
 class LmdbSalvage {
   readonly #file: PageFile;
   readonly #commit: FoundCommit;
+  readonly #trees: ReadonlyMap<string, Tree> | undefined;
   readonly #free: Uint8Array | undefined;
   /** By page number: 1 if a tree has reached the page. */
   readonly #reached: Uint8Array;
@@ -76,12 +77,16 @@ class LmdbSalvage {
     this.#file = file;
     this.#commit = commit;
     this.#reached = new Uint8Array(file.pages);
-    this.#free = free && unlessDamaged(() => freePagesOf(file, { ...commit, free }).pages);
-    if (!this.#free) this.#damage.push("the list of free pages is damaged");
+    this.#trees = unlessDamaged(() => tablesOf(file, commit));
+    const listed = free && unlessDamaged(() => freePagesOf(file, { ...commit, free }));
+    if (!listed) this.#damage.push("the list of free pages is damaged");
+    // Zeros are valid entries, so only the count shows that a bad sector has taken pages off the list.
+    const isShort = listed && this.#trees && listed.count < pagesOutside(this.#trees.values(), commit);
+    this.#free = isShort ? undefined : listed?.pages;
   }
 
   run(rowChecks: RowChecks): SalvagedTables {
-    const trees = unlessDamaged(() => tablesOf(this.#file, this.#commit));
+    const trees = this.#trees;
     if (!trees)
       return {
         tables: undefined,
@@ -245,6 +250,10 @@ class LmdbSalvage {
     const table = tableOfLeaves(leaves, search.rowCount === tree.entries ? lost : [...lost, ...doubtful]);
     return withChanges(table, new Map([...misplaced].filter(([key]) => !table.get(Buffer.from(key, "latin1")))));
   }
+}
+
+function pagesOutside(tables: Iterable<Tree>, { main, lastPage }: FoundCommit): number {
+  return [main, ...tables].reduce((rest, { pages }) => rest - pages, lastPage + 1 - metaPages);
 }
 
 function newSearch(name: string, tree: Tree, check: RowCheck | undefined): TableSearch {

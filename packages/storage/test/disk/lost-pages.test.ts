@@ -11,7 +11,9 @@ import { type DamagedStore, readDamagedStore, type RowSearch } from "../../src/a
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { rebuildInPlace } from "../../src/adapters/rebuild-in-place.js";
 import { rebuildStore } from "../../src/adapters/rebuild-store.js";
+import { DataKeys } from "../../src/encryption/data-keys.js";
 import { commitIn } from "../../src/lmdb/tree-check.js";
+import { TreePage } from "../../src/lmdb/tree-page.js";
 import { isLost } from "../../src/salvage/salvaged-table.js";
 
 const pageBytes = 4096;
@@ -133,6 +135,26 @@ describe.each([
     expect(wholeFilesIn(store)).toEqual({ current: 2, all: files.size });
   });
 
+  test("takes no outdated leaf for current after zeros have shortened the lists of free pages", async () => {
+    const [directory, model] = [without([]), new Map(files)];
+    await change(directory, 2, model);
+    // Without it, only the tables have the last changes.
+    for (const name of ["journal-0", "journal-1"]) rmSync(join(directory, name));
+    using before = readDamagedStore(optionsOf(directory));
+    const bytes = readFileSync(join(directory, file));
+    const pageAt = (page: number) => bytes.subarray(page * pageBytes, (page + 1) * pageBytes);
+    for (const { free, txn } of [0, 1].map((page) => commitIn(pageAt(page)))) {
+      const lists = new TreePage(pageAt(free.root), { page: free.root, isLeaf: true, txn });
+      for (const list of range(lists.count).map((index) => lists.value(index)))
+        (list.kind === "inline" ? list.bytes : pageAt(list.page).subarray(24)).fill(0);
+    }
+    const rows = [...(before.file.encryptedRows ?? before.table("records")).rows()];
+    for (const { place } of rows) for (const page of [place.leaf, place.value ?? place.leaf]) pageAt(page).fill(0);
+    writeFileSync(join(directory, file), bytes);
+    using store = readDamagedStore(optionsOf(directory));
+    expect(wholeFilesIn(store, model).current).toBeLessThan(model.size);
+  });
+
   test("finds the large values of a leaf that is lost", () => {
     using before = readDamagedStore(optionsOf(without([])));
     const rows = [...(before.file.encryptedRows ?? before.table("contents")).rows()];
@@ -197,6 +219,29 @@ describe.each([
   );
 
   const keepAll = (damaged: DamagedStore) => ({ writes: rowsOf(damaged), areCommitsLost: false });
+
+  if (keys) {
+    test.each([
+      ["from before a rotation", keys],
+      ["of another node", new DataKeys([{ number: 2, bytes: noise("other", 32) }])],
+    ])("is not rebuilt with data keys %s", async (_, wrongKeys) => {
+      const directory = without([]);
+      await openLmdbDisk({ directory, keys: testKeys(2) }).close();
+      const before = readFileSync(join(directory, file));
+      const rebuilding = rebuildStore({ directory, keys: wrongKeys }, keepAll);
+      await expect(rebuilding).rejects.toMatchObject({ code: "permission_denied" });
+      expect(readFileSync(join(directory, file)).equals(before)).toBe(true);
+    });
+  }
+
+  testOnVolume("sets nothing aside in an attempt that fails", async () => {
+    const directory = without([...rootsOf("main"), ...rootsOf("free")], volume.path);
+    const writes = [{ table: "contents", key: Buffer.of(1), value: Buffer.alloc(4 * 2 ** 20) }];
+    await expect(rebuildStore(optionsOf(directory), () => ({ writes, areCommitsLost: false }))).rejects.toThrow(
+      "ENOSPC",
+    );
+    expect(existsSync(join(directory, "../set-aside-1"))).toBe(false);
+  });
 
   testOnVolume("is rebuilt on a volume that has no room for a second store", async () => {
     const directory = without(rootsOf("main"), volume.path);
