@@ -29,3 +29,20 @@ export function requireOwnKeys({ path, pages, encryptedRows }: DamagedFile, keys
     "Restore the current data-keys.json and its copy. Use an empty data directory only if other DataNodes have the files";
   throw new QuorumError({ code: "permission_denied", message });
 }
+
+/** Whether the keys open a row of the newest key, or any row if damage hides which key that is. */
+export function areKeysProven({ encryptedRows }: DamagedFile, keys: DataKeys): boolean {
+  const root = encryptedRows?.get(rowKeyOf(rootRow));
+  const newest = root ? keyNumberOf(root) : 0;
+  const cipher = new RowCipher({ keys, salt: Buffer.alloc(saltBytes) });
+  let [opensAny, rowsOfNewest] = [false, 0];
+  for (const { key, value } of encryptedRows?.rows() ?? []) {
+    const isNewest = newest > 0 && keyNumberOf(value) === newest;
+    if (isNewest) rowsOfNewest += 1;
+    if ((opensAny && !isNewest) || !cipher.decryptIntact(key, value)) continue;
+    if (isNewest) return true;
+    opensAny = true;
+  }
+  // In a single row, the number of the key may be what is damaged.
+  return opensAny && rowsOfNewest <= 1;
+}

@@ -22,7 +22,7 @@ import { segmentBytes } from "./journal-file.js";
 import { appliedWrite } from "./journal-replay.js";
 import type { LmdbWrite } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
-import { requireOwnKeys } from "./own-keys.js";
+import { areKeysProven, requireOwnKeys } from "./own-keys.js";
 import { rebuildInPlace } from "./rebuild-in-place.js";
 import { setStoreAside } from "./set-aside.js";
 import { syncDirectory } from "./sync-directory.js";
@@ -106,6 +106,8 @@ async function tryInPlace(
   if (!file || (keys && !file.encryptedRows)) return false;
   // The copy must leave room for its journal, and for further writes.
   if (hasRoom(directory, 2 * file.pages.pages * file.pages.pageBytes + 2 * segmentBytes)) return false;
+  // Other keys may still open the original, so it must be kept.
+  if (keys && !areKeysProven(file, keys)) return false;
   // The pages of unproven rows become free, so those rows are set aside first. If they are many, a copy of the rest may fit.
   function* unproven(): Generator<LmdbWrite> {
     for (const table of damaged.tableNames) for (const row of damaged.unproven(table).rows()) yield { table, ...row };

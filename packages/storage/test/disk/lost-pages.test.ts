@@ -232,6 +232,15 @@ describe.each([
       await expect(rebuilding).rejects.toMatchObject({ code: "permission_denied" });
       expect(readFileSync(join(directory, file)).equals(before)).toBe(true);
     });
+
+    testOnVolume("keeps a damaged original that the data keys do not open", async () => {
+      const directory = without(rootsOf("main"), volume.path);
+      const before = readFileSync(join(directory, file));
+      const wrongKeys = new DataKeys([{ number: 1, bytes: noise("other", 32) }]);
+      const { original } = await rebuildStore({ directory, keys: wrongKeys }, keepAll);
+      expect(readFileSync(join(original, file)).equals(before)).toBe(true);
+      rmSync(original, { recursive: true });
+    });
   }
 
   testOnVolume("sets nothing aside in an attempt that fails", async () => {
