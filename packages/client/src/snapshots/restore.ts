@@ -19,6 +19,7 @@ export interface RestoreDeps extends DiffDeps {
 // Enough to fill the DataNodes' batches.
 const changesAtOnce = 32;
 const bucketCharsMax = 63;
+const undoNumberMax = 999;
 
 export async function restoreSnapshot(
   deps: RestoreDeps,
@@ -51,14 +52,21 @@ export async function restoreSnapshot(
 }
 
 async function undosOf(fs: QuorumFs, { bucket, name }: { bucket: string; name: string }, call: OperationOptions) {
-  const fits = snapshotBucketName({ bucket, snapshot: `undo999-${name}` }).length <= bucketCharsMax;
+  const fits = snapshotBucketName({ bucket, snapshot: `undo${undoNumberMax}-${name}` }).length <= bucketCharsMax;
   const suffix = fits ? name : toHex(sha256(Buffer.from(name))).slice(0, 6);
   const numberOf = (one: { readonly name: string }): number => {
     const [, number, rest] = /^undo(\d+)-(.+)$/.exec(one.name) ?? [];
     return rest === suffix ? Number(number) : 0;
   };
   const earlierUndos = (await fs.snapshots.list(bucket, call)).filter((one) => numberOf(one) > 0);
-  return { earlierUndos, nextName: `undo${Math.max(0, ...earlierUndos.map(numberOf)) + 1}-${suffix}` };
+  // Another site can send snapshots and buckets with any name, and must not be able to prevent a restore.
+  const taken = new Set([...earlierUndos.map(({ readAs }) => readAs), ...fs.buckets.known().map((one) => one.name)]);
+  const last = Math.max(0, ...earlierUndos.map(numberOf));
+  const nameOf = (number: number) => `undo${number}-${suffix}`;
+  const isTaken = (number: number) => taken.has(snapshotBucketName({ bucket, snapshot: nameOf(number) }));
+  let next = last < undoNumberMax && !isTaken(last + 1) ? last + 1 : 1;
+  while (isTaken(next)) next += 1;
+  return { earlierUndos, nextName: nameOf(next) };
 }
 
 async function revert(

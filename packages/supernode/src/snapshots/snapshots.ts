@@ -265,8 +265,9 @@ export class Snapshots {
     // The source may take one in the same second.
     const prefix = own && bucket.name.length <= prefixedBucketCharsMax ? "copy-" : "";
     const stem = prefix + utcText(createdAtMs).replaceAll(/[-:]/g, "").replace(" ", "-");
+    const isBucket = (snapshot: string) => state.bucket(snapshotBucketName({ bucket: bucket.name, snapshot }));
     let name = request.name || stem;
-    for (let count = 2; request.name === "" && isTaken(name); count += 1) name = `${stem}-${count}`;
+    for (let count = 2; request.name === "" && (isTaken(name) || isBucket(name)); count += 1) name = `${stem}-${count}`;
     checkSnapshotName({ bucket: bucket.name, snapshot: name });
     if (isTaken(name) && !arrival) throw refused(`bucket ${bucket.name} already has a snapshot ${name}`);
     const readAs = snapshotBucketName({ bucket: bucket.name, snapshot: name });
