@@ -46,6 +46,11 @@ export function isReadOnlyHere({ site }: Sited): boolean {
   return site !== undefined && site.role !== "source" && site.role !== "off";
 }
 
+/** Whether the other site is its source, or may have been. Only then do that site's users have any business in it. */
+export function isFromOtherSite({ site }: Sited): boolean {
+  return site !== undefined && (site.role === "copy" || site.generation > 0);
+}
+
 /** A quota would stop the copy before its source, and the targets of notifications belong to one site. */
 export function copiedSettingKinds({ site }: Sited): readonly SettingKind[] {
   const further = site?.withSettings ? settingKindsIn("requests", "rules") : [];

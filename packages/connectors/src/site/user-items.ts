@@ -28,7 +28,7 @@ interface Restriction {
 interface ItemOptions extends Destination {
   /** The policies by which the two sites confine each other's users. They are left out everywhere. */
   readonly sitePolicies: readonly string[];
-  /** Those that the two sites share. */
+  /** Those that have come from the other site. */
   readonly buckets: readonly string[];
 }
 

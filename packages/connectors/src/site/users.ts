@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { QuorumFs } from "@quorumfs/client";
 import {
   isAllowedInCluster,
+  isFromOtherSite,
   parseAccessRule,
   QuorumError,
   Semaphore,
@@ -74,7 +75,7 @@ export class UserCopy {
       throw refusal("both sites have a source with --users; turn it off at one with --no-users");
     }
     const file = new StoredJson<Ledger>({ cluster: here, call }, siteLedgerName(link.peer.clusterId));
-    const common = { call, buckets: ours.map(({ name }) => name) };
+    const common = { call, buckets: ours.filter(isFromOtherSite).map(({ name }) => name) };
     const theirPolicies = theirs.map(({ site }) => sitePolicyName(site.peer));
     const sides: Sides = {
       stored: (await file.read()) ?? {},
@@ -170,7 +171,7 @@ function isGone(own: Item, sides: Sides): boolean {
   if (isShared(own, sides)) return true;
   // Release 0.4.0 has also brought those who are operators through a policy or a group.
   const isByRule = !own.key || isAllowedInCluster(own.key.allow.map(parseAccessRule), "operate");
-  return !isByRule && cameUnconfined(own, sides) && sides.gaveUntilMs === 0;
+  return !isByRule && cameUnconfined(own, sides);
 }
 
 function isAnother(own: Item, item: Item, sides: Sides): boolean {
@@ -183,8 +184,9 @@ function keepsRights(own: Item, item: Item, sides: Sides): boolean {
   return isSame && isShared(own, sides) && !cameUnconfined(own, sides);
 }
 
-function cameUnconfined({ title }: Item, { stored }: Sides): boolean {
-  return /^[^:]+$/.test(stored[title] ?? "");
+/** Release 0.4.0 has brought it, and this site has not been its home since. */
+function cameUnconfined({ title }: Item, { stored, gaveUntilMs }: Sides): boolean {
+  return gaveUntilMs === 0 && /^[^:]+$/.test(stored[title] ?? "");
 }
 
 function refusal(reason: string): QuorumError {

@@ -3,6 +3,7 @@
  * the users who came from it. Both are ordinary ones, so DataNodes and gateways know nothing of this.
  */
 import {
+  isFromOtherSite,
   isReadOnlyHere,
   isSiteKeyName,
   pause,
@@ -114,12 +115,13 @@ function rulesToCopy({ name, site }: Bucket): readonly string[] {
  * @param before the policy's present text
  */
 function confinementOf(site: string, all: readonly Bucket[], before: string): readonly object[] {
-  const shared = all.filter((bucket) => bucket.site?.peer === site);
+  const arrived = all.filter(isFromOtherSite);
+  const shared = arrived.filter((bucket) => bucket.site?.peer === site);
   const hasCopies = shared.some(isReadOnlyHere);
   const isHandedOver = !hasCopies && !shared.some((bucket) => bucket.site?.isForced);
   if (shared.length > 0 ? isHandedOver : before.includes(lifted.Sid)) return [lifted];
   // They keep a bucket that is now replicated to a third site.
-  const open = all.filter((one) => one.site && (one.site.peer === site || before.includes(`:::${one.name}"`)));
+  const open = arrived.filter((one) => one.site?.peer === site || before.includes(`:::${one.name}"`));
   const NotResource = open.flatMap(({ name }) => [`arn:aws:s3:::${name}`, `arn:aws:s3:::${name}/*`]);
   const others = open.length > 0 ? { NotResource } : { Resource: "*" };
   const Action = ["s3:DeleteBucket", "s3:PutBucketNotification", "quorumfs:ConfigureBucket"];

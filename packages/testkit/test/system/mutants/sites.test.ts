@@ -31,6 +31,12 @@ const rules = {
     ["an arriving key is confined", users, "isAtHome ?", "true ?"],
     ["a widened key is confined", users, " && own.rights === item.rights", ""],
   ],
+  "the source's users stay out of a bucket that is replicated the other way": [
+    ["a site's own bucket is closed to them", core, "site.generation > 0", "true"],
+  ],
+  "users keep their rights at home, although it was the copy once under release 0.4.0": [
+    ["an old ledger confines nobody at home", users, "gaveUntilMs === 0 && ", ""],
+  ],
   "the source's ledger cannot claim the copy's own users": [
     ["only a former source has given users", users, " && key.createdAt.getTime() < gaveUntilMs", ""],
   ],

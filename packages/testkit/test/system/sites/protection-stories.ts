@@ -109,6 +109,46 @@ export const protectionStories = {
     assert.deepEqual([await reads(b, "ada", "box"), await reads(b, "ada", "private")], [true, false]);
   }),
 
+  "the source's users stay out of a bucket that is replicated the other way": story(withUsers, async (a, b) => {
+    await b.fs.buckets.create("private");
+    await b.fs.sites.replicate("private");
+    await a.fs.keys.create("ada", { allow: ["all:*"] });
+    await a.fs.keys.create("anonymous", { allow: ["read:box", "read:private"] });
+    await b.caughtUp();
+    for (const who of ["ada", "anonymous"])
+      assert.deepEqual([await reads(b, who, "box"), await reads(b, who, "private")], [true, false]);
+    await b.fs.sites.stop("private");
+    assert(!(await reads(b, "ada", "private")));
+  }),
+
+  "users keep their rights at home, although it was the copy once under release 0.4.0": story(
+    withUsers,
+    async (a, b) => {
+      for (const name of ["private", ".site-progress"]) await a.fs.buckets.create(name);
+      await a.fs.keys.create("ada", { allow: ["all:*"] });
+      await a.fs.put(siteLedgerName((await b.fs.status()).clusterId), JSON.stringify({ "key ada": "hashes" }));
+      await handOver(a, b);
+      assert(await reads(a, "ada", "private"));
+    },
+  ),
+
+  "no name from the source prevents a snapshot or a restore at the copy": story({}, async (a, b, world) => {
+    await b.snapshot("good");
+    await a.write({ old: "damaged" });
+    await a.snapshot(`undo${"9".repeat(22)}-good`);
+    const due = new Date(inMs(b, 30_000).setUTCMilliseconds(0));
+    const name = `copy-${due.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`;
+    for (const bucket of ["box--undo1-good", `box--${name}`]) {
+      await a.fs.buckets.create(bucket);
+      await a.fs.sites.replicate(bucket);
+    }
+    await world.sleep(due.getTime() - inMs(b, -100).getTime());
+    assert.equal((await b.fs.snapshots.create("box")).name, `${name}-2`);
+    await b.fs.sites.promote("box", { force: true });
+    assert.equal((await b.fs.snapshots.restore("box", "good")).undo.name, "undo2-good");
+    assert.deepEqual(await b.files(), { old: "old" });
+  }),
+
   "the source's ledger cannot claim the copy's own users": story(withUsers, async (a, b) => {
     await b.fs.keys.create("local", { allow: ["read:box"] });
     await a.fs.buckets.create(".site-progress");
