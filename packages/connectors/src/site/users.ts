@@ -112,8 +112,10 @@ export class UserCopy {
     { ledger, confirm, accepted }: { ledger: Ledger; confirm: () => Promise<unknown>; accepted: readonly Item[] },
   ): Promise<void> {
     const { here, link, call } = this.#options;
-    const { wanted, present, stored, roles } = sides;
-    const gone = [...present.values()].filter((own) => isGone(own, sides));
+    const { wanted, stored, roles } = sides;
+    const gone = [...sides.present.values()].filter((own) => isGone(own, sides) || losesParent(own, sides));
+    const present = new Map(sides.present);
+    for (const { title } of gone) present.delete(title);
     const changed = accepted.filter(({ title, hash }) => stored[title] !== `${hash}:${roles}` || !present.has(title));
     if (gone.length + changed.length === 0) return;
     await confirm();
@@ -172,6 +174,12 @@ function isGone(own: Item, sides: Sides): boolean {
   // Release 0.4.0 has also brought those who are operators through a policy or a group.
   const isByRule = !own.key || isAllowedInCluster(own.key.allow.map(parseAccessRule), "operate");
   return !isByRule && cameUnconfined(own, sides);
+}
+
+/** A service account is deleted with its parent, so one that is still offered has to arrive anew. */
+function losesParent({ title, key }: Item, sides: Sides): boolean {
+  const parent = key?.parent ? sides.present.get(`key ${key.parent}`) : undefined;
+  return parent !== undefined && isGone(parent, sides) && sides.wanted.has(title);
 }
 
 function isAnother(own: Item, item: Item, sides: Sides): boolean {

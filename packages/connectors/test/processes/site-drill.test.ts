@@ -126,6 +126,9 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   const report = await type(takeOver);
   expect(report).toContain("bucket photos takes writes at this site");
   expect(report).toContain("quorumfs snapshot restore photos nightly");
+  // The policy that confines a user here must not travel home.
+  const policiesOf = async ({ keys }) => (await keys.list()).find(({ name }) => name === "app").policies ?? [];
+  expect([await policiesOf(b), await policiesOf(atCopy)]).toEqual([["from-site-main"], []]);
   const untilMs = Date.parse(/every change until (\S+)/.exec(report)[1]);
   const promised = [...written.filter(({ atMs }) => atMs < untilMs), await write(survivor)];
   expect(promised.length).toBeGreaterThan(30);

@@ -1,5 +1,5 @@
 /** This cluster's keys as another site may see them. */
-import { isSiteKeyName, parseGroup, sharedUsers } from "@quorumfs/core";
+import { isSiteKeyName, parseGroup, sharedUsers, sitePolicyName } from "@quorumfs/core";
 import { AccessKey } from "@quorumfs/proto";
 import { roleTrustOf } from "@quorumfs/security";
 import type { StoredKey } from "../access/access-state.js";
@@ -14,7 +14,7 @@ export class OfferedUsers {
   }
 
   /** A key that stays here appears as an operator without secrets, so that the other site does not take it for deleted. */
-  get keys(): StoredKey[] {
+  keysFor(site: string): StoredKey[] {
     const shared = this.#shared();
     const users = this.#options.keys.withSecrets().filter(({ key }) => !key.gateway && !isSiteKeyName(key.name));
     return users.map(({ key, secrets }) => {
@@ -22,7 +22,9 @@ export class OfferedUsers {
       const offered = shared.get(name);
       if (!offered)
         return { key: AccessKey.fromPartial({ name, createdAtMs, rules: ["operate:*"] }), secrets: new Map() };
-      const { allow: rules, enabled, groups = [], policies = [], parent = "" } = offered;
+      const { allow: rules, enabled, groups = [], parent = "" } = offered;
+      // Release 0.4.0 would copy that policy, and so confine the users at their own site.
+      const policies = offered.policies?.filter((policy) => policy !== sitePolicyName(site)) ?? [];
       const identity = key.identity && { ...key.identity, groups, policies, parent };
       return { key: { ...key, rules, enabled, identity }, secrets };
     });

@@ -130,8 +130,8 @@ export class Sites {
     if (mayInCluster(principal, "operate")) return undefined;
     const key = this.#rights.siteKeyOf(principal);
     const offered = key === undefined ? [] : this.#rights.offeredTo(key);
-    if (offered.some(({ site }) => site?.withUsers && this.#peers.get(site.peer)?.peer.sharesUsers))
-      return this.#users.keys;
+    const rule = offered.find(({ site }) => site?.withUsers && this.#peers.get(site.peer)?.peer.sharesUsers)?.site;
+    if (rule) return this.#users.keysFor(rule.peer);
     throw notAllowed(principal, "to read the users of this site");
   }
 

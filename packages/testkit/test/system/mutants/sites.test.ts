@@ -37,6 +37,9 @@ const rules = {
   "users keep their rights at home, although it was the copy once under release 0.4.0": [
     ["an old ledger confines nobody at home", users, "gaveUntilMs === 0 && ", ""],
   ],
+  "an administrator that release 0.4.0 has copied goes, and its limited service account stays": [
+    ["an account arrives anew without its parent", users, " || losesParent(own, sides)", ""],
+  ],
   "the source's ledger cannot claim the copy's own users": [
     ["only a former source has given users", users, " && key.createdAt.getTime() < gaveUntilMs", ""],
   ],

@@ -132,6 +132,24 @@ export const protectionStories = {
     },
   ),
 
+  "an administrator that release 0.4.0 has copied goes, and its limited service account stays": story(
+    {},
+    async (a, b) => {
+      for (const { fs } of [a, b])
+        await fs.access.setPolicy("consoleAdmin", fromMinioPolicy(minioPolicies.get("consoleAdmin")));
+      await a.fs.keys.create("boss", { policies: ["consoleAdmin"] });
+      await a.fs.keys.create("of-boss", { parent: "boss", limit: allowing("s3:Get*") });
+      for (const key of await a.fs.keys.export()) await b.fs.keys.import(key);
+      const ledger = { "key boss": "hashes", "key of-boss": "hashes" };
+      await b.fs.put(siteLedgerName((await a.fs.status()).clusterId), JSON.stringify(ledger));
+      await a.fs.sites.replicate("box", withUsers.rule);
+      await b.caughtUp();
+      assert.deepEqual(await keyNames(b), ["of-boss"]);
+      await handOver(a, b);
+      assert.deepEqual(await keyNames(a), ["boss", "of-boss"]);
+    },
+  ),
+
   "no name from the source prevents a snapshot or a restore at the copy": story({}, async (a, b, world) => {
     await b.snapshot("good");
     await a.write({ old: "damaged" });
