@@ -1401,6 +1401,8 @@ interface BucketSite {
   readonly writableUntil?: number | undefined;
   /** The elements of S3's replication configuration as they were put at this site, in XML. */
   readonly ruleDocument?: string | undefined;
+  /** From the first promotion on: this site was the family's first source. */
+  readonly beganHere?: boolean | undefined;
 }
 /** How far the copy of a bucket is, whichever site has it. */
 interface SiteBucketStatus {

@@ -1,6 +1,8 @@
 /** Decides which of two sites may write a bucket (PROTOCOL.md, "A second site"). */
 import { type SettingKind, settingKindsIn } from "./access/bucket-settings.js";
 import { QuorumError } from "./errors.js";
+import type { Action } from "./policy/actions.js";
+import type { Policy } from "./policy/question.js";
 
 /** A bucket's part in the replication between two sites. */
 export interface BucketSite {
@@ -31,6 +33,8 @@ export interface BucketSite {
   readonly writableUntil?: number | undefined;
   /** The elements of S3's replication configuration as they were put at this site, in XML. */
   readonly ruleDocument?: string | undefined;
+  /** From the first promotion on: this site was the family's first source. */
+  readonly beganHere?: boolean | undefined;
 }
 
 interface Sited {
@@ -46,9 +50,35 @@ export function isReadOnlyHere({ site }: Sited): boolean {
   return site !== undefined && site.role !== "source" && site.role !== "off";
 }
 
-/** Whether the other site is its source, or may have been. Only then do that site's users have any business in it. */
-export function isFromOtherSite({ site }: Sited): boolean {
-  return site !== undefined && (site.role === "copy" || site.generation > 0);
+/**
+ * Those in which another site's users have any business: it is their source, or may have been. A bucket that began here
+ * and is back does not count if the users came with that site's own buckets.
+ */
+export function bucketsFromOtherSites<Bucket extends Sited>(all: readonly Bucket[]): Bucket[] {
+  const arrived = all.filter(({ site }) => site && (site.role === "copy" || site.generation > 0));
+  const homesOfUsers = new Set(arrived.filter(({ site }) => !site?.beganHere).map(({ site }) => site?.peer));
+  for (const { site } of arrived) if (site?.beganHere && site.withUsers) homesOfUsers.delete(site.peer);
+  return arrived.filter(({ site }) => !site?.beganHere || site.role === "copy" || !homesOfUsers.has(site.peer));
+}
+
+/** At a copy, no right that came from the other site includes these. */
+export const actionsReservedAtCopy: readonly Action[] = [
+  "s3:DeleteBucket",
+  "s3:PutBucketNotification",
+  "quorumfs:ConfigureBucket",
+];
+
+/** A bucket's policy as it counts at this site. That of a copy may have been written at the other one. */
+export function policyAtSite(bucket: Sited | undefined, policy: Policy): Policy {
+  if (!bucket || !isReadOnlyHere(bucket)) return policy;
+  return policy.map((statement) => {
+    if (statement.effect === "Deny") return statement;
+    return {
+      ...statement,
+      applies: (question) => !actionsReservedAtCopy.includes(question.request.action) && statement.applies(question),
+      reach: (identity, name) => statement.reach(identity, name),
+    };
+  });
 }
 
 /** A quota would stop the copy before its source, and the targets of notifications belong to one site. */
@@ -157,7 +187,7 @@ export interface CopiedSnapshots {
   /** Takes a hidden snapshot, unless an earlier attempt has. @returns its name */
   begin(original: SourceSnapshot): Promise<string>;
   finish(hidden: string, original: SourceSnapshot): Promise<void>;
-  /** For one that differs from its original: drops it if it is hidden, and else renames it. */
+  /** For one that differs from its original: drops it if it is hidden, and else renames it. Throws if it is locked. */
   reject(name: string): Promise<void>;
 }
 
@@ -190,7 +220,7 @@ export interface SiteLink {
   snapshots(bucket: string, turn: number): CopiedSnapshots;
   /** Stores the policy that confines the peer's users here. */
   prepareUsers(): Promise<void>;
-  /** Whether this site has deleted that very key while it shared users. */
-  wasDeleted(key: string, createdAtMs: number): boolean;
+  /** Whether this site has deleted that very key, or its `group/NAME` or `policy/NAME`, while it shared users. */
+  wasDeleted(key: string, createdAtMs: number, grant?: string): boolean;
   report(bucket: string, since: number, progress: Partial<CopyProgress>): void;
 }

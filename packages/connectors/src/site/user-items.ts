@@ -20,9 +20,13 @@ export interface Item {
   readonly delete: () => Promise<unknown>;
 }
 
-interface Restriction {
+export interface Restriction {
   readonly furtherPolicies: readonly string[];
-  readonly isDisabled: boolean;
+  readonly isDisabled?: boolean;
+  /** The key keeps the secrets that it has at the destination. */
+  readonly keepsSecrets?: boolean;
+  /** Tells the groups and policies that it does not get. */
+  readonly isWithheld?: (kind: "group" | "policy", name: string) => boolean;
 }
 
 interface ItemOptions extends Destination {
@@ -64,7 +68,8 @@ export async function itemsOf(options: ItemOptions): Promise<ReadonlyMap<string,
       rights: digestOf([rights, offered.trust, hashesOf(rights.policies), groupRights]),
       async copyTo(to, restriction) {
         const copy = withSecrets(offered, await (exported ??= keys.export(call)), restriction);
-        await to.keys.import(copy, { ...call, replaces: true });
+        const { pairs, expiresAtMs } = restriction.keepsSecrets ? findExported(key, await to.keys.export(call)) : copy;
+        await to.keys.import({ ...copy, pairs, expiresAtMs }, { ...call, replaces: true });
       },
       delete: () => keys.delete(key.name, call),
     };
@@ -96,21 +101,27 @@ function rightsOf({ allow, groups = [], policies = [], parent = "", limit = "" }
   return { allow, groups, policies, parent, limit };
 }
 
+function findExported(key: AccessKeyInfo, exported: readonly ExportedAccessKey[]): ExportedAccessKey {
+  const found = exported.find(({ name, createdAtMs }) => name === key.name && createdAtMs === key.createdAt.getTime());
+  if (found) return found;
+  throw new QuorumError({ code: "not_found", message: `key ${key.name} was deleted while it was copied` });
+}
+
 /** The rights are those that were checked, and not those of the export, which is a later answer. */
 function withSecrets(
   key: AccessKeyInfo,
   exported: readonly ExportedAccessKey[],
-  { furtherPolicies, isDisabled }: Restriction,
+  { furtherPolicies, isDisabled, isWithheld }: Restriction,
 ): ExportedAccessKey {
-  const found = exported.find(({ name, createdAtMs }) => name === key.name && createdAtMs === key.createdAt.getTime());
-  if (!found) throw new QuorumError({ code: "not_found", message: `key ${key.name} was deleted while it was copied` });
+  const found = findExported(key, exported);
   const { name, createdAtMs, revokedAtMs, expiresAtMs, pairs, label, description } = found;
   const rights = rightsOf(key);
   return {
     ...{ name, createdAtMs, revokedAtMs, expiresAtMs, pairs, label, description },
     ...rights,
+    groups: rights.groups.filter((one) => !isWithheld?.("group", one)),
     // A service account has the policies of its parent.
-    policies: key.parent ? [] : [...rights.policies, ...furtherPolicies],
+    policies: key.parent ? [] : [...rights.policies.filter((one) => !isWithheld?.("policy", one)), ...furtherPolicies],
     enabled: key.enabled && !isDisabled,
     ...(key.trust && { trust: { ...key.trust, clientSecret: found.trust?.clientSecret } }),
   };

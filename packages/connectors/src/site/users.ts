@@ -3,10 +3,10 @@
  * or deleted. The other site may be in the wrong hands, so a key whose rights it has chosen is confined to its buckets.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { QuorumFs } from "@quorumfs/client";
+import type { AccessKeyInfo, QuorumFs } from "@quorumfs/client";
 import {
+  bucketsFromOtherSites,
   isAllowedInCluster,
-  isFromOtherSite,
   parseAccessRule,
   QuorumError,
   Semaphore,
@@ -17,7 +17,7 @@ import {
 import { digestOf } from "../import/ledger.js";
 import { type Destination, StoredJson } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
-import { type Item, itemsOf } from "./user-items.js";
+import { type Item, itemsOf, type Restriction } from "./user-items.js";
 
 interface UserCopyOptions {
   readonly here: QuorumFs;
@@ -75,7 +75,7 @@ export class UserCopy {
       throw refusal("both sites have a source with --users; turn it off at one with --no-users");
     }
     const file = new StoredJson<Ledger>({ cluster: here, call }, siteLedgerName(link.peer.clusterId));
-    const common = { call, buckets: ours.filter(isFromOtherSite).map(({ name }) => name) };
+    const common = { call, buckets: bucketsFromOtherSites(ours).map(({ name }) => name) };
     const theirPolicies = theirs.map(({ site }) => sitePolicyName(site.peer));
     const sides: Sides = {
       stored: (await file.read()) ?? {},
@@ -148,10 +148,24 @@ export class UserCopy {
   async #replace(own: Item | undefined, item: Item, sides: Sides): Promise<void> {
     if (own?.key && own.identity !== item.identity) await unlessMissing(own.delete());
     const isAtHome = own && !this.#isConfined(own) && keepsRights(own, item, sides);
-    // The other site has not touched it since the sites last agreed, so it has not enabled it either.
+    // The other site has not touched it since the sites last agreed, so it has given nothing back either.
     const agreed = sides.stored[item.title]?.endsWith(sides.roles) ? undefined : sides.given[item.title];
-    const isDisabled = own?.key?.enabled === false && agreed?.startsWith(item.hash) === true;
-    await item.copyTo(this.#options.here, { furtherPolicies: isAtHome ? [] : [this.#policy], isDisabled });
+    const isUntouched = own?.identity === item.identity && agreed?.startsWith(item.hash);
+    const revocations = isUntouched && own?.key && item.key ? this.#revocations(own.key, item.key) : {};
+    await item.copyTo(this.#options.here, { furtherPolicies: isAtHome ? [] : [this.#policy], ...revocations });
+  }
+
+  /** What this site has taken from a key. That it lacks a right is no proof, since it may have been restored. */
+  #revocations(own: AccessKeyInfo, offered: AccessKeyInfo): Partial<Restriction> {
+    const { link } = this.#options;
+    const held = { group: own.groups, policy: own.policies };
+    const [ours, theirs] = [own.pairs[0], offered.pairs[0]];
+    return {
+      isDisabled: !own.enabled,
+      keepsSecrets: (ours?.createdAt.getTime() ?? 0) > (theirs?.createdAt.getTime() ?? Infinity),
+      isWithheld: (kind, name) =>
+        !held[kind]?.includes(name) && link.wasDeleted(own.name, own.createdAt.getTime(), `${kind}/${name}`),
+    };
   }
 
   #isConfined({ key }: Item): boolean {

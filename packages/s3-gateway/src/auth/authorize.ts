@@ -17,6 +17,7 @@ import {
   noPolicy,
   objectAclPolicy,
   type Policy,
+  policyAtSite,
   type RequestFacts,
   s3TagsAttribute,
   scopeOf,
@@ -290,7 +291,8 @@ export class RequestAccess {
     const question = { identity: this.identity, request, origin: this.origin, wallMs: this.#context.clock.wallMs() };
     const original = this.originalOf(request.bucket);
     if (original) return decideInSnapshot(question, original, statements);
-    return decide(question, hasAcl ? [...statements, ...this.#objectPolicy] : statements);
+    const policy = statements.length > 0 ? policyAtSite(this.#bucketOf(request), statements) : statements;
+    return decide(question, hasAcl ? [...policy, ...this.#objectPolicy] : policy);
   }
 
   /** A caller's own rights need no settings, and so no SuperNode, unless the bucket's policy has a Deny. */

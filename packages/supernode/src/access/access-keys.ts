@@ -41,7 +41,7 @@ import {
 } from "@quorumfs/proto";
 import type { Notice } from "../events/event-log.js";
 import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
-import { changedIdentity, changeTo } from "./key-identity.js";
+import { changedIdentity, changeTo, removedGrants } from "./key-identity.js";
 import { KeyUse } from "./key-use.js";
 import { checkOperatorsRemain, hasOperator } from "./operators.js";
 
@@ -277,7 +277,8 @@ export class AccessKeys {
       ].filter(Boolean);
       this.#checkOperatorsRemain(name, { key, secrets });
       if (changedParts.length > 0 && !request.dryRun) {
-        await this.#put({ key, secrets });
+        const tombstones = this.#options.isShared?.() ? removedGrants(stored.key, key) : [];
+        await this.state.commit({ keys: new Map([[name, { key, secrets }]]), tombstones });
         this.#recordEvent("key.changed", name, `had its ${changedParts.join(" and ")} changed`, by);
       }
       const shown = { ...withoutClientSecret(key), lastUsedAtMs: this.#usage.lastUsedAtMs(key) };

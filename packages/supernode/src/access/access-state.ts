@@ -5,7 +5,7 @@
 import { type AccessDocument, type Clock, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
 import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { Notifier } from "../notifier.js";
-import { type AccessChange, documentKeyOf, type KeyLife, KeyStore } from "./key-store.js";
+import { type AccessChange, documentKeyOf, type Tombstone, KeyStore } from "./key-store.js";
 
 /** The keys are listed in one message, which is limited to 4 MiB, and so are the documents. This is 15,000 users. */
 const bytesMax = 3 * 1024 * 1024;
@@ -73,7 +73,7 @@ export class AccessState {
     this.changed.announce();
   }
 
-  wasDeleted(key: KeyLife): boolean {
+  wasDeleted(key: Tombstone): boolean {
     return this.#store.hasTombstone(key);
   }
 

@@ -20,6 +20,7 @@ import {
   noPolicy,
   parseIsoTime,
   type Policy,
+  policyAtSite,
   type Question,
   reachIn,
   type RequestFacts,
@@ -232,7 +233,11 @@ function bucketPolicyOf(name: string, { state, changes, settingsOf }: ExplainOpt
   return changes.run(async () => {
     const bucket = state.bucket(name);
     if (!bucket) return noPolicy;
-    return bucketAccessOf(settingsOf(bucket), { bucket: name, honorsAcls: false, isPolicyForS3Only: !bucket.policy })
-      .statements;
+    const access = bucketAccessOf(settingsOf(bucket), {
+      bucket: name,
+      honorsAcls: false,
+      isPolicyForS3Only: !bucket.policy,
+    });
+    return policyAtSite(bucket, access.statements);
   });
 }

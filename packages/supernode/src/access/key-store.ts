@@ -16,12 +16,15 @@ export interface AccessChange<Key = AccessKeySecrets> {
   readonly keys?: ReadonlyMap<string, Key | undefined>;
   /** An empty text deletes it. */
   readonly document?: AccessDocument;
-  /** The keys whose deletion is remembered for good. */
-  readonly tombstones?: readonly KeyLife[];
+  /** The deletions that are remembered for good. */
+  readonly tombstones?: readonly Tombstone[];
 }
 
-/** Tells a key from an earlier or later one with its name. */
-export type KeyLife = Pick<AccessKey, "name" | "createdAtMs">;
+/** The time tells a key from an earlier or later one with its name. */
+export interface Tombstone extends Pick<AccessKey, "name" | "createdAtMs"> {
+  /** `group/NAME` or `policy/NAME`, if only that was taken from the key. */
+  readonly grant?: string | undefined;
+}
 
 const revisionKey = Buffer.from("revision");
 const lowestRowKey = new Uint8Array(1);
@@ -51,7 +54,7 @@ export class KeyStore {
   }
 
   /** A damaged row counts too. */
-  hasTombstone(key: KeyLife): boolean {
+  hasTombstone(key: Tombstone): boolean {
     return this.#disk.table(tables.meta).get(Buffer.from(tombstoneOf(key))) !== undefined;
   }
 
@@ -92,8 +95,8 @@ export class KeyStore {
   }
 }
 
-function tombstoneOf({ name, createdAtMs }: KeyLife): string {
-  return `deleted/${name}/${createdAtMs}`;
+function tombstoneOf({ name, createdAtMs, grant }: Tombstone): string {
+  return `deleted/${name}/${createdAtMs}${grant ? `/${grant}` : ""}`;
 }
 
 export function documentKeyOf({ kind, name }: Omit<AccessDocument, "text">): string {

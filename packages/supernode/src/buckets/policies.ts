@@ -12,6 +12,7 @@ import {
   mayInCluster,
   noPolicy,
   type Policy,
+  policyAtSite,
   type Principal,
   QuorumError,
 } from "@quorumfs/core";
@@ -53,7 +54,7 @@ export class BucketPolicies {
 
   bucketPolicy(name: string): Policy {
     const bucket = this.#state.bucket(name);
-    return (bucket?.policy && this.#entryOf(bucket)?.statements) ?? noPolicy;
+    return policyAtSite(bucket, (bucket?.policy && this.#entryOf(bucket)?.statements) ?? noPolicy);
   }
 
   hasPublicBucket(): boolean {

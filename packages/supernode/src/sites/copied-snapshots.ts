@@ -52,6 +52,7 @@ export function copiedSnapshots(
   function withNameFree(before: BucketSnapshots, name: string): BucketSnapshots {
     const owner = before.list.find((own) => own.name === name);
     if (!owner) return before;
+    if (isLocked(owner)) throw refused("its copy differs, but is locked, and stays until the lock ends");
     let count = 1;
     while (before.list.some((own) => own.name === `kept${count}`)) count += 1;
     return withChanged(before, owner.epoch, { name: checkName(`kept${count}`), kept: true });

@@ -98,8 +98,8 @@ export class Peer implements SiteLink {
     return this.#options.rights.preparePolicy(this.peer.name);
   }
 
-  wasDeleted(name: string, createdAtMs: number): boolean {
-    return this.#options.keys.state.wasDeleted({ name, createdAtMs });
+  wasDeleted(name: string, createdAtMs: number, grant?: string): boolean {
+    return this.#options.keys.state.wasDeleted({ name, createdAtMs, grant });
   }
 
   report(bucket: string, since: number, progress: Partial<CopyProgress>): void {

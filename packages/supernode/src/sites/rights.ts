@@ -3,7 +3,8 @@
  * the users who came from it. Both are ordinary ones, so DataNodes and gateways know nothing of this.
  */
 import {
-  isFromOtherSite,
+  actionsReservedAtCopy,
+  bucketsFromOtherSites,
   isReadOnlyHere,
   isSiteKeyName,
   pause,
@@ -115,7 +116,7 @@ function rulesToCopy({ name, site }: Bucket): readonly string[] {
  * @param before the policy's present text
  */
 function confinementOf(site: string, all: readonly Bucket[], before: string): readonly object[] {
-  const arrived = all.filter(isFromOtherSite);
+  const arrived = bucketsFromOtherSites(all);
   const shared = arrived.filter((bucket) => bucket.site?.peer === site);
   const hasCopies = shared.some(isReadOnlyHere);
   const isHandedOver = !hasCopies && !shared.some((bucket) => bucket.site?.isForced);
@@ -124,9 +125,10 @@ function confinementOf(site: string, all: readonly Bucket[], before: string): re
   const open = arrived.filter((one) => one.site?.peer === site || before.includes(`:::${one.name}"`));
   const NotResource = open.flatMap(({ name }) => [`arn:aws:s3:::${name}`, `arn:aws:s3:::${name}/*`]);
   const others = open.length > 0 ? { NotResource } : { Resource: "*" };
-  const Action = ["s3:DeleteBucket", "s3:PutBucketNotification", "quorumfs:ConfigureBucket"];
   return [
     { Sid: "OnlyReplicatedBuckets", Effect: "Deny", NotAction: "s3:ListAllMyBuckets", ...others },
-    ...(hasCopies ? [{ Sid: "CopiesAreForOperators", Effect: "Deny", Action, Resource: "*" }] : []),
+    ...(hasCopies
+      ? [{ Sid: "CopiesAreForOperators", Effect: "Deny", Action: actionsReservedAtCopy, Resource: "*" }]
+      : []),
   ];
 }

@@ -182,7 +182,7 @@ export class Roles {
       const before = siteOf(bucket);
       // By the clock, so that a restored store does not give a turn out again.
       const turn = Math.max((before?.turn ?? 0) + 1, clock.wallMs());
-      const site = next(before, turn);
+      const site = withOrigin(next(before, turn), before);
       if (!site || (before && isDeepStrictEqual(SiteMessage.fromPartial(site), SiteMessage.fromPartial(before))))
         return before?.turn ?? 0;
       requireConfirmed(state);
@@ -222,6 +222,13 @@ function ownPart(
     ruleDocument: own?.ruleDocument,
     writableUntil: own?.role === "copy" ? own.writableUntil : turn,
   };
+}
+
+/** The first promotion would erase the only sign of where a bucket began. */
+function withOrigin(site: BucketSite | undefined, before: BucketSite | undefined): BucketSite | undefined {
+  if (!site || site.generation === 0 || site.family !== before?.family) return site;
+  const beganHere = before.beganHere ?? (before.generation === 0 && before.role !== "copy");
+  return beganHere ? { ...site, beganHere } : site;
 }
 
 function requireWritable(name: string, site: BucketSite | undefined): void {

@@ -48,7 +48,23 @@ const rules = {
   ],
   "revocations that never arrived outlive the switches": [
     ["a deleted key never arrives", users, "sides.stored[title] !== null", "false"],
-    ["a disabled key stays so", users, "own?.key?.enabled === false", "false"],
+    ["a disabled key stays so", users, "!own.enabled", "false"],
+  ],
+  "a new secret, a detached policy and a removal from a group outlive the switches": [
+    ["a newer secret stays", users, "keepsSecrets: ", "keepsSecrets: false && "],
+    ["a removed group or policy stays away", users, "!held[kind]?.includes(name)", "false"],
+  ],
+  "a restored source brings back neither old secrets nor old rights": [
+    ["a removal needs proof", users, "link.wasDeleted(own.name,", "Boolean(own.name,"],
+  ],
+  "a copied bucket policy lets nobody configure the copy": [
+    ["a copy's policy allows no configuration", core, "!bucket || !isReadOnlyHere(bucket)", "true"],
+  ],
+  "a bucket that is back from the users' site is closed to them again": [
+    ["a bucket remembers where it began", roles, "beganHere ? {", "false ? {"],
+  ],
+  "a locked snapshot keeps its name when its original has other files": [
+    ["a locked snapshot is not renamed", list, "isLocked(owner)", "false"],
   ],
   "a restore sends no file again": [
     ["the copy repeats a restore", histories, "listed.isRestored &&", "false &&"],

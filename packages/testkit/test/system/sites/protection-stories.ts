@@ -17,6 +17,25 @@ async function handOver(from, to): Promise<void> {
   await from.caughtUp();
 }
 
+/** The copy takes over by force, and hands back. */
+async function failOverAndBack(a, b, heal = () => {}): Promise<void> {
+  await b.fs.sites.promote("box", { force: true });
+  heal();
+  await a.until(({ site }) => site.role === "demoted");
+  await a.fs.sites.follow("box");
+  await handOver(b, a);
+}
+
+const secretsOf = async ({ fs }) => (await fs.keys.export()).map(({ pairs }) => pairs.map((one) => one.secretKey));
+
+async function addReaders({ fs: { access, keys } }): Promise<void> {
+  await access.setPolicy("reading", allowing("s3:GetObject"));
+  await access.setGroup("staff", { policies: ["reading"] });
+  await keys.create("ada", { policies: ["reading"] });
+  await keys.create("bob", { groups: ["staff"] });
+  await keys.create("eve", { allow: ["list:box"] });
+}
+
 export const protectionStories = {
   "what the copy has taken or locked outlasts the source's deletions, and keeps its name": story(
     { before: (a) => a.snapshot("good") },
@@ -198,16 +217,108 @@ export const protectionStories = {
     await a.fs.keys.delete("deleted");
     await a.fs.keys.disable("disabled");
     await a.fs.keys.revoke("revoked");
-    await b.fs.sites.promote("box", { force: true });
-    heal();
-    await a.until(({ site }) => site.role === "demoted");
-    await a.fs.sites.follow("box");
-    await handOver(b, a);
+    await failOverAndBack(a, b, heal);
     for (const { fs } of [a, b])
       assert.deepEqual(
         (await fs.keys.list()).filter(({ enabled, pairs }) => enabled && pairs.length > 0),
         [],
       );
+  }),
+
+  "a new secret, a detached policy and a removal from a group outlive the switches": story(withUsers, async (a, b) => {
+    await addReaders(a);
+    await b.caughtUp();
+    const heal = a.cutFrom(b);
+    await a.fs.keys.set("ada", { policies: { remove: ["reading"] } });
+    await a.fs.keys.set("bob", { groups: { remove: ["staff"] } });
+    await a.fs.keys.rotate("eve", { graceMs: 0 });
+    const secrets = await secretsOf(a);
+    await failOverAndBack(a, b, heal);
+    for (const at of [a, b])
+      assert.deepEqual(
+        [await reads(at, "ada", "box"), await reads(at, "bob", "box"), await secretsOf(at)],
+        [false, false, secrets],
+      );
+    await handOver(a, b);
+    await b.fs.keys.set("ada", { policies: { add: ["reading"] } });
+    await a.caughtUp();
+    assert(await reads(a, "ada", "box"));
+  }),
+
+  "a restored source brings back neither old secrets nor old rights": story(withUsers, async (a, b) => {
+    await addReaders(a);
+    const restore = a.image();
+    await a.fs.keys.set("ada", { policies: { remove: ["reading"] } });
+    await a.fs.keys.set("eve", { groups: { add: ["staff"] } });
+    await a.fs.keys.rotate("bob", { graceMs: 0 });
+    await b.caughtUp();
+    const secrets = await secretsOf(a);
+    const heal = a.cutFrom(b);
+    await restore();
+    await failOverAndBack(a, b, heal);
+    assert.deepEqual(
+      [await reads(a, "ada", "box"), await reads(a, "eve", "box"), await secretsOf(a)],
+      [false, true, secrets],
+    );
+  }),
+
+  "a copied bucket policy lets nobody configure the copy": story(withUsers, async (a, b) => {
+    const Statement = [
+      { Effect: "Allow", Principal: "*", Action: "*", Resource: ["arn:aws:s3:::box", "arn:aws:s3:::box/*"] },
+    ];
+    await a.fs.buckets.setSettings("box", { policy: JSON.stringify({ Statement }) });
+    await a.fs.keys.create("ada", { allow: ["read:box"] });
+    await b.fs.keys.create("owner", { allow: ["all:box"] });
+    await b.caughtUp();
+    for (const action of ["quorumfs:ConfigureBucket", "s3:PutBucketNotification", "s3:DeleteBucket"]) {
+      const may = async ({ fs }, who) => (await fs.access.check({ who, action, resource: "box" })).allowed;
+      assert.deepEqual([await may(a, "anonymous"), await may(b, "owner")], [true, true]);
+      assert.deepEqual([await may(b, "anonymous"), await may(b, "ada")], [false, false]);
+    }
+    assert(await reads(b, "anonymous", "box"));
+  }),
+
+  "a bucket that is back from the users' site is closed to them again": story(withUsers, async (a, b, world) => {
+    await b.fs.buckets.create("private");
+    await b.fs.sites.replicate("private");
+    for (const [from, to] of [
+      [b, a],
+      [a, b],
+    ]) {
+      await world.sleep(3000);
+      await from.fs.sites.demote("private");
+      await to.fs.sites.promote("private");
+    }
+    await a.fs.keys.create("ada", { allow: ["all:*"] });
+    await a.fs.keys.create("anonymous", { allow: ["read:box", "read:private"] });
+    await b.caughtUp();
+    for (const who of ["ada", "anonymous"])
+      assert.deepEqual([await reads(b, who, "box"), await reads(b, who, "private")], [true, false]);
+    await handOver(a, b);
+    await b.fs.keys.create("bob", { allow: ["all:*"] });
+    await handOver(b, a);
+    assert(await reads(a, "bob", "box"));
+  }),
+
+  "a locked snapshot keeps its name when its original has other files": story({ nodes: 3 }, async (a, b, world) => {
+    await a.kill(3);
+    await a.write({ late: "late" });
+    await a.snapshot("good");
+    await b.caughtUp();
+    await b.fs.snapshots.lock("box", "good", inMs(b, dayMs));
+    await a.kill(1, 2);
+    await a.restart(3);
+    await a.add(2);
+    await a.recover(1, 2);
+    await a.untilLayoutSettled();
+    await a.report();
+    await a.fs.recovery.finish();
+    assert.deepEqual(await a.files("box--good"), { old: "old" });
+    await b.fs.sites.follow("box");
+    await world.sleep(15_000);
+    assert.deepEqual(await b.snapshotNames(), ["good"]);
+    assert.deepEqual(await b.files("box--good"), { late: "late", old: "old" });
+    assert.match((await b.status()).problem, /differs, but is locked/);
   }),
 
   "a handover waits for a source that is slow to answer": story({}, async (a, b, world) => {

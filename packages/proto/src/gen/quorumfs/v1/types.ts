@@ -508,7 +508,11 @@ export interface BucketSite {
     | number
     | undefined;
   /** The elements of S3's replication configuration as they were put at this site, in XML. */
-  ruleDocument?: string | undefined;
+  ruleDocument?:
+    | string
+    | undefined;
+  /** From the first promotion on: this site was the family's first source. */
+  beganHere?: boolean | undefined;
 }
 
 /** As the bucket setting `snapshotSchedule`. */
@@ -2961,6 +2965,7 @@ function createBaseBucketSite(): BucketSite {
     schedule: undefined,
     writableUntil: undefined,
     ruleDocument: undefined,
+    beganHere: undefined,
   };
 }
 
@@ -3010,6 +3015,9 @@ export const BucketSite: MessageFns<BucketSite> = {
     }
     if (message.ruleDocument !== undefined) {
       writer.uint32(122).string(message.ruleDocument);
+    }
+    if (message.beganHere !== undefined) {
+      writer.uint32(128).bool(message.beganHere);
     }
     return writer;
   },
@@ -3147,6 +3155,14 @@ export const BucketSite: MessageFns<BucketSite> = {
             message.ruleDocument = reader.string();
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.beganHere = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3181,6 +3197,7 @@ export const BucketSite: MessageFns<BucketSite> = {
       : undefined;
     message.writableUntil = object.writableUntil ?? undefined;
     message.ruleDocument = object.ruleDocument ?? undefined;
+    message.beganHere = object.beganHere ?? undefined;
     return message;
   },
 };
