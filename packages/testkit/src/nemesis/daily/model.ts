@@ -107,6 +107,11 @@ export class Bucket {
     return [...this.uploads].flatMap(({ sentParts }) => sentParts);
   }
 
+  /** A snapshot from another site also keeps the files that overtook it, and which those are is a matter of timing. */
+  mayHoldMore(): boolean {
+    return this.isReplicated && this.snapshots.size > 0;
+  }
+
   heldBytes(): number {
     return storedBytes(this.contents()) + bytesOf(this.sentParts());
   }
