@@ -328,7 +328,7 @@ test.each(["", "--certs-dir ~/certs"])(
     const typed = command.replace("quorumfs-server", "").replace("DIRECTORY", "~/data").replaceAll("'", "");
     const next = await configOf(`${typed} ${peers}`, "");
     expect([next.s3, next.supernode]).toEqual([first.s3, first.supernode]);
-    // Whoever forgets the variables must not give the cluster the default password.
+    // A machine that starts without the variables must not give the cluster the default password.
     expect(next.minio).toMatchObject({ root: { keepsExisting: true }, keepsRoles: true });
   },
 );

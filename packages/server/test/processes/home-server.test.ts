@@ -14,7 +14,9 @@ import { binary, buildOnce, buildTimeoutMs, isInstalled, Program, waitUpTo } fro
 jest.setTimeout(600_000);
 
 const until = waitUpTo(300_000);
+// Only faketime can step one process's clock. CI installs it.
 const clockTest = process.platform === "linux" && isInstalled("faketime") ? test : test.skip;
+// Mounting a real pool needs root, FUSE and mergerfs. CI installs mergerfs.
 const poolTest = process.getuid?.() === 0 && existsSync("/dev/fuse") && isInstalled("mergerfs") ? test : test.skip;
 let directory: string;
 let port: number;

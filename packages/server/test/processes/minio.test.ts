@@ -478,6 +478,7 @@ test("MinIO's variables do not turn a container that has a store into a new, emp
   expect(await argumentsWith(`${directory}/data/_quorumfs`)).toBe("[]\n");
 });
 
+// Root ignores file modes, so only a real mount is read-only for every user.
 const mayMount = spawnSync("unshare", ["--mount", "true"]).status === 0;
 
 (mayMount ? test : test.skip)(

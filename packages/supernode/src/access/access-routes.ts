@@ -117,7 +117,7 @@ export function accessRoutes({
     unaryRoute(
       IdentityServiceService.listAccessDocuments,
       withClusterCheck((_request, _by, { principal }) => {
-        // Whoever may see keys may see the documents that they name.
+        // A caller that may see keys may see the documents that they name.
         keysOfferedTo(principal);
         return { documents: documents.list() };
       }),
