@@ -24,12 +24,16 @@ describe("stream", () => {
       (["history", "sample", "events", "nodes", "layout", "workload"] as const).every((event) => tab.last(event)),
     );
     const client = await cluster.client();
-    for (let index = 0; index < 20; index += 1) await client.put(`files/${index}`, "x");
-    for (let index = 0; index < 20; index += 1) await client.get(`files/${index}`);
     const sum = (kind: "get" | "put") =>
       tab.all("sample").reduce((total, { kinds }) => total + (kinds[kind]?.answeredPerSecond ?? 0), 0);
-    await waitUntil("they were counted", () => sum("put") > 15 && sum("get") > 15);
-    const busy = tab.all("sample").find(({ kinds }) => kinds.put);
+    const busySample = () => tab.all("sample").find(({ kinds, nodes }) => kinds.put && nodes.every(({ load }) => load));
+    // A sample has rates, and can span more than a second, so a fixed number of requests has no fixed sum.
+    await waitUntil("they were counted", async () => {
+      await client.put("files/a", "x");
+      await client.get("files/a");
+      return sum("put") > 15 && sum("get") > 15 && busySample();
+    });
+    const busy = busySample();
     expect(busy?.kinds.put?.p50Ms).toBeGreaterThan(0);
     expect(busy?.nodes.map(({ node }) => node)).toEqual([1, 2, 3]);
     expect(busy?.nodes.every(({ load }) => load !== null && load.residentBytes > 0)).toBe(true);
