@@ -5,6 +5,9 @@ import { type FramedValue, type FramedWrite, framedWrites, writeCountOf } from "
 /** Indexing this many writes takes about two milliseconds of the event loop. */
 const unindexedWritesMax = 4096;
 
+/** Every new chunk causes a scan, and merging all entries for each would make a layer ever slower as it grows. */
+const recentEntriesMax = 128;
+
 /** The largest size that the buffer pool keeps. */
 const slabBytes = 1024 * 1024;
 
@@ -86,7 +89,7 @@ export class Layer {
 
   /** A table's entries, sorted by key. */
   entries(table: string): readonly LayerEntry[] {
-    return this.#tables.get(table)?.sorted() ?? [];
+    return this.#tables.get(table)?.runs(0).older ?? [];
   }
 
   /**
@@ -94,14 +97,17 @@ export class Layer {
    * each.
    */
   *within(table: string, { start, end, reverse = false }: TableRange): Generator<LayerEntry, undefined> {
-    const entries = this.entries(table);
-    if (entries.length === 0) return;
-    const from = lowerBound(entries, latin1(start));
-    const to = end ? lowerBound(entries, latin1(end)) : entries.length;
-    for (let step = 0; step < to - from; step += 1) {
-      const entry = entries[reverse ? to - 1 - step : from + step];
-      if (entry) yield entry;
+    const entries = this.#tables.get(table);
+    if (!entries) return;
+    const bounds = { start: latin1(start), end: end && latin1(end), reverse };
+    const { older, recent } = entries.runs();
+    const [nextOlder, nextRecent] = [cursor(older, bounds), cursor(recent, bounds)];
+    let other = nextRecent();
+    for (let entry = nextOlder(); entry; entry = nextOlder()) {
+      for (; other && other.key < entry.key !== reverse; other = nextRecent()) yield other;
+      yield entry;
     }
+    for (; other; other = nextRecent()) yield other;
   }
 
   get #tables(): ReadonlyMap<string, SortedEntries> {
@@ -132,7 +138,8 @@ interface MutableEntry extends LayerEntry {
 /** Sorts lazily, and only the entries added since the last sort, so that scans between writes stay cheap. */
 class SortedEntries {
   readonly #byKey = new Map<string, MutableEntry>();
-  #sorted: readonly MutableEntry[] = [];
+  #older: readonly MutableEntry[] = [];
+  #recent: readonly MutableEntry[] = [];
   #unsorted: MutableEntry[] = [];
 
   get(key: string): LayerEntry | undefined {
@@ -150,14 +157,34 @@ class SortedEntries {
     this.#unsorted.push(entry);
   }
 
-  sorted(): readonly LayerEntry[] {
+  /** All entries, in two sorted lists that never change. */
+  runs(recentMax = recentEntriesMax): {
+    readonly older: readonly LayerEntry[];
+    readonly recent: readonly LayerEntry[];
+  } {
     if (this.#unsorted.length > 0) {
-      const added = this.#unsorted.sort((a, b) => (a.key < b.key ? -1 : 1));
-      this.#sorted = this.#sorted.length === 0 ? added : mergeSorted(this.#sorted, added);
+      this.#recent = mergeSorted(
+        this.#recent,
+        this.#unsorted.sort((a, b) => (a.key < b.key ? -1 : 1)),
+      );
       this.#unsorted = [];
     }
-    return this.#sorted;
+    if (this.#recent.length > recentMax) {
+      this.#older = mergeSorted(this.#older, this.#recent);
+      this.#recent = [];
+    }
+    return { older: this.#older, recent: this.#recent };
   }
+}
+
+/** @returns a function that gives the next entry within the bounds */
+function cursor(
+  entries: readonly LayerEntry[],
+  { start, end, reverse }: { readonly start: string; readonly end: string | undefined; readonly reverse: boolean },
+): () => LayerEntry | undefined {
+  let from = lowerBound(entries, start);
+  let to = end === undefined ? entries.length : lowerBound(entries, end);
+  return () => (from < to ? entries[reverse ? (to -= 1) : (from += 1) - 1] : undefined);
 }
 
 function mergeSorted(a: readonly MutableEntry[], b: readonly MutableEntry[]): MutableEntry[] {

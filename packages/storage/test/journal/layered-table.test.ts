@@ -52,7 +52,6 @@ describe("layered table", () => {
           if (value) oracle.set(hex(name), hex(value));
           else oracle.delete(hex(name));
         }
-        expect(layered.count()).toBe(oracle.size);
         for (const { key: name } of written) {
           const found = layered.get(name);
           expect(found && hex(found)).toBe(oracle.get(hex(name)));
@@ -64,6 +63,7 @@ describe("layered table", () => {
         if (reverse) wanted.reverse();
         const scanned: TableRange = { start, reverse, ...(end && { end }) };
         expect([...layered.range(scanned)].map(({ key: name, value }) => [hex(name), hex(value)])).toEqual(wanted);
+        expect(layered.count()).toBe(oracle.size);
       }),
       { numRuns: 250 },
     );
