@@ -48,8 +48,8 @@ function heldBytes(): number {
   setFlagsFromString("--expose-gc");
   // The second collection waits until the first has freed its buffers.
   runInNewContext("gc(); gc()");
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
+  const { heapUsed, external } = process.memoryUsage();
+  return heapUsed + external;
 }
 
 /** One DataNode, until it is in sync. Its first start on the generated rows counts them, as after an upgrade. */

@@ -83,4 +83,5 @@ export { type RunningChecksum, runningChecksum } from "./s3/running-checksum.js"
 export { loadChecksum } from "./s3/wasm-checksums.js";
 export { consuming, hashStream } from "./streams.js";
 export { type StreamingHash, streamingHash } from "./adapters/hash-threads.js";
+export { copyInto, sharedBuffers } from "./adapters/shared-buffers.js";
 export { threadPool } from "./adapters/thread-pool.js";

@@ -9,7 +9,7 @@ const digestOf = (algorithm, bytes) => createHash(algorithm).update(bytes).diges
 
 test.each([100, undefined])("content with a size of %s is hashed at once", (size) => {
   using hash = streamingHash("md5", size);
-  hash.update(content.subarray(0, 100));
+  void hash.update(content.subarray(0, 100));
   expect(hash.digest()).toEqual(digestOf("md5", content.subarray(0, 100)));
 });
 
@@ -25,14 +25,24 @@ test.each([100, undefined])("content with a size of %s is hashed at once", (size
     const buffer = Buffer.alloc(3_000_000);
     for (let turn = 0; turn * 4099 < content.length; turn += 1) {
       using abandoned = streamingHash("md5", content.length);
-      abandoned.update(buffer.subarray(0, 10));
+      await abandoned.update(buffer.subarray(0, 10));
       for (const { hash, bytes, pieceBytes } of uploads) {
-        hash.update(buffer.subarray(0, bytes.subarray(turn * pieceBytes, (turn + 1) * pieceBytes).copy(buffer)));
+        await hash.update(buffer.subarray(0, bytes.subarray(turn * pieceBytes, (turn + 1) * pieceBytes).copy(buffer)));
       }
     }
     for (const { hash, algorithm, bytes } of uploads) {
       await expect(hash.digest()).resolves.toEqual(digestOf(algorithm, bytes));
     }
+  });
+
+  test("shared memory is read in place, and may be reused once the promise has resolved", async () => {
+    using hash = streamingHash("md5", content.length);
+    const buffer = Buffer.from(new SharedArrayBuffer(2 ** 20));
+    for (let at = 0; at < content.length; at += buffer.length) {
+      content.copy(buffer, 0, at);
+      await expect(hash.update(buffer)).resolves.toBeUndefined();
+    }
+    await expect(hash.digest()).resolves.toEqual(digestOf("md5", content));
   });
 
   test("content that never arrives has the hash of nothing", async () => {

@@ -149,6 +149,12 @@ export interface ByteSource {
    * source must wait for it. If `sink` throws or rejects, the source must stop and reject.
    */
   writeTo(sink: ByteSink): Promise<void>;
+  /**
+   * For gateways, which hash on other threads: an upload of a known size may call this before `writeTo`. The result
+   * then gets all bytes again, in order, in the client's shared memory, by the time that `sink` has taken the last. The
+   * client does not wait for its promises, but keeps the memory unchanged until they have settled.
+   */
+  inspectChunks?(): ByteSink;
 }
 
 export interface DeleteResult extends VoteInfo, Traced {

@@ -49,6 +49,26 @@ describe("upload", () => {
     expect([0, 1, 2, 3].map(copiesOf)).toEqual([3, 3, 3, 3]);
   });
 
+  it("leaves the chunks unchanged while their source still inspects them, even after the upload has failed", async () => {
+    const { fs, settle } = bench;
+    const seen = [];
+    const endings = [];
+    const source = {
+      inspectChunks: () => (chunk) => {
+        seen.push(chunk);
+        return new Promise((resolve) => endings.push(resolve));
+      },
+      writeTo: async (sink) => {
+        for await (const piece of inPieces(content, 65_000)) await sink(piece);
+        throw new Error("disconnected");
+      },
+    };
+    await expect(settle(fs.put("files/x", source, { size: content.length }))).rejects.toThrow("disconnected");
+    await settle(fs.put("files/y", Buffer.alloc(content.length)));
+    expect(equal(Buffer.concat(seen), content)).toBe(true);
+    for (const end of endings) end();
+  });
+
   it("stores what a read of another file pushes", async () => {
     const { fs, settle } = bench;
     await settle(fs.put("files/x", content.subarray(0, chunkBytes + 9)));

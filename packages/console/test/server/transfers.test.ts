@@ -71,6 +71,8 @@ describe("transfers", () => {
     const hash = createHash("sha256");
     for (let index = 0; index < pieces; index += 1) hash.update(piece);
     const etag = hash.digest("hex");
+    // The first upload reserves the shared buffers, which count in full although little of them is touched.
+    await (await cluster.client()).put("files/first", piece);
     const baseline = process.memoryUsage().arrayBuffers;
     let most = 0;
     function* content(): Generator<Buffer> {

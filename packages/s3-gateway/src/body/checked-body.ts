@@ -10,7 +10,7 @@ import type { BodyDigests, BodyOptions, RequestBody } from "./request-body.js";
 export interface CheckedBodyOptions extends Pick<BodyOptions, "isSha256Given" | "checksum"> {
   readonly size: number | undefined;
   /** Undefined if there is no body. */
-  readonly source: { writeTo(sink: BodySink): Promise<void> } | undefined;
+  readonly source: { writeTo(sink: BodySink, options: { readonly freesBytes: boolean }): Promise<void> } | undefined;
   /** Undefined if the body has no chunk framing. */
   readonly decoder?: ChunkedDecoder | undefined;
   readonly claimed: ClaimedDigests;
@@ -33,6 +33,8 @@ export class CheckedBody implements RequestBody {
   readonly #hashes: ContentHashes;
   #trailer: ReadonlyMap<string, string> = new Map();
   #bytesRead = 0;
+  /** Whether the consumer copies the pieces into chunks, and passes those to the hashes. */
+  #isInspected = false;
   #state: "unread" | "reading" | "ended" = "unread";
 
   constructor(options: CheckedBodyOptions) {
@@ -56,6 +58,11 @@ export class CheckedBody implements RequestBody {
     return all.length === 1 && all[0] ? all[0] : Buffer.concat(all);
   }
 
+  inspectChunks(): ByteSink {
+    this.#isInspected = true;
+    return (chunk) => this.#hashes.update(chunk);
+  }
+
   async writeTo(sink: ByteSink): Promise<void> {
     if (this.#state !== "unread") throw new Error("a body can be read only once");
     this.#state = "reading";
@@ -63,7 +70,8 @@ export class CheckedBody implements RequestBody {
     const loading = this.#hashes.load();
     if (loading) await loading;
     using _hashing = this.#hashes.expect(this.size);
-    await source?.writeTo((bytes) => (decoder ? this.#passAll(decoder.push(bytes), sink) : this.#pass(bytes, sink)));
+    const pass: BodySink = (bytes) => (decoder ? this.#passAll(decoder.push(bytes), sink) : this.#pass(bytes, sink));
+    await source?.writeTo(pass, { freesBytes: this.#isInspected });
     if (decoder) this.#trailer = decoder.end();
     this.#checkSize();
     const hashing = this.#hashes.end();
@@ -74,8 +82,8 @@ export class CheckedBody implements RequestBody {
   #pass(piece: Uint8Array, sink: ByteSink): void | Promise<void> {
     this.#bytesRead += piece.length;
     this.#checkSizeSoFar();
-    this.#hashes.update(piece);
-    return sink(piece);
+    const hashing = this.#isInspected ? undefined : this.#hashes.update(piece);
+    return hashing ? hashing.then(() => sink(piece)) : sink(piece);
   }
 
   #passAll(pieces: readonly Uint8Array[], sink: ByteSink): Promise<void> | undefined {

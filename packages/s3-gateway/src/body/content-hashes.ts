@@ -64,20 +64,21 @@ export class ContentHashes {
   }
 
   #runningMd5(): StreamingHash {
-    return (this.#md5 ??= streamingHash("md5", undefined));
+    return (this.#md5 ??= streamingHash("md5"));
   }
 
-  update(bytes: Uint8Array): void {
-    this.#runningMd5().update(bytes);
+  /** @returns see `StreamingHash.update` */
+  update(bytes: Uint8Array): Promise<void> | undefined {
     this.#sha256?.update(bytes);
     this.#checksum?.update(bytes);
+    return this.#runningMd5().update(bytes);
   }
 
   /** Hashes the content while passing it through unchanged. */
   async *through(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
     await this.load();
     for await (const bytes of content) {
-      this.update(bytes);
+      await this.update(bytes);
       yield bytes;
     }
   }

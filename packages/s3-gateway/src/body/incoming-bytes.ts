@@ -28,10 +28,15 @@ export class IncomingBytes {
     this.#clock = clock;
   }
 
-  /** To be called once. @throws S3Error `IncompleteBody`, `RequestTimeout`; what `sink` throws */
-  writeTo(sink: BodySink): Promise<void> {
+  /**
+   * To be called once.
+   *
+   * @param options.freesBytes for a sink that keeps no bytes unless it returns a promise
+   * @throws S3Error `IncompleteBody`, `RequestTimeout`; what `sink` throws
+   */
+  writeTo(sink: BodySink, { freesBytes = false } = {}): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#sink = sink;
+      this.#sink = freesBytes ? (bytes) => sink(bytes) ?? free(bytes) : sink;
       this.#outcome = { resolve, reject };
       if (this.#request.destroyed) return this.close();
       this.#request.on("data", this.#onData).on("end", this.#onEnd).on("close", this.#onClose);
@@ -101,4 +106,18 @@ export class IncomingBytes {
     this.#cancelTimer?.();
     return outcome;
   }
+}
+
+/**
+ * Node.js allocates a buffer for each piece of a body. Left to V8, they cause several full collections a second, which
+ * take a fifth of a large upload's CPU time. Node.js 20 has no `transfer`.
+ */
+function free({
+  buffer,
+  length,
+}: {
+  buffer: { byteLength: number; transfer?(bytes: number): unknown };
+  length: number;
+}): void {
+  if (buffer.byteLength === length) buffer.transfer?.(0);
 }

@@ -209,7 +209,8 @@ class Append {
     const firstBase = await this.#readBase();
     const firstHash = await firstBase.hash();
     let upload = this.#newUpload(owner, this.#progress);
-    const stored = await upload.write((sink) => content.writeTo(sink), { first: 0, hash: firstHash, head });
+    const hashes: ByteSink[] = [(chunk) => firstHash.update(chunk)];
+    const stored = await upload.write((sink) => content.writeTo(sink), { first: 0, hashes, head });
     assert(stored !== undefined, "an append of more than a chunk produced no extent");
     let extent = stored;
     const size = (this.#progress.totalBytes = extentBytes(extent));

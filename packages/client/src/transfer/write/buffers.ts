@@ -5,7 +5,7 @@
  * slowing the others.
  */
 import { assert, type CancelTimer, chunkBytesMax, type Clock } from "@quorumfs/core";
-import { crc32c, withinMemoryLimit } from "@quorumfs/platform";
+import { copyInto, crc32c, sharedBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { Lifetime } from "../lifetime.js";
 
 /** Enough to overlap reading, hashing and sending to three replicas; with the transport's buffers, under 64 MiB. */
@@ -15,10 +15,6 @@ export const stragglingBytesMax = uploadBytesMax / 2;
 const capacities = [16, 8, 4, 2, 1].map((share) => chunkBytesMax / share);
 // A replica counts as slow once it lags by this much.
 const straggleMs = 200;
-// Buffers are kept between uploads, for programs that store one file after another. All of them are kept for this long,
-// since freed memory would pile up until V8 collects it. After that, the pool keeps only enough for small files.
-const idleMs = 2_000;
-const idleBytesMax = chunkBytesMax;
 
 /** A chunk that is already durable on a quorum but is still being sent to slow replicas. */
 export interface Straggler {
@@ -36,13 +32,11 @@ interface Waiter {
 
 export class UploadBuffers {
   readonly #clock: Clock;
-  #free: ChunkBuffer[] = [];
   #takenBytes = 0;
   readonly #waiters = new Set<Waiter>();
   /** Each straggler with the time at which it became one, oldest first. */
   readonly #stragglers = new Map<Straggler, number>();
   #cancelAbandonTimer: CancelTimer | undefined;
-  #cancelTrim: CancelTimer | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -106,29 +100,18 @@ export class UploadBuffers {
 
   #lend(capacity: number): ChunkBuffer {
     this.#takenBytes += capacity;
-    const at = this.#free.findIndex((buffer) => buffer.capacity === capacity);
-    const [freeBuffer] = at < 0 ? [] : this.#free.splice(at, 1);
-    // Drop idle buffers to keep the total below the limit.
-    let idleBytes = this.#free.reduce((sum, buffer) => sum + buffer.capacity, 0);
-    while (this.#takenBytes + idleBytes > uploadBytesMax) idleBytes -= this.#free.shift()?.capacity ?? idleBytes;
-    return freeBuffer ?? new ChunkBuffer(capacity);
+    return new ChunkBuffer(capacity);
   }
 
   giveBack(buffer: ChunkBuffer): void {
-    assert(this.#takenBytes >= buffer.capacity, "a buffer was given back that was not taken");
-    buffer.clear();
-    this.#takenBytes -= buffer.capacity;
-    this.#free.push(buffer);
-    this.#serveWaiters();
-    if (this.#takenBytes > 0) return;
-    this.#cancelTrim?.();
-    this.#cancelTrim = this.#clock.after(idleMs, () => this.#trim());
-  }
-
-  #trim(): void {
-    if (this.#takenBytes > 0) return;
-    let idleBytes = 0;
-    this.#free = this.#free.filter(({ capacity }) => (idleBytes += capacity) <= idleBytesMax);
+    const release = (): void => {
+      assert(this.#takenBytes >= buffer.capacity, "a buffer was given back that was not taken");
+      sharedBuffers.giveBack(buffer.bytes);
+      this.#takenBytes -= buffer.capacity;
+      this.#serveWaiters();
+    };
+    if (buffer.hashing) void buffer.hashing.then(release);
+    else release();
   }
 
   #serveWaiters(): void {
@@ -171,10 +154,8 @@ export class UploadBuffers {
   /** Idempotent. */
   close(): void {
     this.#cancelAbandonTimer?.();
-    this.#cancelTrim?.();
     for (const straggler of [...this.#stragglers.keys()]) straggler.abandon();
     this.#stragglers.clear();
-    this.#free = [];
   }
 }
 
@@ -182,16 +163,18 @@ function capacityFor(bytes: number): number {
   return capacities.find((capacity) => capacity >= bytes) ?? chunkBytesMax;
 }
 
-/** The bytes of one chunk being uploaded. All replicas are sent from the same memory. */
+/** The bytes of one chunk being uploaded. The hashes and all replicas read the same memory. */
 export class ChunkBuffer {
   readonly capacity: number;
-  readonly #memory: Buffer;
+  /** Set if other threads read the bytes. The memory is reused only after them, even if the upload fails. */
+  hashing: Promise<unknown> | undefined;
+  #memory: Buffer;
   #size = 0;
 
   /** @param capacity bytes, up to a chunk */
   constructor(capacity: number) {
     this.capacity = capacity;
-    this.#memory = Buffer.allocUnsafeSlow(capacity);
+    this.#memory = sharedBuffers.take(capacity);
   }
 
   /** Bytes of content. */
@@ -203,16 +186,24 @@ export class ChunkBuffer {
     this.#size = 0;
   }
 
+  /** Continues in a shared buffer whose first `size` bytes are filled, and owns it from now on. */
+  adopt(memory: Buffer, size: number): void {
+    assert(this.#size === 0, "only an empty buffer adopts memory");
+    sharedBuffers.giveBack(this.#memory);
+    this.#memory = memory;
+    this.#size = size;
+  }
+
   /** Takes as many bytes as there is room for. @returns how many */
   append(bytes: Uint8Array): number {
-    const taken = Math.min(bytes.length, this.capacity - this.#size);
-    this.#memory.set(taken === bytes.length ? bytes : bytes.subarray(0, taken), this.#size);
+    const taken = Math.min(bytes.length, this.#memory.length - this.#size);
+    copyInto(this.#memory, taken === bytes.length ? bytes : bytes.subarray(0, taken), this.#size);
     this.#size += taken;
     return taken;
   }
 
   /** Adds `bytes` to the size. @returns the memory for them, which the caller fills */
-  extend(bytes: number): Uint8Array {
+  extend(bytes: number): Buffer {
     this.#size += bytes;
     return this.#memory.subarray(this.#size - bytes, this.#size);
   }

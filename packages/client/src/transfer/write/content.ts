@@ -53,6 +53,11 @@ export class Content {
     }
   }
 
+  /** See `ByteSource.inspectChunks`. Without a size, the source would end before its last chunk is complete. */
+  inspectChunks(): ByteSink {
+    return (this.size === undefined ? undefined : this.#source.inspectChunks?.()) ?? noop;
+  }
+
   /** All of the content if it fits into a record. Otherwise undefined, and {@link writeTo} starts at the beginning. */
   async readIfSmall(): Promise<Uint8Array | undefined> {
     this.#lifetime.check();

@@ -156,7 +156,8 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
   // Only small content has a proof.
   const mayBeSmall = (content.size ?? 0) <= inlineBytesMax;
   using sha256 = hashOfPart(context, content.size, mayBeSmall || part.sha256 !== false);
-  const hash = mayBeSmall ? { update: (bytes: Uint8Array) => [sha256.update(bytes), contentProof.add(bytes)] } : sha256;
+  const hashes: ByteSink[] = [(chunk) => sha256.update(chunk), content.inspectChunks()];
+  if (mayBeSmall) hashes.push((chunk) => void contentProof.add(chunk));
   let isTooLarge = false;
   const source = async (sink: ByteSink): Promise<void> => {
     isTooLarge = !(await content.writeTo(sink, bytesMax));
@@ -164,7 +165,7 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
   };
   try {
     const first = firstIndexOf(number, context.random);
-    const extent = await upload.write(source, { first, hash, size: content.size });
+    const extent = await upload.write(source, { first, hashes, size: content.size });
     const checksums = extent && checksumListOf(extent);
     if (checksums) listProof.add(checksums);
     const list = checksums && (await upload.writeBytes(checksums, first + extent.checksums.length));

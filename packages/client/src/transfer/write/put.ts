@@ -15,7 +15,7 @@ import type { Mutation, VersionLock } from "@quorumfs/proto";
 import { sha256 } from "../../files/content-hash.js";
 import type { FileCalls, PutCall } from "../../files/file-calls.js";
 import { attributesOf } from "../../files/mutation-request.js";
-import type { ByteSource, FileContent, FileInfo, PutResult } from "../../model/file.js";
+import type { ByteSink, ByteSource, FileContent, FileInfo, PutResult } from "../../model/file.js";
 import type { PutOptions, StoredContent, WantedAttributes } from "../../options.js";
 import type { OperationTracer } from "../../tracing/operation-tracer.js";
 import { toHex } from "../../model/hex.js";
@@ -125,7 +125,8 @@ export async function putContent(
   try {
     using hash = streamingHash("sha256", context.hashOnThreads ? source.size : undefined);
     const sinceMs = context.clock.nowMs();
-    const extent = await upload.write((sink) => source.writeTo(sink), { first: 0, hash, size: source.size });
+    const hashes: ByteSink[] = [(chunk) => hash.update(chunk), source.inspectChunks()];
+    const extent = await upload.write((sink) => source.writeTo(sink), { first: 0, hashes, size: source.size });
     const extents = extent ? [extent] : [];
     const size = (progress.totalBytes = extentsBytes(extents));
     tracer?.recordTransfer(

@@ -2,6 +2,9 @@
  * Holds the bytes of a client's incomplete chunks. An upload takes a send buffer only for a complete chunk, so a slow
  * source holds nothing but small pages with what it has delivered.
  *
+ * While memory is plentiful, a chunk of known size *reserves* one buffer instead, from which it is later sent without a
+ * copy. Reservations turn into pages before anybody has to wait or spill.
+ *
  * When the pages run out, uploads wait, except for the oldest few, the *leaders*. If these are fast, they soon free
  * their pages, and nothing touches the disk. If one of them is slow, waiting is pointless, and pages are spilled to
  * temporary files instead.
@@ -9,8 +12,9 @@
  * Sending short chunks would need no disk. But a repeated or resumed upload must cut its content at the same places.
  */
 import { type CancelTimer, chunkBytesMax, type Clock, type Log, QuorumError, noop } from "@quorumfs/core";
-import { withinMemoryLimit } from "@quorumfs/platform";
+import { copyInto, sharedBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { TransferScope } from "../context.js";
+import type { ChunkBuffer } from "./buffers.js";
 
 /** A temporary file. One call at a time. */
 export interface SpillFile {
@@ -31,6 +35,8 @@ export interface StagingOptions {
 export interface Spillable {
   /** How long it has waited for its source, less what the source has made up for. */
   readonly starvedMs: number;
+  /** Moves its bytes from its reservation to pages. */
+  compact(): void;
   /** Moves its pages to disk, and gives them back. */
   spill(): Promise<void>;
 }
@@ -68,6 +74,8 @@ export class Staging {
   readonly #chunks = new Set<Spillable>();
   /** The chunks that have pages to spill, by the age of their first one. */
   readonly #resident = new Set<Spillable>();
+  /** The size of each reservation. */
+  readonly #reserved = new Map<Spillable, number>();
   readonly #waiters = new Map<Spillable, Waiter>();
   readonly #spilling = new Set<Spillable>();
   #freePages: Uint8Array[] = [];
@@ -109,6 +117,7 @@ export class Staging {
   admit(chunk: Spillable, write: () => void, { lifetime, timeoutMs }: TransferScope): Promise<void> | undefined {
     lifetime.check();
     this.#chunks.add(chunk);
+    if (this.#takenBytes >= stagedBytesMax) this.#compact();
     if (this.#takenBytes < stagedBytesMax || this.#leaders().includes(chunk)) {
       write();
       this.#spill();
@@ -133,6 +142,26 @@ export class Staging {
     });
   }
 
+  /** @returns a shared buffer that the caller owns, or undefined unless memory is plentiful */
+  reserve(chunk: Spillable, bytes: number): Buffer | undefined {
+    if (this.#takenBytes + bytes > spillAboveBytes) return undefined;
+    this.#reserved.set(chunk, bytes);
+    this.#takenBytes += bytes;
+    return sharedBuffers.take(bytes);
+  }
+
+  #unreserve(chunk: Spillable): void {
+    this.#takenBytes -= this.#reserved.get(chunk) ?? 0;
+    this.#reserved.delete(chunk);
+  }
+
+  #compact(): void {
+    for (const chunk of this.#reserved.keys()) {
+      this.#unreserve(chunk);
+      chunk.compact();
+    }
+  }
+
   takePage(chunk: Spillable): Uint8Array {
     this.#resident.add(chunk);
     this.#takenBytes += pageBytes;
@@ -155,6 +184,7 @@ export class Staging {
 
   /** Starts no further spill of the chunk. The caller then gives its pages back, even if it has none. */
   remove(chunk: Spillable): void {
+    this.#unreserve(chunk);
     this.#chunks.delete(chunk);
     this.#resident.delete(chunk);
   }
@@ -176,6 +206,7 @@ export class Staging {
     if (this.#takenBytes <= spillAboveBytes) return;
     if (this.#spillFailure && clock.nowMs() - this.#spillFailure.atMs < spillRetryMs) return;
     if (!this.#hasSlowLeader) return;
+    this.#compact();
     // The fuller the memory, the more spills run at once.
     const wanted = spillsMax * Math.min(1, (this.#takenBytes - spillAboveBytes) / (stagedBytesMax - spillAboveBytes));
     for (const chunk of this.#resident) {
@@ -231,6 +262,9 @@ export class StagedChunk implements Spillable {
   readonly #staging: Staging;
   readonly #scope: TransferScope;
   readonly #pages: { readonly memory: Uint8Array; size: number }[] = [];
+  readonly #expectedBytes: number | undefined;
+  /** If set, it has all the bytes, and there are neither pages nor a file. */
+  #reservation: Buffer | undefined;
   /** The number of pages, from the first, that a spill is writing. They take no more bytes. */
   #spillingPages = 0;
   /** Never rejects. */
@@ -242,7 +276,9 @@ export class StagedChunk implements Spillable {
   #starvedSinceMs: number | undefined;
   #isOpen = false;
 
-  constructor(staging: Staging, scope: TransferScope) {
+  /** @param expectedBytes the size of the complete chunk, if known */
+  constructor(staging: Staging, scope: TransferScope, expectedBytes?: number) {
+    this.#expectedBytes = expectedBytes;
     this.#staging = staging;
     this.#scope = scope;
   }
@@ -276,6 +312,24 @@ export class StagedChunk implements Spillable {
   }
 
   #write(bytes: Uint8Array): void {
+    if (this.#size === 0 && this.#expectedBytes) this.#reservation ??= this.#staging.reserve(this, this.#expectedBytes);
+    if (this.#reservation) copyInto(this.#reservation, bytes, this.#size);
+    else this.#fillPages(bytes);
+    this.#size += bytes.length;
+    this.#starvedSinceMs = this.#staging.sourceMs;
+  }
+
+  compact(): void {
+    if (this.#reservation) this.#fillPages(this.#reservation.subarray(0, this.#size));
+    this.#dropReservation();
+  }
+
+  #dropReservation(): void {
+    if (this.#reservation) sharedBuffers.giveBack(this.#reservation);
+    this.#reservation = undefined;
+  }
+
+  #fillPages(bytes: Uint8Array): void {
     for (let from = 0; from < bytes.length;) {
       let page = this.#pages.at(-1);
       if (!page || page.size === pageBytes || this.#pages.length === this.#spillingPages) {
@@ -287,8 +341,6 @@ export class StagedChunk implements Spillable {
       page.size += part.length;
       from += part.length;
     }
-    this.#size += bytes.length;
-    this.#starvedSinceMs = this.#staging.sourceMs;
   }
 
   spill(): Promise<void> {
@@ -310,20 +362,30 @@ export class StagedChunk implements Spillable {
     this.#giveBack(pieces.length);
   }
 
+  /** Like {@link moveTo}, for an empty send buffer. That takes over a reservation without a copy. */
+  fill(buffer: ChunkBuffer): Promise<void> | undefined {
+    if (!this.#reservation) return this.moveTo(buffer.extend(this.#size));
+    buffer.adopt(this.#reservation, this.#size);
+    this.#reservation = undefined;
+    this.close();
+    return undefined;
+  }
+
   /**
    * Copies all bytes to `target`, and closes the chunk.
    *
    * @returns a promise only if some were spilled
    * @throws QuorumError `unavailable` if the disk has lost them
    */
-  moveTo(target: Uint8Array): Promise<void> | undefined {
+  moveTo(target: Buffer): Promise<void> | undefined {
+    this.compact();
     this.#staging.remove(this);
     if (this.#file) return this.#readBack(this.#file, target);
     this.#movePages(target);
     return undefined;
   }
 
-  async #readBack(file: SpillFile, target: Uint8Array): Promise<void> {
+  async #readBack(file: SpillFile, target: Buffer): Promise<void> {
     try {
       await this.#spilling;
       await file.readInto(target.subarray(0, this.#spilledBytes));
@@ -335,10 +397,10 @@ export class StagedChunk implements Spillable {
     this.#movePages(target);
   }
 
-  #movePages(target: Uint8Array): void {
+  #movePages(target: Buffer): void {
     let at = this.#spilledBytes;
     for (const { memory, size } of this.#pages) {
-      target.set(size === pageBytes ? memory : memory.subarray(0, size), at);
+      copyInto(target, size === pageBytes ? memory : memory.subarray(0, size), at);
       at += size;
     }
     this.close();
@@ -349,6 +411,7 @@ export class StagedChunk implements Spillable {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     this.#staging.remove(this);
+    this.#dropReservation();
     const release = (): void => {
       this.#file?.close();
       this.#giveBack(this.#pages.length);

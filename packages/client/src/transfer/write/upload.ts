@@ -1,6 +1,6 @@
 /**
- * Cuts content into the chunks of one upload. Each piece is hashed and staged as it arrives. A complete chunk moves into
- * a buffer and is sent while the next one fills; the client's buffer pool limits how many are in flight.
+ * Cuts content into the chunks of one upload. Each piece is staged as it arrives. A complete chunk gets a send buffer,
+ * and is hashed and sent while the next one fills; the client's buffer pool limits how many are in flight.
  */
 import { assert, chunkBytesMax, type Extent, noop, parseFileName, QuorumError, type ShardPlace } from "@quorumfs/core";
 import { type ChunkPlacement, hasQuorum } from "../../cluster/chunk-placement.js";
@@ -29,10 +29,11 @@ export interface UploadScope extends TransferScope {
 export interface WriteOptions {
   /** The index of the first chunk. */
   readonly first: number;
-  readonly hash?: { update(bytes: Uint8Array): unknown };
+  /** They get each complete chunk, in order. Its memory stays unchanged until their promises have settled. */
+  readonly hashes?: readonly ByteSink[];
   /** The total length, if known. */
   readonly size?: number | undefined;
-  /** Bytes that precede the source's, and have not been hashed. */
+  /** Bytes that precede the source's. */
   readonly head?: StagedChunk | undefined;
 }
 
@@ -77,16 +78,18 @@ export class Upload {
    * @throws QuorumError the error that ended the lifetime, or what `source` throws
    */
   async write(source: (sink: ByteSink) => unknown, options: WriteOptions): Promise<Extent | undefined> {
-    const { first, hash, head } = options;
+    const { first, hashes = [], head } = options;
     const { staging, buffers } = this.#context;
     const { lifetime, resume } = this.#options;
     const checksums: number[] = [];
-    let staged = head ?? new StagedChunk(staging, this.#options);
-    let size = staged.size;
+    let size = head?.size ?? 0;
+    const stageNext = () =>
+      new StagedChunk(staging, this.#options, options.size && Math.min(chunkBytesMax, options.size - size));
+    let staged = head ?? stageNext();
     const complete = (buffer: ChunkBuffer, last: Uint8Array): ChunkBuffer => {
       buffer.append(last);
-      if (staged === head) hash?.update(buffer.bytes);
-      staged = new StagedChunk(staging, this.#options);
+      this.#hash(buffer, hashes);
+      staged = stageNext();
       return buffer;
     };
     /**
@@ -97,14 +100,14 @@ export class Upload {
       staged.markComplete();
       const buffer = resume || staged.isSpilled ? undefined : buffers.tryTake(lifetime, staged.size + last.length);
       if (!buffer) return sendChunkLater(last);
-      void staged.moveTo(buffer.extend(staged.size));
+      void staged.fill(buffer);
       checksums.push(this.#sendNew(first + checksums.length, complete(buffer, last)));
       return undefined;
     };
     const sendChunkLater = async (last: Uint8Array): Promise<void> => {
       const buffer = await this.buffer(staged.size + last.length);
       try {
-        const reading = staged.moveTo(buffer.extend(staged.size));
+        const reading = staged.fill(buffer);
         if (reading) await reading;
       } catch (thrown) {
         this.giveBack(buffer);
@@ -116,7 +119,6 @@ export class Upload {
       if (piece.length === 0) return undefined;
       const roomBytes = chunkBytesMax - staged.size;
       const part = piece.length > roomBytes ? piece.subarray(0, roomBytes) : piece;
-      if (staged !== head) hash?.update(part);
       size += part.length;
       if (part.length < roomBytes && size !== options.size) return staged.append(part);
       const waiting = sendChunk(part);
@@ -135,6 +137,21 @@ export class Upload {
     if (size === 0) return undefined;
     const lastBytes = size - (checksums.length - 1) * chunkBytesMax;
     return { upload: this.#options.upload, first, chunkBytes: chunkBytesMax, lastBytes, checksums };
+  }
+
+  /** A failure ends the lifetime. */
+  #hash(buffer: ChunkBuffer, hashes: readonly ByteSink[]): void {
+    const fail = (thrown: unknown) => this.#options.lifetime.end(QuorumError.from(thrown));
+    const running: Promise<unknown>[] = [];
+    try {
+      for (const hash of hashes) {
+        const hashing = hash(buffer.bytes);
+        if (hashing) running.push(hashing.catch(fail));
+      }
+    } catch (thrown) {
+      fail(thrown);
+    }
+    if (running.length > 0) buffer.hashing = Promise.all(running);
   }
 
   /** Like {@link write}, for bytes in memory, of which there must be some. */

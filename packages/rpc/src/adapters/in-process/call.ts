@@ -6,7 +6,7 @@
  * that has no further use for a message's memory can hand it over instead.
  */
 import { CancelSource, type Duplex, type Method, noop, QuorumError, type ServedDuplex } from "@quorumfs/core";
-import { type BufferPool, pageBytes, plainBuffers } from "@quorumfs/platform";
+import { type BufferPool, copyInto, pageBytes, plainBuffers } from "@quorumfs/platform";
 import { bulkPaths } from "../bulk/bulk-stream.js";
 import { codecOf, Undecodable } from "../codec.js";
 import { FrameWindow } from "../frame-window.js";
@@ -269,7 +269,7 @@ function join(pieces: readonly Uint8Array[], pool: BufferPool): Uint8Array {
   const bytes = pool.take(padding + length).subarray(padding);
   let at = 0;
   for (const piece of pieces) {
-    bytes.set(piece, at);
+    copyInto(bytes, piece, at);
     at += piece.length;
   }
   return bytes;
