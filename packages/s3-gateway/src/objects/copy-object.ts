@@ -152,7 +152,7 @@ async function factsInPlace(
   const hashes = hashesForMissingChecksum(file, algorithm);
   if (hashes) {
     await hashes.load();
-    for await (const bytes of (await fs.read(name, { signal })).body) hashes.update(bytes);
+    for await (const bytes of (await fs.read(name, { signal })).body) await hashes.update(bytes);
   }
   return withChecksum({ ...factsOf(file), upload: undefined }, hashes);
 }

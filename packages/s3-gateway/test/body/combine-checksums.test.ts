@@ -9,7 +9,7 @@ beforeAll(async () => {
 
 function checksumOf(algorithm: ChecksumAlgorithm, ...pieces: readonly Uint8Array[]): string {
   const hashes = contentHashes({ checksum: algorithm, sha256: true });
-  for (const piece of pieces) hashes.update(piece);
+  for (const piece of pieces) void hashes.update(piece);
   return hashes.digest().checksum?.value ?? "";
 }
 
@@ -30,8 +30,8 @@ describe("checksums", () => {
   it("computes CRC64NVME for several interleaved streams", () => {
     const [a, b] = [contentHashes({ checksum: "CRC64NVME" }), contentHashes({ checksum: "CRC64NVME" })];
     for (const letter of "123456789") {
-      a.update(Buffer.from(letter));
-      b.update(Buffer.from("x"));
+      void a.update(Buffer.from(letter));
+      void b.update(Buffer.from("x"));
     }
     expect(b.digest().checksum?.value).toBe(checksumOf("CRC64NVME", Buffer.from("xxxxxxxxx")));
     expect(a.digest().checksum?.value).toBe(checksumOf("CRC64NVME", Buffer.from("123456789")));
