@@ -1,7 +1,7 @@
 /** What a command of `mc` declares, and what it gets. */
 import { invalidArgument } from "@quorumfs/core";
 import type { Alias, Aliases } from "./adapters/aliases.js";
-import { print } from "./adapters/local.js";
+import { print, statLocal } from "./adapters/local.js";
 import { Remote } from "./remote.js";
 
 const toggle = { type: "boolean" } as const;
@@ -94,6 +94,11 @@ export class Invocation {
     return alias && this.remoteAt(alias, operand);
   }
 
+  /** Only a path that exists counts, so that a mistyped alias is reported as one. */
+  async isLocal(operand: string): Promise<boolean> {
+    return !this.find(operand) && (await statLocal(operand)) !== undefined;
+  }
+
   remoteAt(alias: Alias, operand: string): Remote {
     return new Remote(alias, operand, { isInsecure: this.has("insecure") });
   }
@@ -101,7 +106,13 @@ export class Invocation {
   /** `ALIAS[/BUCKET[/KEY]]`, once its server answers. @throws QuorumError */
   async remote(operand = "", needs?: "bucket" | "key"): Promise<Remote> {
     const remote = this.find(operand);
-    if (!remote) throw invalidArgument(`there is no alias ${operand.split("/")[0]}; add it with \`mc alias set\``);
+    if (!remote) {
+      const [name = ""] = operand.split("/");
+      const noAlias = `there is no alias ${name}; add it with \`mc alias set\``;
+      if (await this.isLocal(operand))
+        throw invalidArgument(`only mb, ls, cat, cp and mirror take a local path${name && `, and ${noAlias}`}`);
+      throw invalidArgument(name === "" ? `\`${operand}\` does not exist` : noAlias);
+    }
     if (needs && remote[needs] === "") throw invalidArgument(`\`${operand}\` names no ${needs}`);
     await remote.awaitServer();
     return remote;

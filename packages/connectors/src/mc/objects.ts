@@ -1,6 +1,6 @@
 /** `mc ls`, `stat`, `cat`, `pipe` and `rm`. Scripts parse their output, so it has the form of MinIO's client. */
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { isoTimeOf, print, readLocal } from "./adapters/local.js";
+import { type Entry, isoTimeOf, listLocal, print, readLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
 import { headersOf } from "./copy.js";
 import { forEach, type Remote, type RemoteEntry } from "./remote.js";
@@ -12,7 +12,11 @@ export const objectCommands: readonly McCommand[] = [
     flags: ["recursive"],
     async run(operands, mc) {
       for (const operand of operands) {
-        for await (const entry of entriesOf(await mc.remote(operand), mc.has("recursive"))) await sayEntry(entry, mc);
+        const isRecursive = mc.has("recursive");
+        const entries = (await mc.isLocal(operand))
+          ? listLocal(operand, isRecursive)
+          : entriesOf(await mc.remote(operand), isRecursive);
+        for await (const entry of entries) await sayEntry(entry, mc);
       }
     },
   },
@@ -28,8 +32,9 @@ export const objectCommands: readonly McCommand[] = [
     operands: "ALIAS/BUCKET/KEY...",
     async run(operands, mc) {
       for (const operand of operands) {
-        const { objects, key } = await mc.remote(operand, "key");
-        for await (const piece of await objects.get(key)) await print(piece);
+        const remote = (await mc.isLocal(operand)) ? undefined : await mc.remote(operand, "key");
+        for await (const piece of remote ? await remote.objects.get(remote.key) : readLocal(operand))
+          await print(piece);
       }
     },
   },
@@ -71,7 +76,10 @@ async function* entriesOf(remote: Remote, isRecursive: boolean): AsyncGenerator<
   }
 }
 
-function sayEntry({ path, size, modifiedMs, etag, storageClass }: RemoteEntry, mc: Invocation): Promise<void> {
+function sayEntry(
+  { path, size, modifiedMs, etag = "", storageClass }: Entry & Partial<RemoteEntry>,
+  mc: Invocation,
+): Promise<void> {
   const lastModified = isoTimeOf(modifiedMs);
   const time = `[${lastModified.slice(0, 19).replace("T", " ")} UTC]`;
   const line = [time + sizeText(size).replace(" ", "").padStart(7), storageClass ?? [], path].flat().join(" ");

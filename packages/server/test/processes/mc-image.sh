@@ -9,6 +9,9 @@ echo '{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:*"],"
 mc alias set s "$URL" "$KEY" wrong-secret
 mc --insecure alias set s "$URL" "$KEY" "$SECRET" --api s3v4
 mc ready s
+mc ls site large.bin
+mc ls -r site
+mc cat site/index.html
 mc mb s/web
 mc mb s/web
 mc mb --ignore-existing --with-versioning s/kept/in/here

@@ -172,6 +172,7 @@ test("the health checks with mc pass, and what it lacks fails with nothing done"
   expect(withoutNode.stdout).toBe("The cluster 'local' is ready\n");
   await expect(inImage("mc ready other")).rejects.toThrow("no alias other");
   await expect(inImage("mc mb other/bucket")).rejects.toThrow("no alias other");
+  await expect(inImage("mc rm -r --force data")).rejects.toThrow("take a local path");
   await expect(inImage("mc admin heal local")).rejects.toThrow("lacks this form of `admin heal`");
   await expect(inImage("mc rm -r --force --older-than 7d local/site", local)).rejects.toThrow("lacks --older-than");
   expect(await anonymous("GET", "site/a")).toBe(200);

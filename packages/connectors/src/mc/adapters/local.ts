@@ -1,7 +1,7 @@
 /** This machine's side of `mc`: its files, its output, and its time. */
 import { createReadStream, createWriteStream } from "node:fs";
 import { lstat, mkdir, readdir, realpath, rename, rm, stat } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { invalidArgument, noop } from "@quorumfs/core";
 import { isMissing, localError } from "@quorumfs/platform";
@@ -49,6 +49,17 @@ export async function* walkLocal(root: string, above: readonly string[] = []): A
       for await (const one of walkLocal(join(root, name), [...above, real]))
         yield { ...one, ...link, path: `${name}/${one.path}` };
     } else if (found) yield { ...found, path: name };
+  }
+}
+
+/** What `mc ls` shows of a file or folder. The path of a folder in it ends with a slash. */
+export async function* listLocal(path: string, isRecursive: boolean): AsyncGenerator<Entry> {
+  const isFolder = (await statLocal(path)) === "folder";
+  if (isFolder && isRecursive) return yield* walkLocal(path);
+  for (const one of isFolder ? (await readdir(path)).sort().map((name) => join(path, name)) : [path]) {
+    // A link may lead nowhere.
+    const found = await stat(one).catch(() => lstat(one));
+    yield { path: basename(one) + (found.isDirectory() ? "/" : ""), size: found.size, modifiedMs: found.mtimeMs };
   }
 }
 
