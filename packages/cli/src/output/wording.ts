@@ -26,7 +26,7 @@ export function fileBlock(file: FileInfo & VoteInfo): string {
     ["modified", timeText(file.modifiedAt)],
     ["acknowledged", `by DataNodes ${nodesText(file.acknowledged)} of ${nodesText(file.replicas)}`],
     ["durability", file.durability],
-    ...Object.entries(file.attributes).map(([key, value]): [string, string] => [`attribute ${printable(key)}`, value]),
+    ...Object.entries(file.attributes).map(([key, value]): [string, string] => ["attribute", `${key}=${value}`]),
   ];
   return [printable(file.name), ...facts.map(([label, value]) => `  ${label.padEnd(13)} ${printable(value)}`)].join(
     "\n",

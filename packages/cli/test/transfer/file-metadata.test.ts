@@ -59,3 +59,10 @@ it("guesses no second content type beside one that is spelled with capitals", as
   await run("put ~/a.html files --attribute Content-Type=text/plain");
   expect((await cluster.stat("files/a.html")).file.attributes).toEqual({ "Content-Type": "text/plain" });
 });
+
+it("prints attributes in the same column as the other facts", async () => {
+  await bench.write({ "a.txt": "a" });
+  expect((await run("put ~/a.txt files")).out).toContain(
+    "  durability    fsync\n  attribute     content-type=text/plain\n",
+  );
+});

@@ -19,7 +19,13 @@ export function describeOneMachine(installation: Installation): void {
 
     step("README.md", "Bring milk", "run put, cat and a verified workload", async (block) => {
       const output = await host(11).run(inClone(block.fill({ "--ops 20000": "--ops 300 --files 30" }).text));
-      for (const line of ["files/notes.txt", "Bring milk.", "failed operations: 0", "linearizable: yes"]) {
+      for (const line of [
+        "files/notes.txt",
+        "attribute     content-type=text/plain",
+        "Bring milk.",
+        "failed operations: 0",
+        "linearizable: yes",
+      ]) {
         expect(block.output).toContain(line);
         expect(output).toContain(line);
       }
