@@ -1,5 +1,6 @@
+import { lookup } from "node:dns/promises";
 import { homedir, hostname, networkInterfaces } from "node:os";
-import { addressOf, isLoopback } from "@quorumfs/core";
+import { addressOf, isLoopback, type Log } from "@quorumfs/core";
 import { exposureWarning, installedVersion, outerAddress, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { healthRoute, type HttpHandler, sendJson, serveHttp } from "@quorumfs/service/http";
@@ -12,6 +13,7 @@ import { onMountedVolume } from "./adapters/mounted-volume.js";
 import { stopGraceMs } from "./adapters/role-process.js";
 import { addressAt, type Peer, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
 import { flags } from "./flags.js";
+import { imageVolumesVariable } from "./image-volume.js";
 import { SecretExchange } from "./minio/adapters/secret-exchange.js";
 import { systemFiles } from "./minio/adapters/system-files.js";
 import { parseMinioCommand } from "./minio/command.js";
@@ -75,6 +77,7 @@ async function start(config: ServerConfig): Promise<Running> {
   for (const warning of directory.warnings) log.warn(...warning);
   for (const reason of config.minio?.notices ?? []) log.warn("server.minio-setting", { reason });
   if (config.volumeNotice) log.warn("server.volume", { reason: config.volumeNotice });
+  warnOfUnknownName(config, log);
   const exchange = config.sharedRoot && new SecretExchange(config.sharedRoot, { config, directory, log });
   if (directory.lacksSecret) await exchange?.obtain();
   const secret = ClusterSecret.read(directory.secretFile);
@@ -86,7 +89,7 @@ async function start(config: ServerConfig): Promise<Running> {
     // Test containers that were written for MinIO wait for this line, some on each of the two streams.
     const apiLine = /^API: .*\n/m.exec(lines)?.[0];
     if (apiLine && logFormat !== "json" && !process.stderr.isTTY) process.stderr.write(apiLine);
-    process.stdout.write(`${disks ? `storage ${disks}\n` : ""}${lines}`);
+    process.stdout.write(`${disks ? `storage ${disks}\n` : ""}${outsideAddressLine(config)}${lines}`);
   };
   const server = new Server({ config, secret, directory, onReady, clock: systemClock(), random: systemRandom(), log });
   const readyz: HttpHandler = async (_request, response) => {
@@ -118,6 +121,23 @@ async function start(config: ServerConfig): Promise<Running> {
       await log.close();
     },
   };
+}
+
+/** With `--listen 0.0.0.0`, a single machine's roles reach each other by its host name, and wait until that resolves. */
+function warnOfUnknownName({ self: { host }, peers }: ServerConfig, log: Log): void {
+  if (peers.length > 1 || host !== hostname().toLowerCase()) return;
+  const reason = `the host name ${host} does not resolve; add it to /etc/hosts, or start with --host ADDRESS`;
+  lookup(host).catch(() => log.warn("server.name-unknown", { reason }));
+}
+
+/** A container knows neither its host's address nor the ports under which it is published. */
+function outsideAddressLine({ publicUrl, peers }: ServerConfig): string {
+  if (publicUrl) return `public-url ${publicUrl}\n`;
+  if (peers.length > 1 || process.env[imageVolumesVariable] === undefined) return "";
+  return (
+    "note these addresses hold inside the container; outside, use its host's address and the published ports, " +
+    "and for share links, put that S3 URL into QUORUMFS_PUBLIC_URL\n"
+  );
 }
 
 function overview({ self, listen, superNodes, s3Port, minio }: ServerConfig, directory: DataDirectory): string {

@@ -53,6 +53,8 @@ export interface ServerConfig extends LogConfig {
   readonly superNodes: readonly Peer[];
   readonly listen: string;
   readonly s3Port: number;
+  /** `--public-url`, if it was given. */
+  readonly publicUrl?: string | undefined;
   readonly s3Processes: number;
   /** Whether all roles start on the server's main thread. */
   readonly isOneProcess: boolean;
@@ -124,7 +126,10 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   const duplicate = peers.map((peer) => addressAt(peer)).find((address, index, all) => all.indexOf(address) !== index);
   if (duplicate !== undefined) throw invalidArgument(`--peers lists ${duplicate} twice`);
   if (!isAlone && secretFile === undefined && !minio) {
-    throw invalidArgument("--peers needs --secret-file: run `quorumfs secret > secret`, and copy it to all machines");
+    throw invalidArgument(
+      "--peers needs --secret-file, with the same secret on all machines: to grow a single machine, copy the file " +
+        "`secret` from its data directory; for a new cluster, run `quorumfs secret > secret`",
+    );
   }
   if (![1, 3, 5].includes(supernodes)) throw invalidArgument(`--supernodes must be 1, 3 or 5, got ${supernodes}`);
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > domains) {
@@ -163,6 +168,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     superNodes,
     listen: listen ?? (self.host === "localhost" ? "127.0.0.1" : isIP(self.host) === 0 ? "0.0.0.0" : self.host),
     s3Port,
+    publicUrl: values["public-url"] as string | undefined,
     s3Processes: values["s3-processes"],
     // A DataNode reads its records on the main thread. If its disk hangs, a gateway there could not turn to other machines.
     isOneProcess: values["one-process"] ?? (isAlone && !hasSeveralProcesses),

@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { addressOf, isLoopback } from "@quorumfs/core";
 import { isWildcard, type ServerConfig } from "./config.js";
 import { ownFlags } from "./flags.js";
-import { type MinioSettings, urlOf } from "./minio/settings.js";
+import type { MinioSettings } from "./minio/settings.js";
 
 /** These describe one machine, or one start. */
 const localFlags = [
@@ -14,9 +14,9 @@ const localFlags = [
 /** It holds no secret. The words in capitals are for the operator to fill in. */
 export function joinCommand(config: ServerConfig): string {
   const { self, peers, superNodes, s3Port, tlsNames, passedOn, minio } = config;
-  const ownUrl = minio && `--public-url=${urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host })}`;
+  const leftOut = config.publicUrl ? localFlags : [...localFlags, "public-url"];
   const shared = [...new Set(Object.values(passedOn).flat())].filter(
-    (arg) => arg !== ownUrl && !localFlags.some((flag) => arg.startsWith(`--${flag}=`)),
+    (arg) => !leftOut.some((flag) => arg.startsWith(`--${flag}=`)),
   );
   const words = [
     minio?.root.isEnabled === false && "MINIO_API_ROOT_ACCESS=off",

@@ -28,7 +28,7 @@ test.each([
 });
 
 test.each([
-  ["--peers n1,n2", "needs --secret-file"],
+  ["--peers n1,n2", "to grow a single machine, copy the file `secret`"],
   ["--peers n1 --host n2", "needs --secret-file"],
   ["--peers n1,n3 --secret-file s", "name it with --host"],
   ["--peers n1,n2,n1:7000 --secret-file s", "lists n1:7000 twice"],

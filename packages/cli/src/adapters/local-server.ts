@@ -1,6 +1,8 @@
 /** What a command can know because it runs beside a server, and has that server's variables. */
+import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { hostname } from "node:os";
+import { connect } from "node:net";
+import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { type GatewayInfo, logIn, type Login } from "@quorumfs/client";
 import { addressOf, isLoopback, type KeyPair, QuorumError } from "@quorumfs/core";
@@ -10,11 +12,45 @@ import { readTextFile } from "@quorumfs/service/settings";
 import type { ClusterAddress, Environment } from "../settings.js";
 import { loginFileInUse } from "./logins.js";
 
-/** Other programs take `QUORUMFS_PORT` too, so it counts only together with a root user. */
-export function localServerAddress(environment: Environment): ClusterAddress | undefined {
-  const { QUORUMFS_PORT: port = "", MINIO_ROOT_USER, MINIO_ROOT_USER_FILE } = environment;
-  if (!/^\d+$/.test(port) || !(MINIO_ROOT_USER || MINIO_ROOT_USER_FILE)) return undefined;
-  return { endpoints: [addressOf("127.0.0.1", Number(port))] };
+/** This machine answers at once, unless a firewall drops the connection. */
+const probeTimeoutMs = 1000;
+const defaultRoot = { accessKey: "minioadmin", secretKey: "minioadmin" };
+
+/**
+ * Finds the server on this machine. With `--host` or `--peers`, it does not listen on 127.0.0.1.
+ *
+ * @returns undefined without a server's variables; `QUORUMFS_PORT` is not enough, since other programs take it too
+ */
+export async function localServerAddress(environment: Environment): Promise<ClusterAddress | undefined> {
+  const names = ["MINIO_ROOT_USER", "MINIO_ROOT_USER_FILE", "QUORUMFS_SECRET_FILE"];
+  if (!names.some((name) => environment[name])) return undefined;
+  const given = Number(environment["QUORUMFS_PORT"]);
+  const port = Number.isInteger(given) && given > 0 && given < 2 ** 16 ? given : 7000;
+  for (const host of new Set(["127.0.0.1", ...ownAddresses()])) {
+    if (await isListening(host, port)) return { endpoints: [addressOf(host, port)] };
+  }
+  return { endpoints: [addressOf("127.0.0.1", port)] };
+}
+
+function ownAddresses(): readonly string[] {
+  return Object.values(networkInterfaces()).flatMap((all = []) =>
+    all.flatMap((one) => (one.scopeid ? [] : one.address)),
+  );
+}
+
+function isListening(host: string, port: number): Promise<boolean> {
+  const socket = connect({ host, port });
+  return once(socket, "connect", { signal: AbortSignal.timeout(probeTimeoutMs) })
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
+}
+
+function isOnThisMachine(endpoint: string): boolean {
+  const host = endpoint.replaceAll(/^\[|\]?:\d+$/g, "");
+  return isLoopback(host) || ownAddresses().includes(host);
 }
 
 /**
@@ -23,11 +59,15 @@ export function localServerAddress(environment: Environment): ClusterAddress | u
  * @returns undefined if there is no such key, the cluster is on another machine, or the user has a login of their own
  */
 export async function localServerLogin(address: ClusterAddress, environment: Environment): Promise<Login | undefined> {
-  const endpoint = address.endpoints.find((one) => isLoopback(one.replace(/:\d+$/, "")));
+  const endpoint = address.endpoints.find(isOnThisMachine);
   if (endpoint === undefined || loginFileInUse(address, environment) !== undefined) return undefined;
   try {
     const key = serverKeyIn(environment);
-    return key && (await logIn(endpoint, key));
+    if (key) return await logIn(endpoint, key);
+    // In our image, no variables mean that `server DIR` has the default root user. If not, the first refusal stands.
+    return environment["QUORUMFS_IMAGE_VOLUMES"]
+      ? await logIn(endpoint, defaultRoot).catch(() => undefined)
+      : undefined;
   } catch (thrown) {
     // They may be meant for another program, such as a MinIO on this machine.
     const cause = QuorumError.from(thrown);
@@ -46,14 +86,19 @@ function serverKeyIn(environment: Environment): KeyPair | undefined {
     const [accessKey, secretKey] = names.map(read);
     return accessKey && secretKey ? { accessKey, secretKey } : undefined;
   };
-  const { QUORUMFS_SECRET_FILE: file, QUORUMFS_DATA_DIR: directory } = environment;
-  const secretFile = file || (directory && join(directory, "secret"));
+  const {
+    QUORUMFS_SECRET_FILE: file,
+    QUORUMFS_DATA_DIR: directory,
+    QUORUMFS_IMAGE_VOLUMES: volumes = "",
+  } = environment;
+  // In our image, the data directory moves to whichever volume is mounted.
+  const moved = volumes.split(",").map((volume) => volume && join(volume, "_quorumfs"));
+  const kept = [directory, ...moved].flatMap((one) => (one ? join(one, "secret") : []));
+  const secretFile = (file ? [file] : kept).find((one) => existsSync(one));
   return (
     pairOf("MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD") ??
     pairOf("MINIO_ACCESS_KEY", "MINIO_SECRET_KEY") ??
-    (secretFile && existsSync(secretFile)
-      ? ClusterSecret.read(secretFile).key
-      : pairOf("QUORUMFS_ACCESS_KEY", "QUORUMFS_SECRET_KEY"))
+    (secretFile ? ClusterSecret.read(secretFile).key : pairOf("QUORUMFS_ACCESS_KEY", "QUORUMFS_SECRET_KEY"))
   );
 }
 
@@ -62,4 +107,8 @@ export function urlForOthers({ address, url, listensEverywhere }: GatewayInfo): 
   const port = /^http:\/\/127\.0\.0\.1:(\d+)$/.exec(url)?.[1];
   const host = listensEverywhere && address === `${hostname()}:${port}` ? outerAddress() : undefined;
   return host ? `http://${host}:${port}` : url;
+}
+
+export function isLocalUrl(url: string): boolean {
+  return isLoopback(new URL(url).hostname);
 }

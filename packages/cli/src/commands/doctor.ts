@@ -64,7 +64,7 @@ async function diagnose(context: Context, withDisks: boolean): Promise<readonly 
     const { code, message } = QuorumError.from(thrown);
     if (code !== "unavailable") throw thrown;
     const advice =
-      "start it (quorumfs-supernode), or give its address with --endpoint; clients that are connected can read and write without it";
+      "start it (quorumfs-server or quorumfs-supernode), or give its address with --endpoint; clients that are connected can read and write without it";
     return [{ check: "supernode", level: "error", message, advice }];
   } finally {
     endDisplay();

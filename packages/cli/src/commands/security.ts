@@ -4,7 +4,7 @@ import { parseDuration, QuorumError } from "@quorumfs/core";
 import { authorityFileName, clientCommands } from "@quorumfs/diagnostics";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, fingerprintOf } from "@quorumfs/security";
-import { urlForOthers } from "../adapters/local-server.js";
+import { isLocalUrl, urlForOthers } from "../adapters/local-server.js";
 import { writeText } from "../adapters/write-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -126,6 +126,9 @@ const authority = command({
       `Its SHA-256 is ${fingerprint}`,
       "A gateway with a public certificate (--tls-cert) needs no such file.",
       urls.length > 0 ? `S3 is at ${urls.join(", ")}` : "No S3 gateway is running.",
+      ...(urls.some(isLocalUrl)
+        ? ["That holds only on the server's machine. Its --public-url sets the address for others."]
+        : []),
       "",
       "Put an access key into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (quorumfs key create makes one). Then:",
       ...Object.entries(commands).map(([program, text]) => `\n# ${program}\n${text}`),

@@ -1,6 +1,6 @@
-import { isLoopback, parseDuration } from "@quorumfs/core";
+import { parseDuration } from "@quorumfs/core";
 import { gatewaysOf } from "@quorumfs/diagnostics";
-import { urlForOthers } from "../adapters/local-server.js";
+import { isLocalUrl, urlForOthers } from "../adapters/local-server.js";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { timeText } from "../output/wording.js";
@@ -30,18 +30,15 @@ export const share = command({
     const gateways = url === undefined ? await gatewaysOf(cluster, operationOptions(context)) : [];
     const running = gateways.filter(({ state }) => state === "up");
     const urls = [...running.map((gateway) => gateway.url), ...running.map(urlForOthers)];
-    const link = await cluster.share(name, { ...options, gatewayUrl: url ?? urls.find((one) => !isLocal(one)) });
+    const link = await cluster.share(name, { ...options, gatewayUrl: url ?? urls.find((one) => !isLocalUrl(one)) });
     await context.printer.one(link, link.url);
     context.printer.note(
       `Works until ${timeText(link.expiresAt)}.${upload ? " Upload with: curl -T FILE 'LINK'" : ""}`,
     );
-    if (url === undefined && isLocal(link.url))
+    if (url === undefined && isLocalUrl(link.url))
       context.printer.note(
-        "It works only on the server's machine. For others, give --url, or the server --public-url.",
+        "It works only on the server's machine. For other machines, or if a container publishes another port,\n" +
+          "add --url http://HOST:PORT, or start the server with --public-url.",
       );
   },
 });
-
-function isLocal(url: string): boolean {
-  return isLoopback(new URL(url).hostname);
-}

@@ -344,7 +344,7 @@ describe("doctor: checks", () => {
     ],
     ["N = 1", { status: { replicas: 1 } }, "replicas", "warning", /one copy/],
     ["N = 2", { status: { replicas: 2 } }, "replicas", "warning", /one node that is down stops them/],
-    ["as many nodes as N", {}, "replicas", "ok", /one more could take over/],
+    ["as many nodes as N", {}, "replicas", "ok", /with one more, the cluster could rebuild/],
     [
       "blocked layout change",
       { layout: { change: { ...change, obstacles: ["partition 1 waits for node 2"] } } },

@@ -169,7 +169,13 @@ export function checkReplicas(facts: Facts): readonly CheckResult[] {
       ),
     ];
   }
-  return [ok(active.length === replicas ? `${summary}; one more could take over from a node that is lost` : summary)];
+  return [
+    ok(
+      active.length === replicas
+        ? `${summary}; with one more, the cluster could rebuild the copies of a lost node`
+        : summary,
+    ),
+  ];
 }
 
 export function checkPorts({ processes, status }: Facts): readonly CheckResult[] {

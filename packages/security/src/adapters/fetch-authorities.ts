@@ -15,9 +15,13 @@ export function fetchAuthorities(address: string): Promise<readonly string[]> {
   const colon = address.lastIndexOf(":");
   const host = address.slice(0, colon).replace(/^\[(.*)\]$/, "$1");
   return new Promise((resolve, reject) => {
-    const fail = (cause: Error): void => {
+    const fail = (cause: NodeJS.ErrnoException): void => {
       socket.destroy();
-      const message = `${address} cannot be reached over TLS (${cause.message}); check the address, and that the cluster has TLS`;
+      const advice =
+        cause.code === "ECONNREFUSED"
+          ? "the server runs; a single machine opens this port to others only with --host or --listen"
+          : "the cluster has TLS";
+      const message = `${address} cannot be reached over TLS (${cause.message}); check the address, and that ${advice}`;
       reject(new QuorumError({ code: "unavailable", message, cause }));
     };
     // Certificates name nodes, not hosts, so any server name will do. TLS forbids an IP address as one.
