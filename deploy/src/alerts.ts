@@ -53,7 +53,7 @@ export const alerts: readonly Alert[] = [
     summary: "The SuperNode does not answer",
     description: "Prometheus gets no metrics from a SuperNode.",
     meaning:
-      "No SuperNode answers. Clients that are connected can still read, write and list files. But no DataNode can join, no partition moves, no bucket can be created, new `quorumfs` commands cannot connect, and nodes that fail are not replaced.",
+      "No SuperNode answers. Connected clients can still use files. But no DataNode can join, no partition moves, no bucket can be created, new `quorumfs` commands cannot connect, and nodes that fail are not replaced.",
     todo: "Start the service. If its store is lost or damaged, see [the SuperNode's store](RECOVERY.md#the-supernodes-store-is-lost). If it is running, check that Prometheus can reach `console-port`.",
   },
   {
@@ -74,7 +74,7 @@ export const alerts: readonly Alert[] = [
     description: "A DataNode knows of changes that the SuperNode lacks.",
     meaning:
       "The SuperNode's store is an old copy, probably from a disk image. DataNodes and gateways go on serving files with what they know. The SuperNode admits no node, and changes and deletes nothing.",
-    todo: "Start all DataNodes, and run `quorumfs supernode reseed`. See [SuperNodes were restored](RECOVERY.md#supernodes-were-restored).",
+    todo: "Start all DataNodes, and run [`quorumfs supernode reseed`](RECOVERY.md#supernodes-were-restored).",
   },
   {
     name: "SuperNodeDown",
@@ -117,7 +117,7 @@ export const alerts: readonly Alert[] = [
     description: "One of their DataNodes is down or lost, and no other one has taken over.",
     meaning:
       "No data is lost, but some files have one copy less than they should, so the next failure hits them harder. Nodes that are up but behind are reported by [NodeBehind](#quorumfsnodebehind).",
-    todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`, which also lists files that a node still has to catch up with. Bring the node back. If only as many nodes are left as each file has replicas, none can take over: add one.",
+    todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`. Bring the node back. If only as many nodes are left as each file has replicas, none can take over: add one.",
   },
   {
     name: "NamedKeyMissing",
@@ -422,7 +422,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "6h",
     summary: "{{ $value }} different versions are running",
     description: "An upgrade was started but not finished.",
-    meaning: "Different versions work together during an upgrade, but should not run together permanently.",
+    meaning: "Releases should differ only during an upgrade.",
     todo: "`quorumfs doctor` lists the versions of the SuperNode and the DataNodes, the *S3* dashboard those of the gateways. [Upgrade](UPGRADE.md) the rest.",
   },
 ];

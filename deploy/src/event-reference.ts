@@ -42,13 +42,13 @@ const advice: Readonly<Record<EventKind, string>> = {
   "layout.completed": "",
   "layout.obstructed": "[LayoutStuck](ALERTS.md#quorumfslayoutstuck)",
   "layout.recovered": "[Read the report](RECOVERY.md#3-read-the-report).",
-  "layout.replacing": "Repair the machine if you need it; other nodes are taking over its files.",
+  "layout.replacing": "Repair the machine if you need it.",
   "bucket.created": "",
   "bucket.deleted": "",
   "site.changed": "See `quorumfs site status`.",
-  "bucket.feed-changed": "Nothing. If the feed was turned off, its readers have to start over.",
+  "bucket.feed-changed": "If the feed was turned off, its readers have to start over.",
   "bucket.settings-changed": "If it has become public, check that this was intended: `quorumfs bucket settings NAME`.",
-  "bucket.store-changed": "Nothing. `quorumfs status` shows what is left to convert.",
+  "bucket.store-changed": "`quorumfs status` shows what is left to convert.",
   "snapshot.created": "",
   "snapshot.locked": "",
   "snapshot.deleted": "",
@@ -84,7 +84,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "overload.over": "",
 };
 
-/** The events that may call for an action come first. */
+/** Explains the events that may call for an action. The names and messages of the others say enough. */
 export function eventsTable(): string {
   const kinds = Object.keys(eventKinds).filter((kind): kind is EventKind => Object.hasOwn(advice, kind));
   const isRoutine = (kind: EventKind) => eventKinds[kind].severity === "info" && advice[kind] === "";
@@ -94,9 +94,6 @@ export function eventsTable(): string {
       .filter((kind) => !isRoutine(kind))
       .map((kind) => [`\`${kind}\``, eventKinds[kind].severity, eventKinds[kind].meaning, advice[kind]]),
   );
-  const routine = table(
-    ["event", "meaning"],
-    kinds.filter(isRoutine).map((kind) => [`\`${kind}\``, eventKinds[kind].meaning]),
-  );
-  return `${notable}\n\nThe others have the severity \`info\`, and need no action:\n\n${routine}`;
+  const routine = kinds.filter(isRoutine).map((kind) => `\`${kind}\``);
+  return `${notable}\n\nThe others have the severity \`info\`, and need no action: ${routine.join(", ")}.`;
 }

@@ -11,9 +11,8 @@ export interface Registry {
 
 const intro = `# Metrics
 
-Written by \`npm run docs\` from the code; do not edit it. Names follow Prometheus' conventions: base units (seconds, bytes), \`_total\` for counters.
-The others are gauges, or are marked as histograms, which have the series \`_bucket\`, \`_sum\` and \`_count\`. Prometheus adds the labels of its targets, which the SuperNode provides: \`process\`, \`node\`, \`zone\`.
-[MONITORING.md](MONITORING.md) says how to scrape them, and [ALERTS.md](ALERTS.md) what the alerts mean.`;
+Written by \`npm run docs\` from the code; do not edit it. Counters end in \`_total\`, histograms are marked, and the others are gauges.
+[Prometheus](MONITORING.md) adds the labels \`process\`, \`node\` and \`zone\`.`;
 
 export function metricsPage(registries: readonly Registry[]): string {
   const chapters = registries.map(({ title, served, metrics }) => {

@@ -65,7 +65,7 @@ export const eventKinds = {
   "loss.accepted": { severity: "info", meaning: "An operator has given up the files whose records were lost." },
   "records.restored": {
     severity: "warning",
-    meaning: "A DataNode has taken lost records of large files from its spare; the message says which may be old.",
+    meaning: "A DataNode has restored large files from its spare records; the message says which may be old.",
   },
   "quarantine.filled": {
     severity: "warning",

@@ -57,7 +57,9 @@ export function reportAsMarkdown(report: NemesisReport): string {
   const { config, verification, answered, failures } = report;
   const sumOf = (field: "count" | "needsAll") =>
     Object.values(failures).reduce((sum, failure) => sum + failure[field], 0);
-  const line = (cells: readonly string[]): string => `| ${cells.join(" | ")} |`;
+  // Without violations, their columns would only repeat the description.
+  const isShown = header.map((title) => report.violations.length > 0 || !violationTitles.includes(title));
+  const line = (cells: readonly string[]): string => `| ${cells.filter((_, column) => isShown[column]).join(" | ")} |`;
   return [
     `\`${report.command}\`, ${report.startedAt.slice(0, 10)}: ${formatDuration(report.elapsedMs)}, ${setupOf(config)}; ` +
       `${integerFormat.format(answered)} operations answered${throughS3(report)}, ${integerFormat.format(sumOf("count"))} failed ` +
@@ -74,8 +76,9 @@ export function reportAsMarkdown(report: NemesisReport): string {
   ].join("\n");
 }
 
+const violationTitles = ["lost", "stale", "corrupt", "double winners", "resurrected"];
 const header = [
-  ...["fault", "injected", "lost", "stale", "corrupt", "double winners", "resurrected"],
+  ...["fault", "injected", ...violationTitles],
   ...["failed operations", "longest pause", "slowest operation", "serves again", "in sync again"],
 ] as const;
 
