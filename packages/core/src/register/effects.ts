@@ -1,6 +1,6 @@
 import type { NodeFailure } from "../errors.js";
 import type { NodeId } from "../ids.js";
-import type { ReplicaReply, ReplicaRequest } from "./messages.js";
+import type { ReplicaReply, ReplicaRequest, ReplicaState } from "./messages.js";
 import type { Value } from "./value.js";
 import type { Ballot } from "./ballot.js";
 
@@ -32,6 +32,8 @@ export type Effects<Outcome> = readonly Effect<Outcome>[];
 export interface RegisterOperation<Outcome> {
   start(): Effects<Outcome>;
   onReply(round: number, from: NodeId, reply: ReplicaReply): Effects<Outcome>;
+  /** The coordinator's own replica has made a promise that is not durable yet. `onReply` follows once it is. */
+  onPendingPromise?(round: number, from: NodeId, promise: ReplicaState): Effects<Outcome>;
   /** The node could not be reached, or did not answer in time; the request may have arrived anyway. */
   onFailure(round: number, from: NodeId, reason: string): Effects<Outcome>;
   onTimer(timer: number): Effects<Outcome>;

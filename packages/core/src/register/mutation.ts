@@ -239,6 +239,15 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     }
   }
 
+  /** See PROTOCOL.md, "A sole voter". */
+  onPendingPromise(round: number, from: NodeId, promise: ReplicaState): Effects<MutationOutcome> {
+    const { voters, intent } = this.#request;
+    if (voters.members.length > 1 || intent.kind === "identity" || this.#mayTakeEffect) return [];
+    // Any other decision would tell the client of a state that a crash can still undo.
+    if (!this.#appliesTo(promise, promise.erased ?? promise.floor)) return [];
+    return this.onReply(round, from, promise);
+  }
+
   onFailure(round: number, from: NodeId, reason: string): Effects<MutationOutcome> {
     if (this.#phase === "done" || round !== this.#round) return [];
     if (this.#phase === "prepare_here") return [this.#prepareOthers(), ...this.#onNoVote(from, reason)];
@@ -321,9 +330,13 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
    * Whether `#decide` would propose our value, given this promise and any other one for the same value. That replica's
    * floor is below the ballot, so it may have erased anything below the ballot too.
    */
-  #isReplaceable({ accepted, value, floor }: ReplicaState): boolean {
-    const erased = this.#ballot.counter - 1;
-    if (value?.kind !== "live" || Math.max(floor, accepted.counter) > erased) return false;
+  #isReplaceable(promise: ReplicaState): boolean {
+    return promise.value?.kind === "live" && this.#appliesTo(promise, this.#ballot.counter - 1);
+  }
+
+  /** Whether `#decide` would propose our value in a first attempt, if this is what the quorum has found. */
+  #appliesTo({ accepted, value, floor }: ReplicaState, erased: number): boolean {
+    if (Math.max(floor, accepted.counter) >= this.#ballot.counter) return false;
     if (findMark(this.#historyOf(value).value, this.#request.requestId) !== undefined) return false;
     if (!conditionHolds(this.#request.condition, value)) return false;
     return this.#judge(value, erased) === "apply" && !this.#isUnproven(value, erased);

@@ -201,16 +201,23 @@ export class OperationRun<Outcome> {
 
   #ask(round: number, node: NodeId, vote: Vote): void {
     if (vote.request.kind === "read" && !vote.request.withContent) vote.have ??= this.#localReply;
-    const { links, counts, tracer } = this.#options;
+    const { machine, links, counts, tracer } = this.#options;
     counts.asked += 1;
     tracer?.asked(round, node, vote.request);
-    links.ask(node, vote, (reply, reason) => {
+    let isAnswered = false;
+    const pending = links.ask(node, vote, (reply, reason) => {
       counts.answered(reply);
       if (reply?.kind === "ok" && round === this.#acceptRound) this.#onVote();
-      if (this.#ended) return;
-      this.#options.tracer?.answered({ round, node, request: vote.request }, reply, reason);
+      if (this.#ended || isAnswered) return;
+      tracer?.answered({ round, node, request: vote.request }, reply, reason);
       this.#onAnswer(round, node, reply, reason);
     });
+    if (pending?.kind !== "state" || vote.request.kind !== "prepare") return;
+    const effects = machine.onPendingPromise?.(round, node, pending);
+    if (!effects?.length) return;
+    isAnswered = true;
+    tracer?.answered({ round, node, request: vote.request }, pending, "");
+    this.#perform(effects);
   }
 
   #onVote(): void {

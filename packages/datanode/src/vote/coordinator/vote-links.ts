@@ -84,13 +84,13 @@ export class VoteLinks {
     return this.#options.pauses.hedgeMs(p95Ms);
   }
 
-  /** Calls `onAnswer` exactly once; for a remote node never before `ask` has returned. */
-  ask(node: NodeId, vote: Vote, onAnswer: OnAnswer): void {
-    if (this.isLocal(node)) {
-      if (vote.span) this.#askLocal(vote, vote.span, onAnswer);
-      else this.#options.replica.handle(vote.target, vote.request, (reply) => onAnswer(reply, ""));
-      return;
-    }
+  /**
+   * Calls `onAnswer` exactly once; for a remote node never before `ask` has returned.
+   *
+   * @returns the local replica's answer, if that only waits for the disk
+   */
+  ask(node: NodeId, vote: Vote, onAnswer: OnAnswer): ReplicaReply | void {
+    if (this.isLocal(node)) return this.#askLocal(vote, onAnswer);
     const peer = this.#options.peers.find(node);
     const contentBytes = vote.request.kind === "accept" ? contentBytesOf(vote.request.value) : 0;
     const refusal = refusalOf(peer, node, contentBytes);
@@ -103,13 +103,13 @@ export class VoteLinks {
   }
 
   /** Asks the local replica, tracing the vote like a remote one. */
-  #askLocal({ target, request }: Vote, parent: Span, onAnswer: OnAnswer): void {
-    const span = parent.child(`vote ${request.kind}`, { role: "server" });
+  #askLocal({ target, request, span: parent }: Vote, onAnswer: OnAnswer): ReplicaReply | void {
+    const span = parent?.child(`vote ${request.kind}`, { role: "server" });
     const finish = (reply: ReplicaReply): void => {
-      endVote(span, reply);
+      if (span) endVote(span, reply);
       onAnswer(reply, "");
     };
-    this.#options.replica.handle(target, request, finish, span);
+    return this.#options.replica.handle(target, request, finish, span);
   }
 
   #call(peer: Peer, vote: Vote, contentBytes: number, onAnswer: OnAnswer): void {
@@ -145,7 +145,7 @@ export class VoteLinks {
 
   /** Sends a one-way message, such as a COMMIT hint. */
   post(node: NodeId, vote: Vote): void {
-    if (this.isLocal(node)) return this.#options.replica.handle(vote.target, vote.request, noop);
+    if (this.isLocal(node)) return void this.#options.replica.handle(vote.target, vote.request, noop);
     const peer = this.#options.peers.find(node);
     peer?.votes.post(messageOf(vote, peer));
   }

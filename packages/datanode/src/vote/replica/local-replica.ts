@@ -140,8 +140,14 @@ export class LocalReplica {
    * returns. Answers of one commit are delivered together. Never throws because of the request.
    *
    * @param span the vote's span, if traced; the disk wait becomes a child span
+   * @returns the answer, if it is decided and only waits for the disk. It must not leave this process.
    */
-  handle(target: ReplicaTarget, request: ReplicaRequest, reply: (reply: ReplicaReply) => void, span?: Span): void {
+  handle(
+    target: ReplicaTarget,
+    request: ReplicaRequest,
+    reply: (reply: ReplicaReply) => void,
+    span?: Span,
+  ): ReplicaReply | void {
     const { bucket, path } = target;
     const name = nameOf(bucket, path);
     const cachedFile = this.#state.files.find(name);
@@ -175,6 +181,7 @@ export class LocalReplica {
       commitSpan?.end(failure);
       reply(failure ? unavailable(failure.message) : step.reply);
     });
+    return step.reply;
   }
 
   /**
