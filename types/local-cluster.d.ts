@@ -13,14 +13,14 @@ import {
 } from "./shared.js";
 import { Buffer as Buffer$1 } from "node:buffer";
 
-/** A file that is being written. It becomes visible only once it is published. */
+/** A file that is being written. It is listed only once it is published. */
 interface ContentDraft {
   /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
   write(bytes: Uint8Array): Promise<void>;
   /** Appends several pieces as one write. If it is absent, the caller joins them first. */
   writev?(pieces: readonly Uint8Array[]): Promise<void>;
   /**
-   * Makes the file durable under its final name: fsync, rename, fsync of the directory; drafts that are published at
+   * Makes the file durable: fsync of the file, then of its directory; drafts that are published at
    * the same time share fsyncs where possible. Nothing is ever replaced or truncated.
    *
    * @returns its place, for {@link ContentFiles.read} and {@link ContentFiles.remove}
@@ -79,7 +79,7 @@ interface ContentFiles {
    * Moves a damaged file to `quarantine/` for inspection. That folder is bounded: its oldest files are deleted first.
    */
   quarantine(place: string): Promise<void>;
-  /** Every published file, in no order; leftovers of unpublished drafts were removed when the store was opened. */
+  /** Every published file, in no order; also what a crash has left of a draft, which may be incomplete. */
   list(): AsyncIterable<string>;
   /** Absent if the files can only be listed all at once; a DataNode then does that at each start. */
   readonly shelves?: ContentShelves | undefined;

@@ -13,7 +13,9 @@ test("the operator sees what a restored node has set aside, and deletes only wha
   const { dataDir } = cluster.nodes[2];
   const chunkFiles = () => readdirSync(join(dataDir, "chunks"), { recursive: true }).filter((name) => name.length > 64);
   for (const name of ["files/kept", "files/gone"]) await fs.put(name, randomBytes(200_000));
-  await waitUntil("node 3 has both chunks", () => chunkFiles().length === 2);
+  await waitUntil("node 3 has both chunks", async () =>
+    (await fs.nodes()).some(({ id, load }) => id === 3 && load?.chunks === 2),
+  );
   const snapshot = await cluster.snapshotDisk(3);
   const filesBefore = chunkFiles();
   await cluster.ready();

@@ -1,6 +1,6 @@
 /** Runs the command line as users do: real processes, pipes, signals, and files large enough to be chunked. */
 import { spawn, spawnSync } from "node:child_process";
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
@@ -130,8 +130,10 @@ describe("large files", () => {
 
   test("put --resume does not resend durable chunks after a kill", async () => {
     const chunkFiles = (): number =>
-      readdirSync(cluster.directory, { recursive: true, encoding: "utf8" }).filter((path) =>
-        /chunks\/.*\/[0-9a-f]{64}/.test(path),
+      readdirSync(cluster.directory, { recursive: true, encoding: "utf8" }).filter(
+        (path) =>
+          /chunks\/.*\/[0-9a-f]{64}/.test(path) &&
+          statSync(join(cluster.directory, path), { throwIfNoEntry: false })?.size > 4 * mebibyte,
       ).length;
     // A larger file leaves more time to interrupt the put.
     for (let bytes = 64 * mebibyte; ; bytes *= 2) {

@@ -1,7 +1,6 @@
 /** Tests clients that describe chunks falsely, stop in the middle of one, or refer to chunks that do not exist. */
 import { randomBytes } from "node:crypto";
-import { readdir } from "node:fs/promises";
-import { join } from "node:path";
+import { readFile } from "node:fs/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import {
@@ -19,6 +18,7 @@ import { ChunkServiceService, FileServiceService } from "@quorumfs/proto";
 import { encodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { type Cluster, mebibyte, same, sample, sha256, startCluster } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
+import { chunkFiles } from "@quorumfs/test-support/disks";
 
 const network = grpcNetwork({ log: silentLog });
 
@@ -36,7 +36,7 @@ beforeAll(async () => {
 afterEach(async () => {
   for (const channel of channels.splice(0)) channel.close();
   // After every test, no draft may remain and other clients must still be served.
-  await cluster.waitUntil("no draft is left", async () => (await drafts()).length === 0);
+  await cluster.waitUntil("no draft is left", () => allHaveFooters().catch(() => false));
   const content = sample(300_000, 1);
   await client.put("files/unharmed", content, { timeoutMs: 60_000 });
   expect(same((await client.get("files/unharmed", { timeoutMs: 60_000 })).content, content)).toBe("same");
@@ -44,9 +44,11 @@ afterEach(async () => {
 
 afterAll(() => cluster.close());
 
-async function drafts(): Promise<string[]> {
-  const names = await Promise.all(cluster.nodes.map(({ dataDir }) => readdir(join(dataDir, "chunks", "drafts"))));
-  return names.flat();
+/** Throws if a file is deleted meanwhile. */
+async function allHaveFooters(): Promise<boolean> {
+  const paths = await Promise.all(cluster.nodes.map(({ dataDir }) => chunkFiles(dataDir)));
+  for (const path of paths.flat()) if (!(await readFile(path)).includes("QFSCHUNK", -8)) return false;
+  return true;
 }
 
 function channelTo(node: number, purpose: "bulk" | "files" = "bulk"): Channel {

@@ -1,12 +1,13 @@
 /**
  * The ContentFiles port on a directory:
  *
- *     000000/, 000001/, ...   published files, in directories ("shelves") that fill up in turn
- *     drafts/                 files that are being written; emptied at each start
+ *     000000/, 000001/, ...   the files, in directories ("shelves") that fill up in turn
+ *     drafts/                 the file that is being re-encrypted; emptied at each start
  *     quarantine/             damaged files, kept for inspection
  *
- * A file is written under a temporary name, synced, renamed to its final name, and its shelf synced. So a file with a
- * final name is complete, and nothing is ever replaced, truncated or rewritten.
+ * A file is written under its final name, since a rename would cost another commit of the file system's journal. It is
+ * published once it and its shelf are synced, and is not listed until then. So a crash can leave an incomplete file,
+ * but only at a place that no caller has been told.
  */
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
@@ -18,7 +19,6 @@ import { DiskTrust } from "../content/disk-trust.js";
 import { FileDraft } from "../content/file-draft.js";
 import type { FileSystem } from "../content/file-system.js";
 import { OpenFiles } from "../content/open-files.js";
-import { Publisher } from "../content/publisher.js";
 import { Quarantine, quarantineBytesMax } from "../content/quarantine.js";
 import { Rewriter } from "../content/rewriter.js";
 import { shelfFilesMax, shelfNameOf, shelfNumberOf, Shelves } from "../content/shelves.js";
@@ -65,7 +65,7 @@ export interface ContentFilesOptions {
 }
 
 /**
- * Opens or creates a directory of content files, and removes leftover drafts.
+ * Opens or creates a directory of content files.
  *
  * @throws QuorumError `unavailable`: another process has it open, or it cannot be read or written
  */
@@ -107,6 +107,7 @@ function newestShelf(directory: string): { readonly number: number; readonly nam
 }
 
 class DirectoryContentFiles implements ContentFiles, Rewritable {
+  published = 0;
   readonly allocate = alignedBuffer;
   readonly shelves = { names: () => this.#shelfNames(), list: (shelf: string) => this.#placesIn(shelf) };
   readonly #directory: string;
@@ -114,14 +115,12 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   readonly #trust = new DiskTrust();
   readonly #shelves: Shelves;
   readonly #syncs: Semaphore;
-  readonly #publisher: Publisher;
   readonly #openFiles: OpenFiles;
   readonly #uncachedFiles: OpenFiles;
   readonly #quarantine: Quarantine;
   readonly #rewriter: Rewriter | undefined;
   readonly #unlock: () => void;
   readonly #drafts = new Set<FileDraft>();
-  #draftCount = 0;
   /** The calls in progress, which `close` waits for. */
   #runningCalls = 0;
   #onIdle: () => void = noop;
@@ -150,7 +149,6 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
       newest,
     });
     this.#syncs = new Semaphore({ unitsMax: options.syncsMax ?? syncsMaxDefault });
-    this.#publisher = new Publisher({ fileSystem, trust, shelves: this.#shelves });
     this.#openFiles = new OpenFiles({
       open: (path) => fileSystem.open(path),
       max: options.openFilesMax ?? openFilesMaxDefault,
@@ -171,27 +169,25 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
         trust,
         draft: `${directory}/drafts/rewritten`,
         directories: async () => [...(await this.#shelfNames()), "quarantine"].map((name) => `${directory}/${name}`),
+        isBeingWritten: (path) => this.#shelves.isDraft(path),
         onReplaced: (path) => this.#closeCached(path),
       });
   }
 
-  get published(): number {
-    return this.#publisher.published;
-  }
-
   create(name: string, { cached = false } = {}): ContentDraft {
     assert(namePattern.test(name), "the name of a content file must be 1 to 64 lower-case hexadecimal digits");
-    this.#draftCount += 1;
     const draft = new FileDraft({
       name,
       cached,
-      path: `${this.#directory}/drafts/${name}.${this.#draftCount}`,
       fileSystem: this.#fileSystem,
       trust: this.#trust,
       syncs: this.#syncs,
-      publisher: this.#publisher,
+      shelves: this.#shelves,
       checkOpen: () => this.#checkOpen(),
-      onEnd: (ended) => this.#drafts.delete(ended),
+      onEnd: (ended, how) => {
+        this.#drafts.delete(ended);
+        if (how === "published") this.published += 1;
+      },
     });
     this.#drafts.add(draft);
     return draft;
@@ -334,9 +330,12 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   async #placesIn(shelf: string): Promise<readonly string[]> {
     const number = shelfNumberOf(shelf);
     if (number === undefined) return [];
-    const names = await this.#namesIn(`${this.#directory}/${shelf}`);
+    const path = `${this.#directory}/${shelf}`;
+    const names = await this.#namesIn(path);
     if (names.length === 0) await this.#track(() => this.#shelves.removeEmpty([number]));
-    return names.filter((name) => namePattern.test(name)).map((name) => `${shelf}/${name}`);
+    return names
+      .filter((name) => namePattern.test(name) && !this.#shelves.isDraft(`${path}/${name}`))
+      .map((name) => `${shelf}/${name}`);
   }
 
   async #namesIn(directory: string): Promise<readonly string[]> {

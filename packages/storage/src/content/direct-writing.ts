@@ -3,10 +3,7 @@ import { alignedBuffers, isAligned, pageBytes } from "@quorumfs/platform";
 import { closeUnwatched, done, lengthOf, type OpenFile, piecesAfter } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
 
-/**
- * Below this size, direct I/O is not worth a second descriptor and a separate write, so a small file is written in one
- * ordinary call.
- */
+/** Fewer bytes are not worth a direct write of their own, and wait in the buffer for more. */
 const directBytesMin = 512 * 1024;
 
 export interface DirectWriterOptions {

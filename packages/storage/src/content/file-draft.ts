@@ -1,32 +1,35 @@
 import { assert, type ContentDraft, noop, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { DiskTrust } from "./disk-trust.js";
 import { closeUnwatched, done, type FileSystem, lengthOf, type OpenFile } from "./file-system.js";
-import type { Publisher } from "./publisher.js";
+import type { Shelves, Slot } from "./shelves.js";
 
 export interface FileDraftOptions {
-  /** The file's name once it is published. */
   readonly name: string;
-  /** The file's temporary path. */
-  readonly path: string;
   readonly cached: boolean;
   readonly fileSystem: FileSystem;
   /** Remembers a failure of the disk, after which all writes are refused. */
   readonly trust: DiskTrust;
   /** Files are synced concurrently, so that the file system's journal can batch them, but only this many. */
   readonly syncs: Semaphore;
-  readonly publisher: Publisher;
+  readonly shelves: Shelves;
   /** @throws QuorumError once the content files are closed */
   readonly checkOpen: () => void;
-  /** Called when the draft has been published or discarded. */
-  readonly onEnd: (draft: FileDraft) => void;
+  readonly onEnd: (draft: FileDraft, how: "published" | "discarded") => void;
 }
 
-/** A file under a temporary name, created on the first write. */
+interface CreatedFile {
+  readonly file: OpenFile;
+  readonly slot: Slot;
+  /** The number of its entry in the shelf. */
+  readonly entry: number;
+}
+
+/** A file that the first write creates under its final name. */
 export class FileDraft implements ContentDraft {
   readonly #options: FileDraftOptions;
-  #file: OpenFile | undefined;
+  #created: CreatedFile | undefined;
   #length = 0;
-  /** The latest write, or the publishing. */
+  /** The latest write, the publishing or the discarding. */
   #latest: Promise<unknown> = done;
   #state: "open" | "writing" | "publishing" | "ended" = "open";
   /** A failed write leaves a gap in the file, so it must not be published. */
@@ -48,15 +51,13 @@ export class FileDraft implements ContentDraft {
     return this.#start(() => this.#publish());
   }
 
-  /** Also waits for the end of the publishing, if that has begun. */
+  /** If the draft is being published or discarded already, only waits for that. */
   async discard(): Promise<void> {
-    if (this.#state === "ended") return;
-    const isPublishing = this.#state === "publishing";
-    if (!isPublishing) this.#state = "ended";
+    if (this.#state === "open" || this.#state === "writing") {
+      this.#state = "ended";
+      this.#latest = this.#latest.catch(noop).then(() => this.#drop());
+    }
     await this.#latest.catch(noop);
-    if (isPublishing) return;
-    await this.#deleteFile();
-    this.#options.onEnd(this);
   }
 
   #start<T>(step: () => Promise<T>): Promise<T> {
@@ -67,11 +68,10 @@ export class FileDraft implements ContentDraft {
   }
 
   async #write(pieces: readonly Uint8Array[]): Promise<void> {
-    const { fileSystem, path } = this.#options;
     this.#enter("writing");
     try {
-      this.#file ??= await fileSystem.create(path, this.#options);
-      await this.#file.write(pieces, this.#length);
+      this.#created ??= await this.#create();
+      await this.#created.file.write(pieces, this.#length);
       this.#length += lengthOf(pieces);
     } catch (error) {
       throw (this.#failure = this.#refusalOf(error));
@@ -81,10 +81,10 @@ export class FileDraft implements ContentDraft {
   }
 
   async #publish(): Promise<string> {
-    const { fileSystem, name, path, trust, syncs, publisher, onEnd } = this.#options;
+    const { trust, syncs, shelves, onEnd } = this.#options;
     this.#enter("publishing");
     try {
-      const file = (this.#file ??= await fileSystem.create(path, this.#options));
+      const { file, slot, entry } = (this.#created ??= await this.#create());
       // Flush separately from the sync, so that a full disk does not mark the disk as failed.
       await file.finish?.();
       const release = syncs.tryAcquire() ?? (await syncs.acquire());
@@ -93,15 +93,31 @@ export class FileDraft implements ContentDraft {
       } finally {
         release();
       }
-      this.#file = undefined;
+      // On ext4, the file's sync has committed its entry too, so this finds nothing left to write. Side by side, the
+      // two would take a commit of the file system's journal each.
+      await slot.shelf.syncUpTo(entry);
       closeUnwatched(file);
-      return await publisher.publish(path, name);
+      await shelves.release(slot);
+      onEnd(this, "published");
+      return slot.place;
     } catch (error) {
-      await this.#deleteFile();
+      await this.#drop();
       throw this.#refusalOf(error);
     } finally {
       this.#state = "ended";
-      onEnd(this);
+    }
+  }
+
+  async #create(): Promise<CreatedFile> {
+    const { fileSystem, shelves, name } = this.#options;
+    const slot = await shelves.reserve(name);
+    try {
+      await slot.shelf.open();
+      const file = await fileSystem.create(slot.path, this.#options);
+      return { file, slot, entry: slot.shelf.countEntry() };
+    } catch (error) {
+      await shelves.release(slot);
+      throw error;
     }
   }
 
@@ -118,11 +134,15 @@ export class FileDraft implements ContentDraft {
     return error instanceof QuorumError ? error : this.#options.trust.refusalOf(error);
   }
 
-  async #deleteFile(): Promise<void> {
-    const file = this.#file;
-    this.#file = undefined;
-    await file?.close().catch(noop);
-    // If this fails, the file either does not exist or is removed at the next start.
-    await this.#options.fileSystem.unlink(this.#options.path).catch(noop);
+  async #drop(): Promise<void> {
+    const { fileSystem, shelves, onEnd } = this.#options;
+    if (this.#created) {
+      const { file, slot } = this.#created;
+      await file.close().catch(noop);
+      // If this fails, the file stays, as it would after a crash.
+      await fileSystem.unlink(slot.path).catch(noop);
+      await shelves.release(slot);
+    }
+    onEnd(this, "discarded");
   }
 }

@@ -21,6 +21,8 @@ export interface RewriterOptions {
   readonly draft: string;
   /** Directories whose files are to be encrypted. */
   readonly directories: () => Promise<readonly string[]>;
+  /** Such a file gets the current key, but looks unencrypted until its header is written. */
+  readonly isBeingWritten: (path: string) => boolean;
   /** Called after the file at this path has been replaced. */
   readonly onReplaced: (path: string) => Promise<void>;
 }
@@ -110,8 +112,8 @@ export class Rewriter implements Rewritable {
 
   /** @returns the bytes copied; 0 if the file is up to date, gone or unreadable */
   async #rewrite(path: string): Promise<number> {
-    const { fileSystem, draft, onReplaced } = this.#options;
-    if (this.#removing.has(path)) return 0;
+    const { fileSystem, draft, isBeingWritten, onReplaced } = this.#options;
+    if (this.#removing.has(path) || isBeingWritten(path)) return 0;
     const current = { path, isGone: false };
     this.#current = current;
     try {

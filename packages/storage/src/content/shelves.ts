@@ -3,8 +3,10 @@
  * concurrent files over many directories, each needing its own fsync. Instead, all new files go into the newest
  * directory and share one fsync.
  */
+import { noop } from "@quorumfs/core";
 import type { DiskTrust } from "./disk-trust.js";
 import type { FileSystem, OpenDirectory } from "./file-system.js";
+import { Shelf } from "./shelf.js";
 import { systemCodeOf } from "./system-error.js";
 
 /** Keeps a directory at a few hundred KiB, so that it is quick to fsync and to list. */
@@ -21,98 +23,103 @@ export function shelfNameOf(number: number): string {
   return String(number).padStart(6, "0");
 }
 
-/** The directory that takes new files. */
-export interface Shelf {
-  readonly name: string;
+export interface ShelvesOptions {
+  readonly directory: string;
+  readonly fileSystem: FileSystem;
+  readonly trust: DiskTrust;
+  readonly filesMax: number;
+  /** The newest existing shelf and its files. */
+  readonly newest: { readonly number: number; readonly names: readonly string[] };
+}
+
+/** Where a new file goes. */
+export interface Slot {
+  readonly shelf: Shelf;
   readonly path: string;
-  /** Every name that it has had. */
-  readonly names: Set<string>;
-  readonly handle: OpenDirectory;
+  /** `shelf/name` */
+  readonly place: string;
 }
 
 export class Shelves {
-  readonly #directory: string;
-  readonly #fileSystem: FileSystem;
-  readonly #trust: DiskTrust;
-  readonly #filesMax: number;
-  /** The number of the newest shelf, which may not exist yet. */
-  #newestNumber: number;
-  #newestNames: Set<string>;
-  #shelf: Shelf | undefined;
+  readonly #options: ShelvesOptions;
+  /** By number: the newest shelf, and the older ones that still have drafts. */
+  readonly #inUse = new Map<number, Shelf>();
+  /** Its directory may not exist yet. */
+  #newest: Shelf;
 
-  constructor(options: {
-    readonly directory: string;
-    readonly fileSystem: FileSystem;
-    readonly trust: DiskTrust;
-    readonly filesMax: number;
-    /** The newest existing shelf and its files. */
-    readonly newest: { readonly number: number; readonly names: readonly string[] };
-  }) {
-    this.#directory = options.directory;
-    this.#fileSystem = options.fileSystem;
-    this.#trust = options.trust;
-    this.#filesMax = options.filesMax;
-    this.#newestNumber = options.newest.number;
-    this.#newestNames = new Set(options.newest.names);
+  constructor(options: ShelvesOptions) {
+    this.#options = options;
+    this.#newest = this.#add(options.newest);
   }
 
-  /** The shelf for a new file, if it is open already. */
-  openFor(name: string): Shelf | undefined {
-    return this.#takes(name) ? this.#shelf : undefined;
+  /** Finds room for a new file, which counts as a draft until {@link release}. Never throws. */
+  async reserve(name: string): Promise<Slot> {
+    const previous = this.#newest;
+    if (previous.names.size >= this.#options.filesMax || previous.names.has(name))
+      this.#newest = this.#add({ number: previous.number + 1, names: [] });
+    const shelf = this.#newest;
+    const path = `${shelf.path}/${name}`;
+    shelf.names.add(name);
+    shelf.drafts.add(path);
+    if (shelf !== previous) await this.#closeIfUnused(previous);
+    return { shelf, path, place: `${shelfNameOf(shelf.number)}/${name}` };
   }
 
-  /** Returns the shelf for a new file, once its directory is durable. Calls must not overlap. */
-  async findFor(name: string): Promise<Shelf> {
-    if (!this.#takes(name)) await this.#rotate();
-    this.#shelf ??= await this.#open();
-    return this.#shelf;
+  /** Never throws. */
+  release({ shelf, path }: Slot): Promise<void> {
+    shelf.drafts.delete(path);
+    return this.#closeIfUnused(shelf);
   }
 
-  #takes(name: string): boolean {
-    return this.#newestNames.size < this.#filesMax && !this.#newestNames.has(name);
+  isDraft(path: string): boolean {
+    for (const { drafts } of this.#inUse.values()) if (drafts.has(path)) return true;
+    return false;
   }
 
-  async #rotate(): Promise<void> {
-    const previousNumber = this.#newestNumber;
-    await this.close();
-    this.#newestNumber += 1;
-    this.#newestNames = new Set();
-    await this.removeEmpty([previousNumber]);
-  }
-
-  /** Removes those of the given shelves that are now empty, except the newest. */
+  /** Removes those of the given shelves that are now empty, and expect no file. */
   async removeEmpty(numbers: Iterable<number>): Promise<void> {
     for (const number of new Set(numbers)) {
-      if (number >= this.#newestNumber) continue;
+      if (number > this.#newest.number || this.#inUse.has(number)) continue;
       // Ignore failures. Usually the shelf is not empty or is already gone, and a real problem will surface in another
       // operation.
-      await this.#fileSystem.removeDirectory(this.#pathOf(number)).catch(() => undefined);
+      await this.#options.fileSystem.removeDirectory(this.#pathOf(number)).catch(noop);
     }
   }
 
-  async close(): Promise<void> {
-    const shelf = this.#shelf;
-    this.#shelf = undefined;
-    await shelf?.handle.close().catch(() => undefined);
+  /** Call it only when no drafts remain. */
+  close(): Promise<void> {
+    return this.#newest.close();
   }
 
-  async #open(): Promise<Shelf> {
-    const path = this.#pathOf(this.#newestNumber);
-    await this.#fileSystem.makeDirectory(path).catch((error: unknown) => {
+  #add({ number, names }: ShelvesOptions["newest"]): Shelf {
+    const path = this.#pathOf(number);
+    const shelf = new Shelf({ number, path, names, trust: this.#options.trust, open: () => this.#open(path) });
+    this.#inUse.set(number, shelf);
+    return shelf;
+  }
+
+  async #closeIfUnused(shelf: Shelf): Promise<void> {
+    if (shelf === this.#newest || shelf.drafts.size > 0) return;
+    this.#inUse.delete(shelf.number);
+    await shelf.close();
+    await this.removeEmpty([shelf.number]);
+  }
+
+  async #open(path: string): Promise<OpenDirectory> {
+    const { directory, fileSystem, trust } = this.#options;
+    await fileSystem.makeDirectory(path).catch((error: unknown) => {
       if (systemCodeOf(error) !== "EEXIST") throw error;
     });
-    const parent = await this.#fileSystem.openDirectory(this.#directory);
+    const parent = await fileSystem.openDirectory(directory);
     try {
-      await this.#trust.sync(() => parent.sync());
+      await trust.sync(() => parent.sync());
     } finally {
-      await parent.close().catch(() => undefined);
+      await parent.close().catch(noop);
     }
-    // Keep the handle open: the kernel reports a failed write-back only to handles that were open when it failed.
-    const handle = await this.#fileSystem.openDirectory(path);
-    return { name: shelfNameOf(this.#newestNumber), path, names: this.#newestNames, handle };
+    return fileSystem.openDirectory(path);
   }
 
   #pathOf(number: number): string {
-    return `${this.#directory}/${shelfNameOf(number)}`;
+    return `${this.#options.directory}/${shelfNameOf(number)}`;
   }
 }

@@ -1,4 +1,4 @@
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "@jest/globals";
 import type { ContentFiles } from "@quorumfs/core";
@@ -83,7 +83,7 @@ describe("content files in a directory", () => {
     await directory.remove();
   });
 
-  test("open removes drafts left by a crash and keeps published files", async () => {
+  test("open removes the drafts of an earlier release and keeps published files", async () => {
     const directory = await temporaryDirectory("quorumfs-");
     const at = await publishIn(directory.path, "aa", "whole");
     // Simulates a crash mid-write, and a draft that has outlived its final name.
@@ -100,16 +100,56 @@ describe("content files in a directory", () => {
     const at = await publish(files, "aa", Buffer.from("x"));
     const order = fileSystem.steps
       .filter(({ operation }) => ["makeDirectory", "write", "sync", "rename", "syncDirectory"].includes(operation))
-      .map(({ operation, path }) => `${operation} ${path.slice(directory.length + 1).replace(/\..*/, "")}`);
+      .map(({ operation, path }) => `${operation} ${path.slice(directory.length + 1)}`);
     expect(order).toEqual([
-      "write drafts/aa",
-      "sync drafts/aa",
       "makeDirectory 000000",
       "syncDirectory ",
-      `rename ${at}`,
+      `write ${at}`,
+      `sync ${at}`,
       "syncDirectory 000000",
     ]);
-    expect(await readdir(join(directory, "drafts"))).toEqual([]);
+  });
+
+  test("an fsync of the directory serves the files that were created before it began, and no others", async () => {
+    const { files, fileSystem } = await opened();
+    const [early, late] = [files.create("aa"), files.create("bb")];
+    await early.write(Buffer.from("x"));
+    fileSystem.waitWhen(({ operation }) => (operation === "syncDirectory" ? late.write(Buffer.from("x")) : undefined));
+    await publish(files, "cc");
+    fileSystem.waitWhen(() => undefined);
+    const before = fileSystem.count("syncDirectory");
+    await early.publish();
+    expect(fileSystem.count("syncDirectory")).toBe(before);
+    await late.publish();
+    expect(fileSystem.count("syncDirectory")).toBe(before + 1);
+  });
+
+  test("a directory stays for a slow draft while newer ones fill up, and is synced for it", async () => {
+    const { directory, files, fileSystem } = await opened({ shelfFilesMax: 1 });
+    const overtake = async () => {
+      await publish(files, "bb");
+      expect(await placesOf(files)).toEqual(["000001/bb"]);
+    };
+    fileSystem.waitWhen(({ operation, path }) =>
+      operation === "create" && path.endsWith("aa") ? overtake() : undefined,
+    );
+    expect(await publish(files, "aa")).toBe("000000/aa");
+    expect(fileSystem.steps).toContainEqual({ operation: "syncDirectory", path: join(directory, "000000") });
+  });
+
+  test("re-encryption leaves a draft alone, and gets past the torn files of a crash", async () => {
+    const directory = await temporaryDirectory("quorumfs-");
+    const before = openContentFiles({ directory: directory.path, keys: testKeys(1) });
+    for (const length of [0, 20, 50, 4096])
+      await truncate(join(directory.path, await publish(before, hex(length), Buffer.alloc(9000))), length);
+    await before.close();
+    const files = openContentFiles({ directory: directory.path, keys: testKeys(2) });
+    const draft = files.create("aa");
+    await draft.write(Buffer.from("content"));
+    while (await files.rewriteSome());
+    expect(String(await contentOf(files, await draft.publish()))).toBe("content");
+    await files.close();
+    await directory.remove();
   });
 
   test("concurrent publishes share directory fsyncs and limit parallel file syncs", async () => {
@@ -130,8 +170,8 @@ describe("content files in a directory", () => {
     const names = Array.from({ length: 400 }, (_, index) => hex(index));
     await Promise.all(names.map((name) => publish(files, name, Buffer.from(name))));
     expect(syncingMost).toBe(4);
-    // One sync for the first file, then one for each batch of 256.
-    expect(fileSystem.count("syncDirectory") - directorySyncs).toBeLessThanOrEqual(4);
+    // One sync for the first file, and one for all that were created meanwhile.
+    expect(fileSystem.count("syncDirectory") - directorySyncs).toBeLessThanOrEqual(2);
   });
 
   test("numbered directories are filled one after another, even across reopening, and are removed when empty", async () => {
@@ -298,10 +338,9 @@ describe("content files in a directory", () => {
     ["write", "EFBIG", undefined],
     ["create", "ENOSPC", undefined],
     ["create", "EMFILE", undefined],
-    ["rename", "ENOSPC", undefined],
     ["makeDirectory", "ENOSPC", undefined],
   ] as const)("reports %s failing with %s as resource_exhausted, and recovers", async (operation, code, keys) => {
-    const { directory, files, fileSystem } = await opened({ shelfFilesMax: 1, keys });
+    const { files, fileSystem } = await opened({ shelfFilesMax: 1, keys });
     await publish(files, "aa", Buffer.from("x"));
     fileSystem.failWhen((step) => (step.operation === operation ? code : undefined));
     const draft = files.create("bb");
@@ -312,7 +351,6 @@ describe("content files in a directory", () => {
     const at = await publish(files, "bb", Buffer.from("whole"));
     expect((await contentOf(files, at))?.toString()).toBe("whole");
     expect(await placesOf(files)).toHaveLength(2);
-    expect(await readdir(join(directory, "drafts"))).toEqual([]);
   });
 
   test("a draft whose write hit a full disk is not published once space is free", async () => {
@@ -326,7 +364,7 @@ describe("content files in a directory", () => {
     await expect(draft.publish()).rejects.toMatchObject({ code: "resource_exhausted" });
     await draft.discard();
     expect(await placesOf(files)).toEqual([]);
-    expect(await readdir(join(directory, "drafts"))).toEqual([]);
+    expect(await readdir(join(directory, "000000"))).toEqual([]);
   });
 
   test("a full 4 MiB volume rejects a write, drops the draft and still accepts files that fit", async () => {
@@ -366,11 +404,11 @@ describe("content files in a directory", () => {
     const running = publish(files, "aa", Buffer.alloc(100_000));
     const draft = files.create("bb");
     await draft.write(Buffer.from("x"));
-    await turnUntil(async () => (await readdir(join(directory, "drafts"))).length === 2);
+    await turnUntil(async () => (await readdir(join(directory, "000000"))).length === 2);
     const publishing = running.catch(() => undefined);
     await files.close();
     await publishing;
-    expect(await readdir(join(directory, "drafts"))).toEqual([]);
+    expect(await readdir(join(directory, "000000"))).not.toContain("bb");
     await expect(files.create("cc").write(Buffer.from("x"))).rejects.toMatchObject({ code: "unavailable" });
     await expect(files.read("000000/aa", 0, Buffer.alloc(1))).rejects.toMatchObject({ code: "unavailable" });
   });
@@ -382,5 +420,3 @@ async function publishIn(directory: string, name: string, content: string): Prom
   await files.close();
   return at;
 }
-
-/** Yields to the event loop until the condition holds. */

@@ -22,7 +22,7 @@ export async function flipBit(path: string, bit: number): Promise<void> {
   }
 }
 
-/** Published chunk files of a node, largest first. */
+/** The chunk files of a node, including those that are being written, largest first. */
 export async function chunkFiles(nodeDirectory: string): Promise<string[]> {
   const chunks = join(nodeDirectory, "chunks");
   const shelves = (await readdir(chunks)).filter((name) => /^\d+$/.test(name));

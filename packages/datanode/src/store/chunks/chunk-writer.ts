@@ -39,6 +39,9 @@ const waitingMax = 4096;
 /** Limit on chunks being made durable at once; each holds an open file. */
 const publishingMax = 64;
 
+/** A smaller chunk is written in one call, through the page cache. Direct I/O takes two more, because of the footer. */
+const uncachedBytesMin = 512 * 1024;
+
 const refusal = queueFullRefusal("uploads", 250);
 
 export interface ChunkWriterOptions {
@@ -211,7 +214,7 @@ export class ChunkWriter {
     const { files, cache, newFileName, onDiskError } = this.#options;
     const cached = fromClient && cache.cachesWrite(content.size);
     const write = new ChunkFileWrite({
-      draft: files.create(newFileName(keyBytes), { cached }),
+      draft: files.create(newFileName(keyBytes), { cached: cached || content.size < uncachedBytesMin }),
       keyBytes,
       expected: content,
       publishSlots: this.#publishSlots,

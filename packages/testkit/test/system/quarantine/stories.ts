@@ -328,6 +328,31 @@ export const stories = {
       assert.equal(volume.files.size, 0, "never deleted");
     }),
 
+  "chunks that a crash has torn are deleted without an operator": () =>
+    play({ ...three, nodes: 1, replicas: 1 }, async (disaster) => {
+      const tears = [
+        (bytes) => bytes.subarray(0, 0),
+        (bytes) => bytes.subarray(0, 4096),
+        (bytes) => bytes.fill(0, 0, 4096),
+      ];
+      for (const at of tears.keys()) await uploadPart(disaster, `files/torn-${at}`);
+      await accident(disaster, 1, (volume) => {
+        forgetChunks(volume);
+        for (const [place, bytes] of volume.files) volume.files.set(place, tears.pop()(bytes));
+      });
+      await disaster.world.sleep(5000);
+      assert.deepEqual([tears.length, disaster.node(1).volume.files.size], [0, 0], "never deleted");
+    }),
+
+  "a chunk that a backup has copied half-written is reported": () =>
+    play({ ...three, nodes: 1, replicas: 1 }, async (disaster) => {
+      await disaster.fs.put("files/half", large("half"));
+      await accident(disaster, 1, ({ files }) => {
+        for (const [place, bytes] of files) files.set(place, bytes.subarray(0, 100_000));
+      });
+      assert.match(JSON.stringify(await disaster.report()), /half/);
+    }),
+
   "chunks that are newer than all records stay, although nobody notices the restore": () =>
     play({ ...three, nodes: 1, replicas: 1 }, async (disaster) => {
       const { superNode } = disaster.cluster;
