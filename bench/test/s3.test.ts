@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { expect, test } from "@jest/globals";
 import { S3Client } from "../src/s3/client.js";
+import { canModelHardDisk } from "../src/s3/hard-disk.js";
 import { reportOf } from "../src/s3/report.js";
 import { runBench, timeoutMs } from "./run-bench.js";
 
@@ -17,6 +18,19 @@ test(
       for (const row of measurements) expect(row).toMatchObject({ failed: 0, serverMicroseconds: expect.any(Number) });
     }
     expect(output).toMatch(/^\| GET 8 MiB × 2, MiB\/s +\| \d/m);
+  },
+  timeoutMs,
+);
+
+(canModelHardDisk() ? test : test.skip)(
+  "s3: on the modelled hard disk, every upload, read and delete waits for the disk",
+  async () => {
+    const args = ["s3", "--hard-disk", "--rounds", "1", "--seconds", "1", "--warm-up", "0", "--loads", "600x1"];
+    const { results } = await runBench([...args, "--stores", "quorumfs-alone"]);
+
+    const [{ measurements }] = results.turns;
+    expect(measurements).toMatchObject(["PUT", "GET", "DELETE"].map((operation) => ({ operation, failed: 0 })));
+    for (const { unitsPerSecond } of measurements) expect(unitsPerSecond).toBeLessThan(200);
   },
   timeoutMs,
 );

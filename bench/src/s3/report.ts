@@ -57,7 +57,9 @@ function comparisonTable(turns: readonly Turn[]): readonly (readonly string[])[]
     return rateOf(ours) / Math.max(...others.filter((other) => stores.includes(other)).map(rateOf));
   };
   const meanOf = (ratio: Ratio): number => {
-    const logs = rows.filter(({ kib }) => kib >= meanFromKib).map((row) => Math.log(ratioOf(row, ratio)));
+    const logs = rows
+      .filter((row) => isTransfer(row) && row.kib >= meanFromKib)
+      .map((row) => Math.log(ratioOf(row, ratio)));
     return Math.exp(logs.reduce((sum, log) => sum + log, 0) / logs.length);
   };
   const memoryRow = (label: string, bytesOf: (turn: Turn) => number) => [
@@ -88,20 +90,24 @@ function isTransfer({ operation }: Measurement): boolean {
   return operation === "PUT" || operation === "GET";
 }
 
+function isInBytes(row: Measurement): boolean {
+  return isTransfer(row) && !isSmall(row);
+}
+
 export function labelOf(row: Measurement): string {
   const { operation, kib, inFlight } = row;
   const size = kib % 1024 === 0 ? `${kib / 1024} MiB` : `${kib} KiB`;
-  const unit = operation === "LIST" ? "entries per s" : isSmall(row) ? "per s" : "MiB/s";
-  return `${operation}${isTransfer(row) ? ` ${size}` : ""} × ${inFlight}, ${unit}`;
+  const unit = operation === "LIST" ? "entries per s" : isInBytes(row) ? "MiB/s" : "per s";
+  return `${operation}${isTransfer(row) || !isSmall(row) ? ` ${size}` : ""} × ${inFlight}, ${unit}`;
 }
 
 /**
- * The rate, and in parentheses the servers' CPU time: µs per unit for small objects, seconds per GiB for large ones.
+ * The rate, and in parentheses the servers' CPU time: seconds per GiB for large transfers, otherwise µs per unit.
  */
 export function cellOf(turns: readonly Turn[], store: StoreName, row: Measurement): string {
   const rate = medianOf(turns, store, row, "unitsPerSecond");
   const microseconds = medianOf(turns, store, row, "serverMicroseconds");
-  if (isSmall(row)) return `${format(rate)} (${format(microseconds)})`;
+  if (!isInBytes(row)) return `${format(rate)} (${format(microseconds)})`;
   const mib = row.kib / 1024;
   return `${format(rate * mib)} (${format(microseconds / 1e6 / (mib / 1024), 1)})`;
 }

@@ -11,6 +11,7 @@ import { describeMachine } from "../machine.js";
 import { versionOf } from "../peer-processes.js";
 import { proportionalMemoryBytes } from "../proc.js";
 import { writeResults } from "../results-file.js";
+import { canModelHardDisk, evictFiles, mountHardDisk } from "./hard-disk.js";
 import { isInNamespace, rerunInNamespace } from "./namespace.js";
 import { cellOf, labelOf, reportOf, type Turn } from "./report.js";
 import { hasTls, isAlone, isPeer, peers, type StartOptions, startStore, type StoreName, storeNames } from "./stores.js";
@@ -26,7 +27,10 @@ import {
 } from "./workload.js";
 
 const defaultLoads = "4x64,4x1,132x32,256x32,1024x16,8192x8,65536x4";
+const hardDiskLoads = "600x1,600x12,8192x4";
 const allStores = storeNames.join().toLowerCase();
+/** For small objects, and for what the stores keep free. */
+const hardDiskSpareBytes = 8 * 2 ** 30;
 const allOperations = operations.join().toLowerCase();
 
 const usage = `npm run bench -- s3 [options]
@@ -49,8 +53,11 @@ The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (mi
   --gateways N       S3 gateways of QuorumFS without TLS (default 1)
   --baseline DIR     a built clone of another commit, which runs as the store "baseline"
   --directory DIR    where the data goes meanwhile (default: the system's temporary directory)
+  --hard-disk        put the data on a model of one 7,200 rpm disk; needs root, gcc, pkg-config and libfuse3-dev.
+                     GET reads each object once, in random order and not from the page cache. All sizes are deleted.
+                     The defaults become the stores that are alone, and the loads ${hardDiskLoads}.
   --profile DIR      write CPU profiles of our servers without TLS there
-  --name NAME        write bench/results/NAME.json (default: s3)
+  --name NAME        write bench/results/NAME.json (default: s3, or s3-hard-disk)
 `;
 
 interface Options extends Plan, StartOptions {
@@ -58,6 +65,7 @@ interface Options extends Plan, StartOptions {
   readonly settleMs: number;
   readonly loads: readonly Load[];
   readonly stores: readonly StoreName[];
+  readonly onHardDisk: boolean;
   readonly name: string;
 }
 
@@ -66,6 +74,8 @@ export async function benchS3(args: readonly string[]): Promise<void> {
   if (typeof options === "string") {
     process.stderr.write(options === "help" ? usage : `${options}\n\n${usage}`);
     process.exitCode = options === "help" ? 0 : 2;
+  } else if (options.onHardDisk && !isInNamespace) {
+    process.exitCode = await rerunInNamespace(["--mount"]);
   } else if (options.stores.some((store) => isPeer(store) || hasTls(store) || isAlone(store)) && !isInNamespace) {
     process.exitCode = await rerunInNamespace();
   } else {
@@ -83,15 +93,16 @@ function parseOptions(args: readonly string[]): Options | string {
       seconds: { type: "string", default: "5" },
       "warm-up": { type: "string", default: "5" },
       settle: { type: "string", default: "0" },
-      loads: { type: "string", default: defaultLoads },
+      loads: { type: "string" },
       parts: { type: "string" },
       rows: { type: "string", default: allOperations },
       stores: { type: "string" },
       gateways: { type: "string", default: "1" },
       baseline: { type: "string" },
       directory: { type: "string", default: tmpdir() },
+      "hard-disk": { type: "boolean", default: false },
       profile: { type: "string" },
-      name: { type: "string", default: "s3" },
+      name: { type: "string" },
       help: { type: "boolean", default: false },
     },
   });
@@ -102,7 +113,11 @@ function parseOptions(args: readonly string[]): Options | string {
   if (!(measureMs > 0 && warmUpMs >= 0)) return "--seconds must be above 0, and --warm-up at least 0";
   const settleMs = Number(values.settle) * 1000;
   if (!(settleMs >= 0)) return "--settle must be at least 0";
-  const loads = [...new Set(values.loads.split(","))].map((load) => {
+  const onHardDisk = values["hard-disk"];
+  if (onHardDisk && !canModelHardDisk())
+    return "--hard-disk needs root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev";
+  const loadList = values.loads ?? (onHardDisk ? hardDiskLoads : defaultLoads);
+  const loads = [...new Set(loadList.split(","))].map((load) => {
     const [, kib, inFlight] = /^(\d+)x(\d+)$/.exec(load) ?? [];
     return { kib: Number(kib), inFlight: Number(inFlight) };
   });
@@ -115,15 +130,15 @@ function parseOptions(args: readonly string[]): Options | string {
   if (!Number.isInteger(gateways) || gateways < 1) return "--gateways must be a whole number above 0";
   const rows = chosen(operations, values.rows);
   if (!rows) return `--rows must be some of ${allOperations}`;
-  const { directory, profile, name, baseline } = values;
+  const { directory, profile, name = onHardDisk ? "s3-hard-disk" : "s3", baseline } = values;
   const available = storeNames.filter((store) => !store.startsWith("Baseline") || baseline !== undefined);
   const stores =
     values.stores === undefined
-      ? available.filter((store) => store !== "QuorumFS-KMS" && store !== "One-process-TLS")
+      ? available.filter(onHardDisk ? isAlone : (store) => store !== "QuorumFS-KMS" && store !== "One-process-TLS")
       : chosen(available, values.stores);
   if (!stores) return `--stores must be some of ${allStores}; baseline needs --baseline`;
   const plan = { rounds, measureMs, warmUpMs, settleMs, loads, partBytes, operations: rows };
-  return { ...plan, stores, gateways, baseline, directory, profile, name };
+  return { ...plan, stores, gateways, baseline, directory, onHardDisk, profile, name };
 }
 
 /** Returns undefined if the comma-separated list has an unknown name. */
@@ -134,14 +149,14 @@ function chosen<Name extends string>(names: readonly Name[], list: string): read
 }
 
 /** Makes a directory for the stores' gigabytes, which is removed even if the benchmark is interrupted. */
-async function temporaryDirectory({ directory: parent, loads }: Options): Promise<string> {
+async function temporaryDirectory({ directory: parent, loads, onHardDisk }: Options): Promise<string> {
   const copies = 3;
   const storedBytes = loads.filter((load) => !isSmall(load)).length * loadBytesMax * copies;
   await checkRoom(parent, storedBytes, "use fewer --loads or another --directory");
   const directory = await mkdtemp(resolve(parent, "quorumfs-bench-"));
   process.once("exit", () => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
-  return directory;
+  return onHardDisk ? mountHardDisk(directory, storedBytes + hardDiskSpareBytes) : directory;
 }
 
 async function measureRounds(options: Options): Promise<readonly Turn[]> {
@@ -163,6 +178,7 @@ async function measureRounds(options: Options): Promise<readonly Turn[]> {
       benchmark: "s3",
       startedAt,
       machine,
+      ...(options.onHardDisk && { disk: "a model of a hard disk" }),
       versions,
       measureMs,
       warmUpMs,
@@ -193,7 +209,8 @@ async function measureTurn(name: StoreName, options: Options): Promise<Turn> {
   await sleep(options.settleMs);
   const measurements: Measurement[] = [];
   const turn = { store: name, idleMemoryBytes: proportionalMemoryBytes(store.pids), measurements };
-  for await (const row of measureStore(store, options.loads, { ...options, isPrecompiled: isPeer(name) })) {
+  const evict = options.onHardDisk ? () => evictFiles(options.directory) : undefined;
+  for await (const row of measureStore(store, options.loads, { ...options, evict, isPrecompiled: isPeer(name) })) {
     measurements.push(row);
     print(`  ${labelOf(row).padEnd(28)}${cellOf([turn], name, row)}${row.failed > 0 ? `, ${row.failed} failed` : ""}`);
   }

@@ -20,6 +20,8 @@ export interface Plan {
   readonly partBytes?: number | undefined;
   /** Whether the store needs no time to compile its code. */
   readonly isPrecompiled?: boolean;
+  /** For measuring a disk: empties its cache. Each object is then read only once, and large ones are deleted too. */
+  readonly evict?: (() => void) | undefined;
 }
 
 export interface Measurement extends Load {
@@ -61,7 +63,7 @@ export async function* measureStore(store: Store, loads: readonly Load[], plan: 
 }
 
 async function* measureObjects(store: Store, load: Load, plan: Plan): AsyncGenerator<Measurement> {
-  const { measureMs, warmUpMs, partBytes = Infinity, operations: wanted } = plan;
+  const { measureMs, warmUpMs, partBytes = Infinity, operations: wanted, evict } = plan;
   const size = load.kib * 1024;
   const prefix = `${load.kib}x${load.inFlight}/`;
   const keyOf = (object: number) => prefix + String(object).padStart(8, "0");
@@ -86,10 +88,16 @@ async function* measureObjects(store: Store, load: Load, plan: Plan): AsyncGener
     return client.verify(keyOf(object), contentOf(object));
   };
   if (wanted.includes("GET")) {
-    await run(store, get, { ...load, durationMs: warmUpMs });
-    yield { operation: "GET", ...(await run(store, get, { ...load, durationMs: measureMs })) };
+    if (evict) shuffle(stored);
+    const readsMax = evict ? stored.length : Infinity;
+    await run(store, get, { ...load, durationMs: warmUpMs, requestsMax: Math.floor(readsMax / 4) });
+    evict?.();
+    yield {
+      operation: "GET",
+      ...(await run(store, get, { ...load, durationMs: measureMs, requestsMax: readsMax - gets })),
+    };
   }
-  if (!isSmall(load)) return;
+  if (!isSmall(load) && !evict) return;
 
   const list: Operation = async (client) => {
     const keys = await client.count(prefix);
@@ -97,7 +105,7 @@ async function* measureObjects(store: Store, load: Load, plan: Plan): AsyncGener
     return keys;
   };
   const listings = { ...load, inFlight: Math.min(load.inFlight, listingsInFlightMax) };
-  if (wanted.includes("LIST")) {
+  if (wanted.includes("LIST") && isSmall(load)) {
     await run(store, list, { ...listings, durationMs: warmUpMs });
     yield { operation: "LIST", ...(await run(store, list, { ...listings, durationMs: measureMs })) };
   }
@@ -108,6 +116,10 @@ async function* measureObjects(store: Store, load: Load, plan: Plan): AsyncGener
   await run(store, remove, { ...load, durationMs: warmUpMs, requestsMax: Math.floor(stored.length / 2) });
   const deletions = { ...load, durationMs: measureMs, requestsMax: stored.length - deletes };
   yield { operation: "DELETE", ...(await run(store, remove, deletions)) };
+}
+
+function shuffle(objects: number[]): void {
+  for (const object of objects.splice(0)) objects.splice(randomInt(objects.length + 1), 0, object);
 }
 
 /** Gives each object a slice of one random pool, so that making and checking content costs no allocation. */
