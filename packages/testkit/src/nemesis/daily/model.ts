@@ -36,6 +36,10 @@ export class Bucket {
   readonly histories = new Map<string, readonly Version[]>();
   readonly snapshots = new Map<string, ReadonlyMap<string, Content>>();
   readonly uploads = new Set<Upload>();
+  /** All that has been in a version since the last switch of sites. */
+  #sinceSwitch: Content[] = [];
+  /** By the files of a snapshot that has travelled: what the copy may have had when it arrived. */
+  readonly #atArrival = new WeakMap<object, readonly Content[]>();
 
   constructor(name: string) {
     this.name = name;
@@ -50,8 +54,12 @@ export class Bucket {
         key,
         history.map(({ id, content }) => ({ id, content: content && { ...content } })),
       );
-    for (const [snapshot, files] of this.snapshots)
-      copy.snapshots.set(snapshot, new Map([...files].map(([key, content]) => [key, { ...content }])));
+    for (const [snapshot, files] of this.snapshots) {
+      const arrived = new Map([...files].map(([key, content]) => [key, { ...content }]));
+      copy.snapshots.set(snapshot, arrived);
+      copy.#atArrival.set(arrived, this.#atArrival.get(files) ?? this.#sinceSwitch);
+    }
+    copy.#sinceSwitch = [...copy.inVersions()];
     return copy;
   }
 
@@ -80,6 +88,7 @@ export class Bucket {
   write(key: string, content: Content | undefined, versionId: string | undefined): void {
     const id = this.versioning === "Enabled" ? String(versionId) : "null";
     if (this.versioning !== "Enabled") this.purge(key, id);
+    if (content && this.isReplicated) this.#sinceSwitch.push({ ...content });
     if (content || this.versioning) this.histories.set(key, [{ id, content }, ...this.history(key)]);
   }
 
@@ -108,8 +117,8 @@ export class Bucket {
   }
 
   /** A snapshot from another site also keeps the files that overtook it, and which those are is a matter of timing. */
-  mayHoldMore(): boolean {
-    return this.isReplicated && this.snapshots.size > 0;
+  mayAlsoHold(): readonly Content[] {
+    return [...this.snapshots.values()].flatMap((files) => this.#atArrival.get(files) ?? []);
   }
 
   heldBytes(): number {

@@ -85,7 +85,7 @@ function bucketFigures(bucket: Bucket, volume: Volume): readonly Figure[] {
     .flatMap(({ content, isCurrentAgain, isLatest }) => (isLatest && isCurrentAgain && content) || []);
   // As much as versions repeat may show under them instead of under snapshots.
   const repeatedBytes = bytesOf([...bucket.inVersions(), ...again]) - storedBytes(bucket.inVersions());
-  const hiddenBytes = bucket.mayHoldMore() ? Infinity : bytesOf(again.filter((one) => !hasChunks(one)));
+  const hiddenBytes = atMost(bucket.mayAlsoHold()) + bytesOf(again.filter((one) => !hasChunks(one)));
   return [
     figure("the files", current, files),
     figure("the files and versions", current + versions, bucket.inVersions(), repeatedBytes),

@@ -64,7 +64,7 @@ async function applyRule(user: User, where: string, action: readonly string[]): 
 /** A quota just above what the bucket holds admits a write. One that its files reach admits only deletes. */
 export async function reachQuota(user: User): Promise<void> {
   const bucket = user.bucket();
-  const quota = bucket.mayHoldMore() ? volumeBytes : storedBytes(bucket.contents()) + quotaSlackBytes;
+  const quota = storedBytes([...bucket.contents(), ...bucket.mayAlsoHold()]) + quotaSlackBytes;
   const setQuota = (value: number | "none") => user.quorumfs("bucket", "set", bucket.name, "--quota", String(value));
   await setQuota(quota);
   // What deleted snapshots held is freed in the background.
