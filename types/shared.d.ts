@@ -1366,6 +1366,26 @@ type AdminObstacle = (typeof adminObstacles)[number];
  * - `leapt`: the cluster has one machine, and its clock has leapt.
  */
 type TimeState = "agreed" | "starting" | "disputed" | "leapt";
+/**
+ * Tells, without a clock, whether another site has seen a change to a key, group or policy. Each change gets a random
+ * id, and the ids travel with the item. Contents could not tell: a right that was given and taken back leaves no trace.
+ */
+/** By title, such as `key alice`: the ids of the item's changes, oldest first. */
+type ChangeHistories = ReadonlyMap<string, readonly string[]>;
+/** A change that a copy has, and its source has never seen. */
+interface MissedChange {
+  readonly title: string;
+  readonly id: string;
+}
+/** What two sites that share users tell each other about them. */
+interface UserChanges {
+  /** From the source. */
+  readonly histories: ChangeHistories;
+  /** From the copy. */
+  readonly missed: readonly MissedChange[];
+  /** The time of each revocation, by its name. */
+  readonly revokedSessions: ReadonlyMap<string, number>;
+}
 /** A bucket's part in the replication between two sites. */
 interface BucketSite {
   /** A `copy` and a `demoted` bucket are read-only. `off`: it is no longer replicated. */
@@ -1401,7 +1421,7 @@ interface BucketSite {
   readonly writableUntil?: number | undefined;
   /** The elements of S3's replication configuration as they were put at this site, in XML. */
   readonly ruleDocument?: string | undefined;
-  /** From the first promotion on: this site was the family's first source. */
+  /** From the first promotion on: whether this site was the family's first source. Release 0.4.0 did not note it. */
   readonly beganHere?: boolean | undefined;
 }
 /** How far the copy of a bucket is, whichever site has it. */
@@ -1444,6 +1464,11 @@ interface UnreachedNode {
   /** A DataNode's id. Absent for the SuperNodes. */
   readonly node?: number | undefined;
   readonly reason: string;
+}
+/** Titles, such as `key alice` or `policy readers`. */
+interface RestoredUsers {
+  readonly restored: readonly string[];
+  readonly deleted: readonly string[];
 }
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
@@ -4333,6 +4358,13 @@ interface Sites {
   follow(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "peer">): Promise<void>;
   /** At a copy: schedules snapshots of its own, over which the source has no say. `null` ends that, and deletes none. */
   schedule(bucket: string, schedule: SnapshotSchedule | null, options?: OperationOptions): Promise<void>;
+  /**
+   * After a promotion: undoes the other site's changes to keys, groups and policies since a snapshot that the copy took
+   * itself. Keys get their secrets of that time back, also revoked ones. Keys that arrived later are deleted.
+   */
+  restoreUsers(bucket: string, snapshot: string, options?: OperationOptions): Promise<RestoredUsers>;
+  /** For the replicator of the cluster with this id. Undefined with release 0.4.0. */
+  userChanges(clusterId: string, options?: OperationOptions): Promise<UserChanges | undefined>;
   /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
   snapshots(bucket: string, options?: OperationOptions): Promise<SourceSnapshots>;
 }

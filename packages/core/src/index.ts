@@ -138,6 +138,7 @@ export * from "./snapshots/graft.js";
 export * from "./snapshots/preservation.js";
 export * from "./snapshots/snapshot-name.js";
 export * from "./site.js";
+export * from "./access/change-history.js";
 export * from "./access/site-users.js";
 export * from "./versions/block.js";
 export * from "./versions/bucket-versioning.js";

@@ -1,5 +1,6 @@
 /** Decides which of two sites may write a bucket (PROTOCOL.md, "A second site"). */
 import { type SettingKind, settingKindsIn } from "./access/bucket-settings.js";
+import type { MissedChange } from "./access/change-history.js";
 import { QuorumError } from "./errors.js";
 import type { Action } from "./policy/actions.js";
 import type { Policy } from "./policy/question.js";
@@ -33,7 +34,7 @@ export interface BucketSite {
   readonly writableUntil?: number | undefined;
   /** The elements of S3's replication configuration as they were put at this site, in XML. */
   readonly ruleDocument?: string | undefined;
-  /** From the first promotion on: this site was the family's first source. */
+  /** From the first promotion on: whether this site was the family's first source. Release 0.4.0 did not note it. */
   readonly beganHere?: boolean | undefined;
 }
 
@@ -52,13 +53,14 @@ export function isReadOnlyHere({ site }: Sited): boolean {
 
 /**
  * Those in which another site's users have any business: it is their source, or may have been. A bucket that began here
- * and is back does not count if the users came with that site's own buckets.
+ * and is back does not count if the users came with that site's own buckets. Nor does one of unknown origin.
  */
 export function bucketsFromOtherSites<Bucket extends Sited>(all: readonly Bucket[]): Bucket[] {
   const arrived = all.filter(({ site }) => site && (site.role === "copy" || site.generation > 0));
-  const homesOfUsers = new Set(arrived.filter(({ site }) => !site?.beganHere).map(({ site }) => site?.peer));
+  const isOwn = ({ site }: Sited) => site?.beganHere ?? (site?.role !== "copy" && !site?.withUsers);
+  const homesOfUsers = new Set(arrived.filter((one) => !isOwn(one)).map(({ site }) => site?.peer));
   for (const { site } of arrived) if (site?.beganHere && site.withUsers) homesOfUsers.delete(site.peer);
-  return arrived.filter(({ site }) => !site?.beganHere || site.role === "copy" || !homesOfUsers.has(site.peer));
+  return arrived.filter((one) => !isOwn(one) || one.site?.role === "copy" || !homesOfUsers.has(one.site?.peer));
 }
 
 /** At a copy, no right that came from the other site includes these. */
@@ -198,6 +200,28 @@ export interface UnreachedNode {
   readonly reason: string;
 }
 
+/** Titles, such as `key alice` or `policy readers`. */
+export interface RestoredUsers {
+  readonly restored: readonly string[];
+  readonly deleted: readonly string[];
+}
+
+/** This site's keys, groups and policies, as the replicator needs them. A title is, for example, `key alice`. */
+export interface SiteUsers {
+  /** Before these items change: stores the policy that confines the peer's users, and keeps what a restore needs. */
+  prepare(titles: readonly string[]): Promise<void>;
+  /** Whether this site has deleted that very key while it shared users. */
+  wasDeleted(key: string, createdAtMs: number): boolean;
+  lastChange(title: string): string;
+  /** Notes the ids of the changes that have arrived, by title. */
+  adopt(theirs: ReadonlyMap<string, readonly string[] | undefined>): Promise<void>;
+  /** At the copy: disables the keys that depend on these changes, and shows the list to the source. */
+  reportMissed(missed: readonly MissedChange[]): Promise<void>;
+  /** At the source: disables them too. From then on, it has seen the changes. */
+  acceptMissed(missed: readonly MissedChange[]): Promise<void>;
+  revokeSessions(revoked: Iterable<readonly [name: string, atMs: number]>): Promise<void>;
+}
+
 /** What the leading SuperNode offers to the replicator that serves one other site. */
 export interface SiteLink {
   readonly peer: {
@@ -218,9 +242,6 @@ export interface SiteLink {
   /** @param documents a change of settings, as JSON */
   setSettings(bucket: string, documents: string): Promise<void>;
   snapshots(bucket: string, turn: number): CopiedSnapshots;
-  /** Stores the policy that confines the peer's users here. */
-  prepareUsers(): Promise<void>;
-  /** Whether this site has deleted that very key, or its `group/NAME` or `policy/NAME`, while it shared users. */
-  wasDeleted(key: string, createdAtMs: number, grant?: string): boolean;
+  readonly users: SiteUsers;
   report(bucket: string, since: number, progress: Partial<CopyProgress>): void;
 }

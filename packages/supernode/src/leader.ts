@@ -89,6 +89,7 @@ import { SnapshotUpkeep } from "./snapshots/upkeep.js";
 import { DataNodes } from "./state/data-nodes.js";
 import { StateQueries } from "./state/state-queries.js";
 import { Watchers } from "./watchers.js";
+import { newChangeId } from "./sites/offered-users.js";
 import { Sites, type SitesOptions } from "./sites/sites.js";
 
 /**
@@ -220,6 +221,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     commit: (writes, change) => state.apply(change, writes),
     preparePolicies,
     isShared: () => state.buckets.some(({ site }) => site?.withUsers),
+    newChangeId: () => newChangeId(state.buckets, random),
     changes,
     hasLogins: tlsMode !== "off",
     machinesPair: options.machinesPair,

@@ -226,13 +226,38 @@ const follow = command({
   ...oneBucket,
   names: ["follow"],
   describe: "Make a bucket here the copy of the other site's, and compare all files",
-  details: "Versions that the other site lacks are moved to the bucket .site-kept, which only operators can read.",
+  details:
+    "Versions that the other site lacks are moved to the bucket .site-kept, which only operators can read. " +
+    "With --users, keys whose changes the other site has missed are disabled at both; site status there names them.",
   options: { site: { ...text, describe: "The other site, if there are several" }, yes },
   examples: [["$0 site follow files", "At a site that is back after the other was promoted"]],
   async run({ operands: [bucket = ""], values }, context) {
     if (!values.yes) await confirm(context, `Make ${bucket} here read-only, and equal to the other site's?`);
     await (await context.cluster()).sites.follow(bucket, { ...operationOptions(context), peer: values.site });
     await showRole(context, bucket);
+  },
+});
+
+const restoreUsers = command({
+  names: ["restore-users"],
+  operands: "<bucket> <snapshot>",
+  shape: "BUCKET SNAPSHOT",
+  completes: ["bucket"],
+  describe: "Undo the other site's changes to users, groups and policies since a snapshot",
+  details:
+    "Run it at a promoted copy, with a snapshot that the copy took itself. Keys get their secrets of that time back, " +
+    "also revoked ones. Keys that arrived later are deleted.",
+  options: { yes },
+  examples: [["$0 site restore-users files copy-20270131-060000", "After an attack on the source"]],
+  async run({ operands: [bucket = "", snapshot = ""], values }, context) {
+    if (!values.yes)
+      await confirm(context, `Undo all changes to users that arrived after ${snapshot}, even revocations?`);
+    const result = await (await context.cluster()).sites.restoreUsers(bucket, snapshot, operationOptions(context));
+    const lines = [
+      ...result.restored.map((title) => `restored ${title}`),
+      ...result.deleted.map((title) => `deleted ${title}`),
+    ];
+    await context.printer.one(result, lines.map(printable).join("\n") || "nothing to undo");
   },
 });
 
@@ -259,6 +284,7 @@ export const site = group({
     ),
     promote,
     follow,
+    restoreUsers,
     roleChange("stop", "End the replication of a source", "The copy stays as it is, and read-only"),
     add,
     remove,

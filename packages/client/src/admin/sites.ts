@@ -5,9 +5,11 @@ import {
   siteOf,
   type Clock,
   QuorumError,
+  type RestoredUsers,
   type SnapshotSchedule,
   type SourceSnapshots,
   type UnreachedNode,
+  type UserChanges,
 } from "@quorumfs/core";
 import { SetBucketSiteRequest, Site, SiteServiceService, SnapshotServiceService } from "@quorumfs/proto";
 import { formatLogin, type Login } from "@quorumfs/security";
@@ -83,6 +85,13 @@ export interface Sites {
   follow(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "peer">): Promise<void>;
   /** At a copy: schedules snapshots of its own, over which the source has no say. `null` ends that, and deletes none. */
   schedule(bucket: string, schedule: SnapshotSchedule | null, options?: OperationOptions): Promise<void>;
+  /**
+   * After a promotion: undoes the other site's changes to keys, groups and policies since a snapshot that the copy took
+   * itself. Keys get their secrets of that time back, also revoked ones. Keys that arrived later are deleted.
+   */
+  restoreUsers(bucket: string, snapshot: string, options?: OperationOptions): Promise<RestoredUsers>;
+  /** For the replicator of the cluster with this id. Undefined with release 0.4.0. */
+  userChanges(clusterId: string, options?: OperationOptions): Promise<UserChanges | undefined>;
   /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
   snapshots(bucket: string, options?: OperationOptions): Promise<SourceSnapshots>;
 }
@@ -124,7 +133,12 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
     },
     remove: (name, options) => set({ name }, options),
     async status(options = {}) {
-      const { sites, buckets, ...rest } = await control.ask(SiteServiceService.listSites, {}, toCallOptions(options));
+      const {
+        sites,
+        buckets,
+        users: _users,
+        ...rest
+      } = await control.ask(SiteServiceService.listSites, {}, toCallOptions(options));
       return {
         ...rest,
         sites: sites.map(({ login: _, ...site }) => site),
@@ -136,6 +150,12 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
       const answer = await control.ask(SnapshotServiceService.listSnapshots, request, toCallOptions(options));
       const list = answer.snapshots.map((one) => ({ ...one, id: required(one.id, "id") }));
       return { list, deleted: answer.deleted?.ids ?? [] };
+    },
+    restoreUsers: (bucket, snapshot, options = {}) =>
+      control.ask(SiteServiceService.restoreUsers, { bucket, snapshot }, toCallOptions(options)),
+    async userChanges(usersFor, options = {}) {
+      const { users } = await control.ask(SiteServiceService.listSites, { usersFor }, toCallOptions(options));
+      return users && { ...users, histories: new Map(users.histories.map(({ title, ids }) => [title, ids])) };
     },
     replicate: change("replicate"),
     async schedule(bucket, schedule, options) {

@@ -63,7 +63,13 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
   try {
     const { clusterId } = await here.sites.status({ signal });
     for (; !signal.aborted; await pause(clock, tickMs / 2, signal)) {
-      await link.meet(await ask().catch((thrown: unknown) => QuorumError.from(thrown)));
+      const answer = await ask().catch((thrown: unknown) => QuorumError.from(thrown));
+      await link.meet(answer);
+      if (!(answer instanceof QuorumError)) {
+        await users.hear(clusterId, answer, { timeoutMs: contactTimeoutMs, signal }).catch((thrown: unknown) => {
+          if (!signal.aborted) log.warn("site.failed", { reason: QuorumError.from(thrown).message });
+        });
+      }
       const wanted = link.buckets().filter(({ site }) => site.role === "copy");
       for (const [id, { since, stop }] of copies)
         if (!wanted.some((bucket) => bucket.id === id && bucket.site.since === since)) stop.abort(outdated());

@@ -4,6 +4,8 @@ import { anonymousName, groupsOfUser, parseAccessRule, QuorumError, sharedUsers 
 import { digestOf } from "../import/ledger.js";
 import type { Destination } from "../stored-json.js";
 
+export const anonymousTitle = `key ${anonymousName}`;
+
 export interface Item {
   /** Such as `key alice`. */
   readonly title: string;
@@ -16,17 +18,8 @@ export interface Item {
   readonly key?: AccessKeyInfo;
   /** For a key: a hash of all that gives it rights, including the texts of its groups and policies. */
   readonly rights?: string;
-  readonly copyTo: (cluster: QuorumFs, restriction: Restriction) => Promise<unknown>;
+  readonly copyTo: (cluster: QuorumFs, furtherPolicies: readonly string[]) => Promise<unknown>;
   readonly delete: () => Promise<unknown>;
-}
-
-export interface Restriction {
-  readonly furtherPolicies: readonly string[];
-  readonly isDisabled?: boolean;
-  /** The key keeps the secrets that it has at the destination. */
-  readonly keepsSecrets?: boolean;
-  /** Tells the groups and policies that it does not get. */
-  readonly isWithheld?: (kind: "group" | "policy", name: string) => boolean;
 }
 
 interface ItemOptions extends Destination {
@@ -66,10 +59,9 @@ export async function itemsOf(options: ItemOptions): Promise<ReadonlyMap<string,
       isLocal: !shared.keys.has(key.name),
       key,
       rights: digestOf([rights, offered.trust, hashesOf(rights.policies), groupRights]),
-      async copyTo(to, restriction) {
-        const copy = withSecrets(offered, await (exported ??= keys.export(call)), restriction);
-        const { pairs, expiresAtMs } = restriction.keepsSecrets ? findExported(key, await to.keys.export(call)) : copy;
-        await to.keys.import({ ...copy, pairs, expiresAtMs }, { ...call, replaces: true });
+      async copyTo(to, furtherPolicies) {
+        const copy = withSecrets(offered, await (exported ??= keys.export(call)), furtherPolicies);
+        await to.keys.import(copy, { ...call, replaces: true });
       },
       delete: () => keys.delete(key.name, call),
     };
@@ -111,7 +103,7 @@ function findExported(key: AccessKeyInfo, exported: readonly ExportedAccessKey[]
 function withSecrets(
   key: AccessKeyInfo,
   exported: readonly ExportedAccessKey[],
-  { furtherPolicies, isDisabled, isWithheld }: Restriction,
+  furtherPolicies: readonly string[],
 ): ExportedAccessKey {
   const found = findExported(key, exported);
   const { name, createdAtMs, revokedAtMs, expiresAtMs, pairs, label, description } = found;
@@ -119,10 +111,9 @@ function withSecrets(
   return {
     ...{ name, createdAtMs, revokedAtMs, expiresAtMs, pairs, label, description },
     ...rights,
-    groups: rights.groups.filter((one) => !isWithheld?.("group", one)),
     // A service account has the policies of its parent.
-    policies: key.parent ? [] : [...rights.policies.filter((one) => !isWithheld?.("policy", one)), ...furtherPolicies],
-    enabled: key.enabled && !isDisabled,
+    policies: key.parent ? [] : [...rights.policies, ...furtherPolicies],
+    enabled: key.enabled,
     ...(key.trust && { trust: { ...key.trust, clientSecret: found.trust?.clientSecret } }),
   };
 }
@@ -139,7 +130,7 @@ function anonymousItems(listed: readonly AccessKeyInfo[], { cluster, call, bucke
   const key = listed.find(({ name, enabled }) => name === anonymousName && enabled);
   const rules = key?.allow.filter(isShared) ?? [];
   const item = {
-    title: `key ${anonymousName}`,
+    title: anonymousTitle,
     hash: digestOf(rules),
     identity: anonymousName,
     isLocal: false,

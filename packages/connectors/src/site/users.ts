@@ -3,13 +3,19 @@
  * or deleted. The other site may be in the wrong hands, so a key whose rights it has chosen is confined to its buckets.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { AccessKeyInfo, QuorumFs } from "@quorumfs/client";
+import type { QuorumFs } from "@quorumfs/client";
 import {
   bucketsFromOtherSites,
+  type ChangeHistories,
+  hasSeenChange,
   isAllowedInCluster,
+  lastChangeOf,
+  type MissedChange,
   parseAccessRule,
   QuorumError,
+  roleOfRevocation,
   Semaphore,
+  type SiteBucketStatus,
   siteLedgerName,
   type SiteLink,
   sitePolicyName,
@@ -17,7 +23,7 @@ import {
 import { digestOf } from "../import/ledger.js";
 import { type Destination, StoredJson } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
-import { type Item, itemsOf, type Restriction } from "./user-items.js";
+import { anonymousTitle, type Item, itemsOf } from "./user-items.js";
 
 interface UserCopyOptions {
   readonly here: QuorumFs;
@@ -41,6 +47,18 @@ interface Sides {
   /** Until when this site could give users to the other; 0 if it has always been the copy. */
   readonly gaveUntilMs: number;
   readonly roles: string;
+  /** The other site's. Release 0.4.0 has none. */
+  readonly histories: ChangeHistories | undefined;
+}
+
+interface Round {
+  readonly accepted: readonly Item[];
+  /** Offered, but deleted here. */
+  readonly revoked: ReadonlySet<Item>;
+  readonly missed: readonly MissedChange[];
+  /** These two follow the work, and are stored even if it fails. */
+  readonly ledger: Ledger;
+  readonly adopted: Map<string, readonly string[] | undefined>;
 }
 
 export class UserCopy {
@@ -63,12 +81,23 @@ export class UserCopy {
     }));
   }
 
+  /** At the users' source: takes over the revocations that only the copy knows. @param theirs its buckets */
+  async hear(clusterId: string, theirs: readonly SiteBucketStatus[], call: Destination["call"]): Promise<void> {
+    const { there, link } = this.#options;
+    const isCopy = theirs.some(({ site }) => site.peerCluster === clusterId && site.withUsers && site.role === "copy");
+    const isSource = link.buckets().some(({ site }) => site.withUsers && site.role !== "copy");
+    if (!isCopy || !isSource || !link.peer.sharesUsers) return;
+    const changes = await (await there()).sites.userChanges(clusterId, call);
+    if (!changes) return;
+    await link.users.acceptMissed(changes.missed);
+    await link.users.revokeSessions(changes.revokedSessions);
+  }
+
   async #copy(there: QuorumFs, clusterId: string, confirm: () => Promise<unknown>): Promise<string | undefined> {
     const { here, link, call } = this.#options;
     if (!link.peer.sharesUsers) throw refusal(`site ${link.peer.name} was added without --users`);
     const ours = link.buckets();
     const theirs = (await there.sites.status(call)).buckets.filter(({ site }) => site.peerCluster === clusterId);
-    const givesUsers = ({ site }: Pick<(typeof ours)[number], "site">) => site.withUsers && site.role === "source";
     if (ours.some(givesUsers)) {
       // Buckets are handed over one by one.
       if (!theirs.some(givesUsers)) return undefined;
@@ -77,7 +106,10 @@ export class UserCopy {
     const file = new StoredJson<Ledger>({ cluster: here, call }, siteLedgerName(link.peer.clusterId));
     const common = { call, buckets: bucketsFromOtherSites(ours).map(({ name }) => name) };
     const theirPolicies = theirs.map(({ site }) => sitePolicyName(site.peer));
+    // Before the items, so that those have every change that it names.
+    const changes = await there.sites.userChanges(clusterId, call);
     const sides: Sides = {
+      histories: changes?.histories,
       stored: (await file.read()) ?? {},
       given: (await new StoredJson<Ledger>({ cluster: there, call }, siteLedgerName(clusterId)).read()) ?? {},
       wanted: await itemsOf({ ...common, cluster: there, sitePolicies: [this.#policy, ...theirPolicies] }),
@@ -86,17 +118,30 @@ export class UserCopy {
       // This site may have changed them while it had another role, so a new role compares them all again.
       roles: digestOf(ours.filter(({ site }) => site.withUsers).map(({ site }) => site.since)),
     };
-    const ledger = { ...sides.stored };
+    const round = this.#plan(sides);
+    try {
+      await this.#align(sides, round, confirm);
+    } finally {
+      await link.users.adopt(round.adopted);
+      if (!isDeepStrictEqual(round.ledger, sides.stored)) await file.write(round.ledger);
+      await link.users.revokeSessions(
+        [...(changes?.revokedSessions ?? [])].filter(([name]) => mayRevoke(name, round.ledger)),
+      );
+    }
+    const [first] = round.revoked;
+    return first && `${first.title} was deleted at the copy, and stays so; delete it at the source too`;
+  }
+
+  #plan(sides: Sides): Round {
     const offered = [...sides.wanted.values()].filter(({ isLocal }) => !isLocal);
     const revoked = new Set(offered.filter((item) => this.#isRevoked(item, sides)));
+    const ledger = { ...sides.stored };
     for (const { title } of revoked) ledger[title] = "";
-    try {
-      await this.#align(sides, { ledger, confirm, accepted: offered.filter((item) => !revoked.has(item)) });
-    } finally {
-      if (!isDeepStrictEqual(ledger, sides.stored)) await file.write(ledger);
-    }
-    const [first] = revoked;
-    return first && `${first.title} was deleted at the copy, and stays so; delete it at the source too`;
+    const missed = offered
+      .filter((item) => revoked.has(item) || overwrites(item, sides))
+      .map(({ title }) => ({ title, id: this.#options.link.users.lastChange(title) }))
+      .filter(({ title, id }) => sides.histories && !hasSeenChange(sides.histories.get(title), id));
+    return { accepted: offered.filter((item) => !revoked.has(item)), revoked, missed, ledger, adopted: new Map() };
   }
 
   /** The source may be an older state of itself, or may have taken over without hearing of the deletion. */
@@ -104,28 +149,47 @@ export class UserCopy {
     if (!key || sides.present.get(title)?.identity === identity) return false;
     const parent = key.parent && sides.wanted.get(`key ${key.parent}`);
     if (parent && !parent.isLocal && this.#isRevoked(parent, sides)) return true;
-    return sides.stored[title] !== null && this.#options.link.wasDeleted(key.name, key.createdAt.getTime());
+    return sides.stored[title] !== null && this.#options.link.users.wasDeleted(key.name, key.createdAt.getTime());
   }
 
-  async #align(
-    sides: Sides,
-    { ledger, confirm, accepted }: { ledger: Ledger; confirm: () => Promise<unknown>; accepted: readonly Item[] },
-  ): Promise<void> {
-    const { here, link, call } = this.#options;
-    const { wanted, stored, roles } = sides;
+  #hasNewChanges(title: string, { histories }: Sides): boolean {
+    return histories !== undefined && lastChangeOf(histories.get(title)) !== this.#options.link.users.lastChange(title);
+  }
+
+  async #align(sides: Sides, round: Round, confirm: () => Promise<unknown>): Promise<void> {
+    const { users } = this.#options.link;
+    const { wanted, stored, roles, histories } = sides;
+    const { accepted, missed, ledger, adopted } = round;
     const gone = [...sides.present.values()].filter((own) => isGone(own, sides) || losesParent(own, sides));
     const present = new Map(sides.present);
     for (const { title } of gone) present.delete(title);
-    const changed = accepted.filter(({ title, hash }) => stored[title] !== `${hash}:${roles}` || !present.has(title));
-    if (gone.length + changed.length === 0) return;
+    const changed = accepted.filter(
+      ({ title, hash }) =>
+        stored[title] !== `${hash}:${roles}` || !present.has(title) || this.#hasNewChanges(title, sides),
+    );
+    // That no bucket is public is a state too.
+    const isClosed = !wanted.has(anonymousTitle) && this.#hasNewChanges(anonymousTitle, sides);
+    if (gone.length + changed.length + missed.length === 0 && !isClosed) return users.reportMissed([]);
     await confirm();
+    await users.prepare([...gone, ...changed].map(({ title }) => title));
     const remove = async (own: Item) => {
       await unlessMissing(own.delete());
       ledger[own.title] = wanted.has(own.title) ? null : "";
+      // The source shows no history for a deleted key, so the deletion gets an id here.
+      if (own.key && !wanted.has(own.title)) adopted.set(own.title, [`-${own.key.createdAt.getTime()}`]);
     };
     for (const own of gone.filter(({ key }) => key)) await remove(own);
+    await users.reportMissed(missed);
+    if (missed[0])
+      throw refusal(`the source has missed a change to ${missed[0].title}, and must reach the copy to hear of it`);
+    await this.#bring(new Set(changed), { ...sides, present }, round);
+    for (const own of gone.filter(({ key }) => !key).toReversed()) await remove(own);
+    if (isClosed) adopted.set(anonymousTitle, histories?.get(anonymousTitle));
+  }
 
-    await link.prepareUsers();
+  async #bring(changed: ReadonlySet<Item>, sides: Sides, { accepted, ledger, adopted }: Round): Promise<void> {
+    const { here, call } = this.#options;
+    const { present, roles, histories } = sides;
     // First, since a changed policy or group widens the keys that are here already.
     for (const item of accepted) {
       const own = present.get(item.title);
@@ -133,44 +197,41 @@ export class UserCopy {
       if (!keepsRights(own, item, sides))
         await here.keys.set(own.key.name, { ...call, policies: { add: [this.#policy] } });
     }
-    const isChanged = new Set(changed);
     for (const item of accepted) {
       const own = present.get(item.title);
       // Go no further: under another policy or parent, a key could do more than at its own site.
       if (own && isAnother(own, item, sides)) throw refusal(`each site has its own ${item.title}; delete one of them`);
-      if (!isChanged.has(item)) continue;
+      if (!changed.has(item)) continue;
       if (own?.hash !== item.hash) await this.#replace(own, item, sides);
       ledger[item.title] = `${item.hash}:${roles}`;
+      if (histories) adopted.set(item.title, histories.get(item.title));
     }
-    for (const own of gone.filter(({ key }) => !key).toReversed()) await remove(own);
   }
 
   async #replace(own: Item | undefined, item: Item, sides: Sides): Promise<void> {
     if (own?.key && own.identity !== item.identity) await unlessMissing(own.delete());
     const isAtHome = own && !this.#isConfined(own) && keepsRights(own, item, sides);
-    // The other site has not touched it since the sites last agreed, so it has given nothing back either.
-    const agreed = sides.stored[item.title]?.endsWith(sides.roles) ? undefined : sides.given[item.title];
-    const isUntouched = own?.identity === item.identity && agreed?.startsWith(item.hash);
-    const revocations = isUntouched && own?.key && item.key ? this.#revocations(own.key, item.key) : {};
-    await item.copyTo(this.#options.here, { furtherPolicies: isAtHome ? [] : [this.#policy], ...revocations });
-  }
-
-  /** What this site has taken from a key. That it lacks a right is no proof, since it may have been restored. */
-  #revocations(own: AccessKeyInfo, offered: AccessKeyInfo): Partial<Restriction> {
-    const { link } = this.#options;
-    const held = { group: own.groups, policy: own.policies };
-    const [ours, theirs] = [own.pairs[0], offered.pairs[0]];
-    return {
-      isDisabled: !own.enabled,
-      keepsSecrets: (ours?.createdAt.getTime() ?? 0) > (theirs?.createdAt.getTime() ?? Infinity),
-      isWithheld: (kind, name) =>
-        !held[kind]?.includes(name) && link.wasDeleted(own.name, own.createdAt.getTime(), `${kind}/${name}`),
-    };
+    await item.copyTo(this.#options.here, isAtHome ? [] : [this.#policy]);
   }
 
   #isConfined({ key }: Item): boolean {
     return key?.policies?.includes(this.#policy) === true;
   }
+}
+
+function givesUsers({ site }: Pick<SiteBucketStatus, "site">): boolean {
+  return site.withUsers && site.role === "source";
+}
+
+function overwrites(item: Item, sides: Sides): boolean {
+  const own = sides.present.get(item.title);
+  return own ? own.hash !== item.hash && !isAnother(own, item, sides) : item.title === anonymousTitle;
+}
+
+/** The source has no say over the people in the copy's own roles. */
+function mayRevoke(revocation: string, ledger: Ledger): boolean {
+  const role = roleOfRevocation(revocation);
+  return role === undefined || Boolean(ledger[`key ${role}`]);
 }
 
 /** The other site's ledger counts only for what this one can have given to it. */

@@ -33,6 +33,7 @@ async function start(superNodes) {
     fs,
     site: { name: "other", clusterId: (await fs.status()).clusterId, endpoints },
     s3: (operation, input = {}) => send(client, operation, { Bucket, ...input }),
+    url: where.endpoint,
     cli: async (line) =>
       (await bench.run(line.split(" "), { connectTo: () => connect({ endpoints }), clock: ports.clock })).out,
     async close() {
@@ -142,6 +143,27 @@ test("an encrypted object arrives, also in a snapshot that alone still has it", 
   await a.fs.sites.stop("secret");
   await b.fs.sites.promote("secret", { force: true });
   await b.fs.sites.stop("secret");
+});
+
+test("a copied policy that allows everything lets nobody delete or configure the copy", async () => {
+  const Resource = ["arn:aws:s3:::open", "arn:aws:s3:::open/*"];
+  const policy = JSON.stringify({ Statement: [{ Effect: "Allow", Principal: "*", Action: "s3:*", Resource }] });
+  const unsigned = async (site, query, init = {}) => {
+    const response = await fetch(`${site.url}/open${query}`, init);
+    await response.text();
+    return response.status;
+  };
+  await a.fs.buckets.create("open");
+  await a.fs.buckets.setSettings("open", { policy });
+  await a.fs.sites.replicate("open", { withSettings: true });
+  await b.cluster.waitUntil("everybody can list the copy", async () => (await unsigned(b, "")) === 200);
+  const notify = { method: "PUT", body: "<NotificationConfiguration/>" };
+  expect(await unsigned(b, "?notification", notify)).toBe(403);
+  expect(await unsigned(b, "", { method: "DELETE" })).toBe(403);
+  await a.fs.sites.stop("open");
+  await b.fs.sites.promote("open", { force: true });
+  await b.fs.sites.stop("open");
+  await b.cluster.waitUntil("all of it counts", async () => (await unsigned(b, "?notification", notify)) === 200);
 });
 
 test("the next leader goes on copying", async () => {

@@ -33,6 +33,11 @@ export function sessionRevocationName(target: { session: string } | { role: stri
   return "session" in target ? `session:${target.session}` : `person:${target.role}/${target.person}`;
 }
 
+/** Undefined unless it revokes the sessions of a person. */
+export function roleOfRevocation(name: string): string | undefined {
+  return /^person:([^/]*)/.exec(name)?.[1];
+}
+
 export function isSessionRevocation(name: string): boolean {
   return /^(session:ASIA[A-Z2-7]{16}|person:[A-Za-z0-9._@+-]{1,64}\/\P{Cc}{1,255})$/u.test(name);
 }

@@ -268,6 +268,7 @@ export const routePermissions = {
   "/quorumfs.v1.SiteService/SetBucketSite": "each request",
   "/quorumfs.v1.SiteService/SetSite": operate,
   "/quorumfs.v1.SiteService/CheckSite": operate,
+  "/quorumfs.v1.SiteService/RestoreUsers": operate,
 
   "/quorumfs.v1.SuperNodeService/ChangeSuperNodes": operate,
   "/quorumfs.v1.SuperNodeService/JoinGroup": superNodes,

@@ -41,7 +41,7 @@ import {
 } from "@quorumfs/proto";
 import type { Notice } from "../events/event-log.js";
 import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
-import { changedIdentity, changeTo, removedGrants } from "./key-identity.js";
+import { changedIdentity, changeTo } from "./key-identity.js";
 import { KeyUse } from "./key-use.js";
 import { checkOperatorsRemain, hasOperator } from "./operators.js";
 
@@ -277,8 +277,7 @@ export class AccessKeys {
       ].filter(Boolean);
       this.#checkOperatorsRemain(name, { key, secrets });
       if (changedParts.length > 0 && !request.dryRun) {
-        const tombstones = this.#options.isShared?.() ? removedGrants(stored.key, key) : [];
-        await this.state.commit({ keys: new Map([[name, { key, secrets }]]), tombstones });
+        await this.#put({ key, secrets });
         this.#recordEvent("key.changed", name, `had its ${changedParts.join(" and ")} changed`, by);
       }
       const shown = { ...withoutClientSecret(key), lastUsedAtMs: this.#usage.lastUsedAtMs(key) };
@@ -300,7 +299,9 @@ export class AccessKeys {
   setEnabled({ name, enabled }: SetAccessKeyEnabledRequest, by: string): Promise<AccessKey> {
     return this.#options.changes.run(async () => {
       const { key, secrets } = this.get(name);
-      if (key.enabled === enabled) return withoutClientSecret(key);
+      // Disabling a key again ends the report that a second site has disabled it.
+      if (key.enabled === enabled && !this.state.histories.get(`key ${name}`)?.disabledFor)
+        return withoutClientSecret(key);
       const updatedKey = { ...key, enabled };
       this.#checkOperatorsRemain(name, { key: updatedKey, secrets });
       await this.#put({ key: updatedKey, secrets });
@@ -315,8 +316,7 @@ export class AccessKeys {
     return this.#options.changes.run(async () => {
       this.get(name);
       this.#checkOperatorsRemain(name, undefined);
-      const accounts = [...this.#keys.values()].flatMap(({ key }) => (key.identity?.parent === name ? key.name : []));
-      const names = [name, ...accounts];
+      const names = [name, ...this.state.accountsOf((parent) => parent === name)];
       const tombstones = this.#options.isShared?.() ? names.map((one) => this.get(one).key) : [];
       await this.state.commit({ keys: new Map(names.map((one) => [one, undefined])), tombstones });
       for (const one of names) {

@@ -9,6 +9,7 @@ import {
   type Principal,
   QuorumError,
   requireAction,
+  roleOfRevocation,
   type Route,
   serverStreamRoute,
   unaryRoute,
@@ -136,7 +137,7 @@ export function accessRoutes({
         principal?.kind === "datanode" || (principal?.kind === "trusted" && call.identity.has("quorumfs-node"));
       const by = describePrincipal(principal);
       // Otherwise a typing error would pass for a revocation.
-      const [, role] = /^person:([^/]*)/.exec(request.name) ?? [];
+      const role = roleOfRevocation(request.name);
       if (role !== undefined && !isInForce) keys.get(role);
       if (isSessionRevocation(request.name)) await documents.revokeSessions(request.name, atMs, by);
       else await keys.revoke(request.name, atMs, { by, isInForce });

@@ -2,10 +2,18 @@
  * The access keys and the documents beside them, in memory. A value is replaced and never changed, so a watcher finds
  * what is new by comparing references.
  */
-import { type AccessDocument, type Clock, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
+import {
+  type AccessDocument,
+  type Clock,
+  type Disk,
+  type Log,
+  QuorumError,
+  type TableWrite,
+  withChanges,
+} from "@quorumfs/core";
 import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { Notifier } from "../notifier.js";
-import { type AccessChange, documentKeyOf, type Tombstone, KeyStore } from "./key-store.js";
+import { type AccessChange, documentKeyOf, type ItemHistory, type Tombstone, KeyStore } from "./key-store.js";
 
 /** The keys are listed in one message, which is limited to 4 MiB, and so are the documents. This is 15,000 users. */
 const bytesMax = 3 * 1024 * 1024;
@@ -19,6 +27,8 @@ export interface AccessStateOptions {
   readonly disk: Disk;
   /** Stores a change. Default: straight to `disk`. */
   readonly commit?: (writes: readonly TableWrite[], change: { readonly hasPolicies: boolean }) => Promise<void>;
+  /** Names a change, while this site gives its users to another. */
+  readonly newChangeId?: () => string | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -30,6 +40,7 @@ export class AccessState {
   readonly #store: KeyStore;
   readonly #keys: Map<string, StoredKey>;
   readonly #documents: Map<string, AccessDocument>;
+  readonly #histories: Map<string, ItemHistory>;
   #bucketPolicies: readonly AccessDocument[] = [];
   readonly #bytes = { keys: 0, documents: 0 };
   #revision: number;
@@ -43,6 +54,7 @@ export class AccessState {
       keys.flatMap(({ key, secrets }) => (key ? [[key.name, { key: normalized(key), secrets }]] : [])),
     );
     this.#documents = new Map(documents.map((document) => [documentKeyOf(document), document]));
+    this.#histories = this.#store.readHistories();
     for (const key of this.#keys.values()) this.#bytes.keys += bytesOfKey(key);
     for (const document of documents) this.#bytes.documents += bytesOfDocument(document);
     // Keys without a revision mean that the revision's row was damaged.
@@ -73,6 +85,26 @@ export class AccessState {
     this.changed.announce();
   }
 
+  /** By title, such as `key alice`. */
+  get histories(): ReadonlyMap<string, ItemHistory> {
+    return this.#histories;
+  }
+
+  /** The names of these users' service accounts. */
+  accountsOf(isParent: (name: string) => boolean): string[] {
+    return [...this.#keys].flatMap(([name, { key }]) =>
+      key.identity?.parent && isParent(key.identity.parent) ? name : [],
+    );
+  }
+
+  rowNames(prefix: string): string[] {
+    return this.#store.rowNames(prefix);
+  }
+
+  row(name: string): Uint8Array {
+    return this.#store.row(name);
+  }
+
   wasDeleted(key: Tombstone): boolean {
     return this.#store.hasTombstone(key);
   }
@@ -101,7 +133,9 @@ export class AccessState {
     // keys.
     const revision = Math.max(this.#revision + 1, clock.wallMs());
     const hasPolicies = document ? document.kind !== "revocation" : [...keys.values()].some((one) => one?.key.identity);
-    await commit(this.#store.writesFor(change, revision), { hasPolicies });
+    const histories = this.#historiesAfter(change);
+    await commit(this.#store.writesFor({ ...change, histories }, revision), { hasPolicies });
+    for (const [title, history] of histories) this.#histories.set(title, history);
     this.#revision = revision;
     Object.assign(this.#bytes, bytes);
     for (const [name, key] of keys) {
@@ -111,6 +145,25 @@ export class AccessState {
     if (document?.text) this.#documents.set(documentKeyOf(document), document);
     else if (document) this.#documents.delete(documentKeyOf(document));
     this.changed.announce();
+  }
+
+  #historiesAfter({ keys, document, histories }: AccessChange): Map<string, ItemHistory> {
+    const after = new Map(histories);
+    const titles = [...(keys?.keys() ?? [])].map((name) => `key ${name}`);
+    for (const title of titles) {
+      const before = this.#histories.get(title);
+      if (before?.disabledFor && !after.has(title)) after.set(title, { ids: before.ids });
+    }
+    const id = this.#options.newChangeId?.();
+    if (id === undefined) return after;
+    if (document && document.kind !== "revocation") titles.push(`${document.kind} ${document.name}`);
+    // An operator's service account travels with rights from its parent.
+    if (keys) titles.push(...this.accountsOf((parent) => keys.has(parent)).map((name) => `key ${name}`));
+    for (const title of titles) {
+      const before = after.get(title) ?? this.#histories.get(title);
+      after.set(title, { ...before, ids: withChanges(before?.ids, [id]) });
+    }
+    return after;
   }
 }
 

@@ -4,7 +4,6 @@ import { anonymousName, compilePolicy, invalidArgument, QuorumError } from "@quo
 import { type AccessKey, KeyIdentity, type KeyIdentityChange, type NameChange, type RoleTrust } from "@quorumfs/proto";
 import { checkIssuerUrl, checkJwks } from "@quorumfs/security";
 import type { AccessState } from "./access-state.js";
-import type { Tombstone } from "./key-store.js";
 
 /** Every request of a key is compared with all of its statements. */
 export const namesMax = 100;
@@ -52,17 +51,6 @@ export function changedIdentity(
 export function changeTo({ groups, policies, parent, limit, trust }: KeyIdentity): KeyIdentityChange {
   const all = (add: string[]): NameChange => ({ add, remove: [], replaces: true });
   return { groups: all(groups), policies: all(policies), parent, limit, trust, clearsRules: false };
-}
-
-/** The groups and policies that a change takes from a key. */
-export function removedGrants(before: AccessKey, after: AccessKey): Tombstone[] {
-  const { name, createdAtMs } = before;
-  const kept = grantsOf(after);
-  return grantsOf(before).flatMap((grant) => (kept.includes(grant) ? [] : { name, createdAtMs, grant }));
-}
-
-function grantsOf({ identity: { groups, policies } = nothing }: AccessKey): string[] {
-  return [...groups.map((name) => `group/${name}`), ...policies.map((name) => `policy/${name}`)];
 }
 
 function changedNames(

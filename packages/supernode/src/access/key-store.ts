@@ -1,5 +1,5 @@
 /** Stores access keys, policies and groups in separate tables, which older SuperNodes ignore. */
-import { type AccessDocument, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
+import { type AccessDocument, assert, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
 import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { StoredRow } from "../cluster/stored-row.js";
@@ -18,14 +18,24 @@ export interface AccessChange<Key = AccessKeySecrets> {
   readonly document?: AccessDocument;
   /** The deletions that are remembered for good. */
   readonly tombstones?: readonly Tombstone[];
+  /** By title, such as `key alice`. */
+  readonly histories?: ReadonlyMap<string, ItemHistory>;
+  /** Further rows, which are read only on demand. Undefined deletes one. */
+  readonly rows?: ReadonlyMap<string, Uint8Array | undefined>;
 }
 
 /** The time tells a key from an earlier or later one with its name. */
-export interface Tombstone extends Pick<AccessKey, "name" | "createdAtMs"> {
-  /** `group/NAME` or `policy/NAME`, if only that was taken from the key. */
-  readonly grant?: string | undefined;
+export type Tombstone = Pick<AccessKey, "name" | "createdAtMs">;
+
+/** Of a key, group or policy that is shared with another site. */
+export interface ItemHistory {
+  /** Of its changes, oldest first. */
+  readonly ids: readonly string[];
+  /** Until the key's next change: it was disabled for a missed change to the item with this title. */
+  readonly disabledFor?: string | undefined;
 }
 
+const historyPrefix = "history/";
 const revisionKey = Buffer.from("revision");
 const lowestRowKey = new Uint8Array(1);
 /** The access keys by name, and the texts of the documents by `KIND/NAME`. */
@@ -53,12 +63,36 @@ export class KeyStore {
     };
   }
 
+  /** A damaged row counts as a change that no other site has seen. */
+  readHistories(): Map<string, ItemHistory> {
+    return new Map(
+      this.rowNames(historyPrefix).map((name) => {
+        const row = this.#rowOf(tables.meta, Buffer.from(name));
+        const history = row ? (JSON.parse(Buffer.from(row).toString()) as ItemHistory) : { ids: ["damaged"] };
+        return [name.slice(historyPrefix.length), history];
+      }),
+    );
+  }
+
+  rowNames(prefix: string): string[] {
+    const range = { start: Buffer.from(prefix), end: Buffer.from(`${prefix}\uffff`) };
+    return Array.from(this.#disk.table(tables.meta).range(range), ({ key }) => Buffer.from(key).toString());
+  }
+
+  /** @throws QuorumError `corrupt` */
+  row(name: string): Uint8Array {
+    const row = this.#table(tables.meta).get(Buffer.from(name));
+    assert(row !== undefined, "only a listed row is read");
+    return row;
+  }
+
   /** A damaged row counts too. */
   hasTombstone(key: Tombstone): boolean {
     return this.#disk.table(tables.meta).get(Buffer.from(tombstoneOf(key))) !== undefined;
   }
 
-  writesFor({ keys = new Map(), document, tombstones = [] }: AccessChange, revision: number): readonly TableWrite[] {
+  writesFor(change: AccessChange, revision: number): readonly TableWrite[] {
+    const { keys = new Map(), document, tombstones = [], histories = [], rows = [] } = change;
     const write = (table: string, key: string, row: Uint8Array | undefined) =>
       this.#table(table).write(Buffer.from(key), row);
     return [
@@ -67,6 +101,10 @@ export class KeyStore {
         ? [write(tables.documents, documentKeyOf(document), document.text ? Buffer.from(document.text) : undefined)]
         : []),
       ...tombstones.map((key) => write(tables.meta, tombstoneOf(key), Uint8Array.of(1))),
+      ...[...histories].map(([title, one]) =>
+        write(tables.meta, historyPrefix + title, Buffer.from(JSON.stringify(one))),
+      ),
+      ...[...rows].map(([name, row]) => write(tables.meta, name, row)),
       write(tables.meta, "revision", Buffer.from(JSON.stringify({ revision }))),
     ];
   }
@@ -95,8 +133,8 @@ export class KeyStore {
   }
 }
 
-function tombstoneOf({ name, createdAtMs, grant }: Tombstone): string {
-  return `deleted/${name}/${createdAtMs}${grant ? `/${grant}` : ""}`;
+function tombstoneOf({ name, createdAtMs }: Tombstone): string {
+  return `deleted/${name}/${createdAtMs}`;
 }
 
 export function documentKeyOf({ kind, name }: Omit<AccessDocument, "text">): string {

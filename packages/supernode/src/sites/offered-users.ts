@@ -1,9 +1,25 @@
 /** This cluster's keys as another site may see them. */
-import { isSiteKeyName, parseGroup, sharedUsers, sitePolicyName } from "@quorumfs/core";
-import { AccessKey } from "@quorumfs/proto";
+import {
+  anonymousName,
+  countText,
+  groupsOfUser,
+  isSiteKeyName,
+  parseGroup,
+  type Random,
+  sharedUsers,
+  sitePolicyName,
+} from "@quorumfs/core";
+import { AccessKey, type Bucket } from "@quorumfs/proto";
 import { roleTrustOf } from "@quorumfs/security";
 import type { StoredKey } from "../access/access-state.js";
 import type { RightsOptions } from "./rights.js";
+
+/** Undefined unless this site gives users to another. What a copy's replicator writes keeps the source's ids. */
+export function newChangeId(buckets: readonly Bucket[], random: Random): string | undefined {
+  const roles = new Set(buckets.flatMap(({ site }) => (site?.withUsers ? site.role : [])));
+  const givesUsers = roles.has("source") || (roles.size > 0 && !roles.has("copy"));
+  return givesUsers ? Buffer.from(random.bytes(6)).toString("base64url") : undefined;
+}
 
 export class OfferedUsers {
   readonly #options: RightsOptions;
@@ -36,6 +52,39 @@ export class OfferedUsers {
     return [...this.#options.keys.state.keys.values()]
       .filter(({ key }) => key.enabled && key.identity?.parent && !shared.has(key.name))
       .map(({ key }) => key.name);
+  }
+
+  /** Tells of keys that were disabled for a missed change, and not changed since. Empty if there are none. */
+  get problem(): string {
+    const [first, ...others] = [...this.#options.keys.state.histories].filter(([, one]) => one.disabledFor);
+    if (!first) return "";
+    const [title, { disabledFor }] = first;
+    const more = others.length > 0 ? ` (${countText(others.length, "more key")} too; see quorumfs events)` : "";
+    return `${title} is disabled, since the source has missed a change to ${disabledFor}${more}; repeat that change at the source, then run quorumfs key enable or disable`;
+  }
+
+  /** Whether another site may see the item with this title. */
+  has(title: string): boolean {
+    const [kind, name = ""] = title.split(" ");
+    if (title !== `${kind} ${name}`) return false;
+    if (kind === "key") return name === anonymousName || this.#shared().has(name);
+    return this.#options.keys.state.documents.has(`${kind}/${name}`);
+  }
+
+  /** The names of the shared keys whose rights depend on the item with this title. */
+  dependentsOf(title: string): string[] {
+    const hasPolicy = (names: readonly string[] = []) => names.some((name) => title === `policy ${name}`);
+    const groups = this.#options.documents
+      .list()
+      .filter(
+        ({ kind, name, text }) =>
+          kind === "group" && (title === `group ${name}` || hasPolicy(parseGroup(text).policies)),
+      );
+    return [...this.#shared().values()].flatMap((key) => {
+      const isMember = groups.some(({ name }) => groupsOfUser(key).includes(name));
+      const isDependent = title === `key ${key.name}` || hasPolicy(key.policies) || isMember;
+      return isDependent && key.name !== anonymousName ? key.name : [];
+    });
   }
 
   #shared() {

@@ -13,8 +13,8 @@ import {
 import { SetBucketSettingsRequest, type Site } from "@quorumfs/proto";
 import { setSettings } from "../buckets/settings.js";
 import { copiedSnapshots } from "./copied-snapshots.js";
-import type { RightsOptions, SiteRights } from "./rights.js";
 import { refused, type Roles } from "./roles.js";
+import { UserLink, type UserLinkOptions } from "./user-link.js";
 
 export const noProgress: CopyProgress = {
   completeUntilMs: 0,
@@ -32,12 +32,11 @@ const setUpMs = 15_000;
 const waitMsMax = 4000;
 const checkEveryMs = 50;
 
-type PeerOptions = RightsOptions & { readonly rights: SiteRights };
-
 export class Peer implements SiteLink {
   readonly peer: Site;
   readonly stop = new AbortController();
-  readonly #options: PeerOptions;
+  readonly users: UserLink;
+  readonly #options: UserLinkOptions;
   readonly #roles: Roles;
   /** By bucket name: the roles in its last answer, and how far each copy is, here or there. */
   #theirs = new Map<string, BucketSite>();
@@ -49,8 +48,9 @@ export class Peer implements SiteLink {
   readonly #awaited = new Map<string, { readonly contacts: number; readonly untilMs: number }>();
   check?: NonNullable<SiteLink["check"]>;
 
-  constructor(peer: Site, roles: Roles, options: PeerOptions) {
+  constructor(peer: Site, roles: Roles, options: UserLinkOptions) {
     this.peer = peer;
+    this.users = new UserLink(peer.name, options);
     this.#roles = roles;
     this.#options = options;
   }
@@ -92,14 +92,6 @@ export class Peer implements SiteLink {
 
   snapshots(bucket: string, turn: number): CopiedSnapshots {
     return copiedSnapshots(this.#options, { bucket, turn, by: `site ${this.peer.name}` });
-  }
-
-  prepareUsers(): Promise<void> {
-    return this.#options.rights.preparePolicy(this.peer.name);
-  }
-
-  wasDeleted(name: string, createdAtMs: number, grant?: string): boolean {
-    return this.#options.keys.state.wasDeleted({ name, createdAtMs, grant });
   }
 
   report(bucket: string, since: number, progress: Partial<CopyProgress>): void {

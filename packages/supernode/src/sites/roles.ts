@@ -209,6 +209,8 @@ function copyOf(theirs: BucketSite, { name, clusterId }: Site, turn: number): Bu
     since: turn,
     isForced: false,
     isFenced: false,
+    // A rebuilt site has only the other's word for it.
+    beganHere: theirs.beganHere === undefined ? undefined : !theirs.beganHere,
   };
 }
 
@@ -227,8 +229,10 @@ function ownPart(
 /** The first promotion would erase the only sign of where a bucket began. */
 function withOrigin(site: BucketSite | undefined, before: BucketSite | undefined): BucketSite | undefined {
   if (!site || site.generation === 0 || site.family !== before?.family) return site;
-  const beganHere = before.beganHere ?? (before.generation === 0 && before.role !== "copy");
-  return beganHere ? { ...site, beganHere } : site;
+  const { generation, role } = before;
+  // After a promotion under release 0.4.0, it counts as the other site's once this one takes it over.
+  const isKnown = generation === 0 || (role === "copy" && site.role === "source");
+  return { ...site, beganHere: before.beganHere ?? (isKnown ? role !== "copy" : site.beganHere) };
 }
 
 function requireWritable(name: string, site: BucketSite | undefined): void {

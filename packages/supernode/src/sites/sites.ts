@@ -24,13 +24,14 @@ import {
   siteOf,
   unaryRoute,
 } from "@quorumfs/core";
-import { type ListSitesResponse, type SetBucketSiteRequest, Site, SiteServiceService } from "@quorumfs/proto";
+import { ListSitesResponse, type SetBucketSiteRequest, Site, SiteServiceService } from "@quorumfs/proto";
 import { parseLogin } from "@quorumfs/security";
 import { SealedTable } from "@quorumfs/storage";
 import type { StoredKey } from "../access/access-state.js";
 import { prepareUpgradeCheck } from "../buckets/upgrade-gate.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
 import { snapshotsFormat } from "../cluster/identity.js";
+import { FormerUsers } from "./former-users.js";
 import { OfferedUsers } from "./offered-users.js";
 import { noProgress, notYet, Peer } from "./peer.js";
 import { type RightsOptions, SiteRights } from "./rights.js";
@@ -54,6 +55,7 @@ export class Sites {
   readonly #roles: Roles;
   readonly #rights: SiteRights;
   readonly #users: OfferedUsers;
+  readonly #former: FormerUsers;
   readonly #peers = new Map<string, Peer>();
   #running: Promise<unknown> = Promise.resolve();
 
@@ -63,6 +65,7 @@ export class Sites {
     this.#roles = new Roles(options);
     this.#rights = new SiteRights(options);
     this.#users = new OfferedUsers(options);
+    this.#former = new FormerUsers(options, this.#users);
   }
 
   start(): void {
@@ -79,7 +82,19 @@ export class Sites {
   get routes(): readonly Route[] {
     const { clusterId } = this.#options.state;
     return [
-      unaryRoute(SiteServiceService.listSites, async (_request, { principal }) => this.#list(principal)),
+      unaryRoute(SiteServiceService.listSites, async ({ usersFor }, { principal }) =>
+        usersFor
+          ? ListSitesResponse.fromPartial({ users: this.#userChanges(usersFor, principal) })
+          : this.#list(principal),
+      ),
+      unaryRoute(SiteServiceService.restoreUsers, async ({ bucket, snapshot }, call) => {
+        checkCallersCluster(call, clusterId);
+        const { restored, deleted } = await this.#former.restore(bucket, {
+          snapshot,
+          by: describePrincipal(call.principal),
+        });
+        return { restored: [...restored], deleted: [...deleted] };
+      }),
       unaryRoute(SiteServiceService.setSite, async ({ site, force = false }, call) => {
         checkCallersCluster(call, clusterId);
         if (!site || !/^[\w-]{1,32}$/.test(site.name))
@@ -104,6 +119,7 @@ export class Sites {
 
   get status(): SiteBucketStatus[] {
     const { state, clock } = this.#options;
+    const usersProblem = this.#users.problem;
     return state.buckets.flatMap((bucket) => {
       const [{ name }, site] = [bucket, siteOf(bucket)];
       if (!site || site.role === "off") return [];
@@ -120,7 +136,7 @@ export class Sites {
         failing,
         diverged,
         pendingSnapshots,
-        problem,
+        problem: problem || (site.withUsers ? usersProblem : ""),
       };
     });
   }
@@ -133,6 +149,19 @@ export class Sites {
     const rule = offered.find(({ site }) => site?.withUsers && this.#peers.get(site.peer)?.peer.sharesUsers)?.site;
     if (rule) return this.#users.keysFor(rule.peer);
     throw notAllowed(principal, "to read the users of this site");
+  }
+
+  #userChanges(clusterId: string, principal: Principal | undefined): ListSitesResponse["users"] {
+    const isAllowed =
+      mayInCluster(principal, "operate") || siteKeyName(clusterId) === this.#rights.siteKeyOf(principal);
+    const link = [...this.#peers.values()].find(({ peer }) => peer.clusterId === clusterId && peer.sharesUsers);
+    const offer = isAllowed ? link?.users.offer : undefined;
+    if (!offer) throw notAllowed(principal, "to read the users of this site");
+    return {
+      histories: Array.from(offer.histories, ([title, ids]) => ({ title, ids: [...ids] })),
+      missed: [...offer.missed],
+      revokedSessions: new Map(offer.revokedSessions),
+    };
   }
 
   /** Another site sees only what concerns it. */
@@ -197,7 +226,12 @@ export class Sites {
 
   #serve(site: Site): void {
     const { run, clock, stopping } = this.#options;
-    const peer = new Peer(site, this.#roles, { ...this.#options, rights: this.#rights });
+    const peer = new Peer(site, this.#roles, {
+      ...this.#options,
+      rights: this.#rights,
+      offered: this.#users,
+      former: this.#former,
+    });
     const { signal } = peer.stop;
     this.#peers.get(site.name)?.stop.abort();
     this.#peers.set(site.name, peer);

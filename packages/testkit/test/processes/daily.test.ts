@@ -11,18 +11,21 @@ const onlyOnOneMachine = [
   ...["expire-files", "expire-versions", "quota", "encryption", "take-snapshot", "delete-snapshot"],
 ];
 
-test.concurrent.each([
+type Row = [title: string, flags: string, leftOutInCi: string[]];
+
+test.concurrent.each<Row>([
   ["one machine", "--servers=1", ["rotate-keys", "rest"]],
   ["three machines", "--servers=3", [...onlyOnOneMachine, "rest"]],
   ["two sites", "--second-site", [...onlyOnOneMachine, "rotate-keys", "replace-bucket", "read-copy", "rest"]],
+  ...(isSoak ? [["three machines and a second site", "--servers=3 --second-site", []] as Row] : []),
 ])(
   `in daily use of %s, answers match the model, df adds up, and doctor tells the truth (seed ${seed})`,
   async (_, setUp, leftOut) => {
     const length = isSoak ? ["--minutes", "5"] : ["--brief", "--without", leftOut.join(",")];
-    const { code, stdout, stderr } = await run(["daily", setUp, "--seed", seed, ...length]);
+    const { code, stdout, stderr } = await run(["daily", ...setUp.split(" "), "--seed", seed, ...length]);
     if (stderr.includes("needs to mount volumes")) return console.warn(`SKIPPED: ${stderr}`);
     if (code !== 0) throw new Error(`nemesis exited with ${code}:\n${stderr}`);
-    const all = [...operations, ...(setUp === "--second-site" ? siteOperations : [])];
+    const all = [...operations, ...(setUp.includes("--second-site") ? siteOperations : [])];
     const expected = all.map(({ name }) => name).filter((name) => isSoak || !leftOut.includes(name));
     expect(Object.keys(JSON.parse(stdout).passed)).toEqual(expect.arrayContaining([...expected, "rest", "delete-all"]));
   },

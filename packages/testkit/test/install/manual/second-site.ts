@@ -67,6 +67,7 @@ export async function survivesAttack(engine: Engine): Promise<void> {
   await intruder(`
     (umask 077; docker exec main sh -c 'cat $(find /data -name secret -type f | head -n 1)' > stolen)
     quorumfs login ${host}:${ports.main.native} --secret-file stolen
+    quorumfs key rotate account --grace 0s
     quorumfs snapshot delete photos nightly
     quorumfs rm -r photos --all-versions --yes
     echo pay | quorumfs put - photos/small
@@ -79,6 +80,8 @@ export async function survivesAttack(engine: Engine): Promise<void> {
     const isPurged = versions.match(/<Key>/g)?.length === 1 && (await atCopy("planted", "photos/small")) === "pay\n";
     return isPurged && (await atCopy("backup", "photos/small")).includes("AccessDenied");
   });
+  for (const user of ["app", "account"])
+    await waitUntil(`${user} is locked out`, async () => (await atCopy(user, "photos")).includes("InvalidAccessKeyId"));
 
   // At the copy, none of the intruder's keys can.
   for (const user of ["main", "boss"]) expect(await atCopy(user, "private/a")).toContain("InvalidAccessKeyId");
@@ -93,10 +96,13 @@ export async function survivesAttack(engine: Engine): Promise<void> {
   ])
     expect(await intruder(`! quorumfs ${command}`)).toContain("is not allowed");
 
-  expect(await operator(manual("site remove"))).toContain("planted");
-  await mc("backup", `mc admin user rm own planted; ${addUser("app", "readwrite")}`);
-  await operator(manual("--policy none").replace("SNAPSHOT", good));
+  expect(await operator(manual("site remove"))).toContain(good);
+  expect(await operator(manual("--policy none").replaceAll("SNAPSHOT", good))).toContain("restored key app");
+  await waitUntil("the gateway has the restored keys", async () =>
+    (await atCopy("planted", "private/a")).includes("InvalidAccessKeyId"),
+  );
   for (const user of ["app", "account"])
     for (const [name] of files) await engine.run(`${s3("backup", user, `photos/${name}`, "-f")} | cmp - ${name}`);
   await atCopy("account", "photos/new", "-f -T small");
+  expect(await as("application")(`${logIn("backup", "app")}; quorumfs ls photos`)).toContain("chunks");
 }

@@ -48,20 +48,28 @@ const rules = {
   ],
   "revocations that never arrived outlive the switches": [
     ["a deleted key never arrives", users, "sides.stored[title] !== null", "false"],
-    ["a disabled key stays so", users, "!own.enabled", "false"],
+    ["the source disables keys too", users, "acceptMissed(changes.missed)", "acceptMissed([])"],
   ],
-  "a new secret, a detached policy and a removal from a group outlive the switches": [
-    ["a newer secret stays", users, "keepsSecrets: ", "keepsSecrets: false && "],
-    ["a removed group or policy stays away", users, "!held[kind]?.includes(name)", "false"],
+  "a missed change disables the keys that depend on it, whatever the clocks say": [
+    ["a missed change is not overwritten", users, " || overwrites(item, sides)", ""],
   ],
   "a restored source brings back neither old secrets nor old rights": [
-    ["a removal needs proof", users, "link.wasDeleted(own.name,", "Boolean(own.name,"],
+    ["ids travel with the users", users, "if (histories) adopted", "if (false) adopted"],
+  ],
+  "revoked sessions travel both ways, but not for the copy's own roles": [
+    ["only a copied role's people are logged out", users, "role === undefined ||", "true ||"],
+  ],
+  "the copy's operator gets the users of a snapshot back": [
+    ["only the first change is kept", "supernode/src/sites/former-users.ts", "!kept.has(title)", "true"],
+  ],
+  "so is one whose first site has lost it meanwhile": [
+    ["a new copy learns where it began", roles, "!theirs.beganHere", "undefined"],
   ],
   "a copied bucket policy lets nobody configure the copy": [
     ["a copy's policy allows no configuration", core, "!bucket || !isReadOnlyHere(bucket)", "true"],
   ],
   "a bucket that is back from the users' site is closed to them again": [
-    ["a bucket remembers where it began", roles, "beganHere ? {", "false ? {"],
+    ["a bucket remembers where it began", roles, "before.beganHere ?? ", ""],
   ],
   "a locked snapshot keeps its name when its original has other files": [
     ["a locked snapshot is not renamed", list, "isLocked(owner)", "false"],

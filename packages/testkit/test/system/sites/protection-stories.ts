@@ -1,39 +1,21 @@
 /** What a source cannot do to its copy. These clusters have no logins, so `access.check` stands for the requests. */
 import assert from "node:assert/strict";
-import { dayMs, fromMinioPolicy, minioPolicies, siteLedgerName } from "@quorumfs/core";
+import { bucketsFromOtherSites, dayMs, fromMinioPolicy, minioPolicies, siteLedgerName } from "@quorumfs/core";
 import { story } from "./site.js";
 
-const withUsers = { rule: { withSettings: true, withUsers: true } };
+export const withUsers = { rule: { withSettings: true, withUsers: true } };
 const inMs = (site, ms) => new Date(site.cluster.superNode.machine.wallMs() + ms);
-const keyNames = async ({ fs }) => (await fs.keys.list()).map(({ name }) => name);
-const allowing = (Action, Resource = "*") => JSON.stringify({ Statement: [{ Effect: "Allow", Action, Resource }] });
-const reads = async ({ fs }, who, bucket) =>
+export const keyNames = async ({ fs }) => (await fs.keys.list()).map(({ name }) => name);
+export const allowing = (Action, Resource = "*") =>
+  JSON.stringify({ Statement: [{ Effect: "Allow", Action, Resource }] });
+export const reads = async ({ fs }, who, bucket) =>
   (await fs.access.check({ who, action: "s3:GetObject", resource: `${bucket}/x` })).allowed;
 
-async function handOver(from, to): Promise<void> {
+export async function handOver(from, to): Promise<void> {
   await from.fs.sites.demote("box");
   await to.fs.sites.promote("box");
   await from.until(({ site }) => site.role === "copy");
   await from.caughtUp();
-}
-
-/** The copy takes over by force, and hands back. */
-async function failOverAndBack(a, b, heal = () => {}): Promise<void> {
-  await b.fs.sites.promote("box", { force: true });
-  heal();
-  await a.until(({ site }) => site.role === "demoted");
-  await a.fs.sites.follow("box");
-  await handOver(b, a);
-}
-
-const secretsOf = async ({ fs }) => (await fs.keys.export()).map(({ pairs }) => pairs.map((one) => one.secretKey));
-
-async function addReaders({ fs: { access, keys } }): Promise<void> {
-  await access.setPolicy("reading", allowing("s3:GetObject"));
-  await access.setGroup("staff", { policies: ["reading"] });
-  await keys.create("ada", { policies: ["reading"] });
-  await keys.create("bob", { groups: ["staff"] });
-  await keys.create("eve", { allow: ["list:box"] });
 }
 
 export const protectionStories = {
@@ -138,6 +120,12 @@ export const protectionStories = {
       assert.deepEqual([await reads(b, who, "box"), await reads(b, who, "private")], [true, false]);
     await b.fs.sites.stop("private");
     assert(!(await reads(b, "ada", "private")));
+    await a.fs.buckets.create("staying");
+    await a.fs.sites.replicate("staying");
+    await handOver(a, b);
+    await b.fs.keys.create("bob", { allow: ["all:*"] });
+    await a.caughtUp();
+    assert.deepEqual([await reads(a, "bob", "box"), await reads(a, "bob", "staying")], [true, false]);
   }),
 
   "users keep their rights at home, although it was the copy once under release 0.4.0": story(
@@ -194,74 +182,6 @@ export const protectionStories = {
     assert.deepEqual(await keyNames(b), ["local"]);
   }),
 
-  "a deleted user does not return with a restored source": story(withUsers, async (a, b) => {
-    await a.fs.keys.create("leaked", { allow: ["read:box"] });
-    await b.caughtUp();
-    const restore = a.image();
-    await a.fs.keys.delete("leaked");
-    await b.caughtUp();
-    await restore();
-    await b.fs.sites.follow("box");
-    await b.until(({ problem }) => problem.includes("key leaked was deleted"));
-    await b.fs.sites.promote("box", { force: true });
-    await a.fs.sites.follow("box");
-    await handOver(b, a);
-    assert.deepEqual([await keyNames(a), await keyNames(b)], [[], []]);
-  }),
-
-  "revocations that never arrived outlive the switches": story(withUsers, async (a, b) => {
-    for (const name of ["deleted", "disabled", "revoked"]) await a.fs.keys.create(name, { allow: ["read:box"] });
-    await a.fs.keys.create("account", { parent: "deleted" });
-    await b.caughtUp();
-    const heal = a.cutFrom(b);
-    await a.fs.keys.delete("deleted");
-    await a.fs.keys.disable("disabled");
-    await a.fs.keys.revoke("revoked");
-    await failOverAndBack(a, b, heal);
-    for (const { fs } of [a, b])
-      assert.deepEqual(
-        (await fs.keys.list()).filter(({ enabled, pairs }) => enabled && pairs.length > 0),
-        [],
-      );
-  }),
-
-  "a new secret, a detached policy and a removal from a group outlive the switches": story(withUsers, async (a, b) => {
-    await addReaders(a);
-    await b.caughtUp();
-    const heal = a.cutFrom(b);
-    await a.fs.keys.set("ada", { policies: { remove: ["reading"] } });
-    await a.fs.keys.set("bob", { groups: { remove: ["staff"] } });
-    await a.fs.keys.rotate("eve", { graceMs: 0 });
-    const secrets = await secretsOf(a);
-    await failOverAndBack(a, b, heal);
-    for (const at of [a, b])
-      assert.deepEqual(
-        [await reads(at, "ada", "box"), await reads(at, "bob", "box"), await secretsOf(at)],
-        [false, false, secrets],
-      );
-    await handOver(a, b);
-    await b.fs.keys.set("ada", { policies: { add: ["reading"] } });
-    await a.caughtUp();
-    assert(await reads(a, "ada", "box"));
-  }),
-
-  "a restored source brings back neither old secrets nor old rights": story(withUsers, async (a, b) => {
-    await addReaders(a);
-    const restore = a.image();
-    await a.fs.keys.set("ada", { policies: { remove: ["reading"] } });
-    await a.fs.keys.set("eve", { groups: { add: ["staff"] } });
-    await a.fs.keys.rotate("bob", { graceMs: 0 });
-    await b.caughtUp();
-    const secrets = await secretsOf(a);
-    const heal = a.cutFrom(b);
-    await restore();
-    await failOverAndBack(a, b, heal);
-    assert.deepEqual(
-      [await reads(a, "ada", "box"), await reads(a, "eve", "box"), await secretsOf(a)],
-      [false, true, secrets],
-    );
-  }),
-
   "a copied bucket policy lets nobody configure the copy": story(withUsers, async (a, b) => {
     const Statement = [
       { Effect: "Allow", Principal: "*", Action: "*", Resource: ["arn:aws:s3:::box", "arn:aws:s3:::box/*"] },
@@ -299,6 +219,29 @@ export const protectionStories = {
     await handOver(b, a);
     assert(await reads(a, "bob", "box"));
   }),
+
+  "so is one whose first site has lost it meanwhile": story(withUsers, async (a, b, world) => {
+    await b.fs.buckets.create("private");
+    await b.fs.sites.replicate("private");
+    await world.sleep(3000);
+    await b.fs.sites.stop("private");
+    await b.fs.buckets.delete("private");
+    await a.fs.sites.promote("private", { force: true });
+    await world.sleep(3000);
+    await a.fs.sites.demote("private");
+    await b.fs.sites.promote("private");
+    await a.fs.keys.create("ada", { allow: ["all:*"] });
+    await b.caughtUp();
+    assert.deepEqual([await reads(b, "ada", "box"), await reads(b, "ada", "private")], [true, false]);
+  }),
+
+  "a bucket that was promoted under release 0.4.0 is open only if the users came with it": async () => {
+    const bucket = (role, withTheUsers) => ({ site: { peer: "other", generation: 1, role, withUsers: withTheUsers } });
+    for (const role of ["copy", "source"]) {
+      const open = [bucket(role, true), bucket("copy", false)];
+      assert.deepEqual(bucketsFromOtherSites([...open, bucket("source", false)] as never), open);
+    }
+  },
 
   "a locked snapshot keeps its name when its original has other files": story({ nodes: 3 }, async (a, b, world) => {
     await a.kill(3);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { dayMs, noop } from "@quorumfs/core";
 import { all, large } from "../recovery/disaster.js";
 import { protectionStories } from "./protection-stories.js";
+import { revocationStories } from "./revocation-stories.js";
 import { story } from "./site.js";
 import { snapshotStories } from "./snapshot-stories.js";
 
@@ -105,6 +106,7 @@ export const randomStories = {
 export const stories = {
   ...snapshotStories,
   ...protectionStories,
+  ...revocationStories,
 
   "versions, markers, locks and purges arrive with their ids and times": story(locked, async (a, b) => {
     for (const old of [large("second"), null, "third"]) await a.write({ old });
@@ -293,6 +295,7 @@ export const stories = {
       await a.until(({ site }) => site.role === "demoted");
       await a.fs.sites.promote("box", { force: true });
       await b.fs.sites.follow("box");
+      await a.until(({ problem }) => problem.startsWith("key ada is disabled"));
       await b.equals(a);
       assert.deepEqual(unconfined(await b.fs.access.policies()), await a.fs.access.policies());
       assert.deepEqual(unconfined(await b.fs.keys.list()), await a.fs.keys.list());

@@ -56,6 +56,8 @@ export interface UnreachedNode {
 }
 
 export interface ListSitesRequest {
+  /** The id of a cluster with which this one shares users. The answer then has only `users`. */
+  usersFor?: string | undefined;
 }
 
 export interface ListSitesResponse {
@@ -64,6 +66,33 @@ export interface ListSitesResponse {
   buckets: SiteBucket[];
   /** This cluster gives each key `site-ID` the rules that its buckets need. */
   managesSiteKeys?: boolean | undefined;
+  users?: UserChanges | undefined;
+}
+
+/** A title names a key, group or policy, such as `key alice`. */
+export interface UserChanges {
+  /** From the source. */
+  histories: ChangeHistory[];
+  /** From the copy: changes that it has, and the source has never seen. */
+  missed: MissedChange[];
+  /** The time of each revocation, by its name. */
+  revokedSessions: Map<string, number>;
+}
+
+export interface UserChanges_RevokedSessionsEntry {
+  key: string;
+  value: number;
+}
+
+export interface ChangeHistory {
+  title: string;
+  /** Oldest first. */
+  ids: string[];
+}
+
+export interface MissedChange {
+  title: string;
+  id: string;
 }
 
 /** How far the copy of a bucket is, whichever site has it. */
@@ -112,6 +141,18 @@ export interface SetBucketSiteRequest {
 }
 
 export interface SetBucketSiteResponse {
+}
+
+export interface RestoreUsersRequest {
+  bucket: string;
+  /** One that this site took while the bucket was a copy. */
+  snapshot: string;
+}
+
+/** Titles, such as `key alice`. */
+export interface RestoreUsersResponse {
+  restored: string[];
+  deleted: string[];
 }
 
 function createBaseSite(): Site {
@@ -505,11 +546,14 @@ export const UnreachedNode: MessageFns<UnreachedNode> = {
 };
 
 function createBaseListSitesRequest(): ListSitesRequest {
-  return {};
+  return { usersFor: undefined };
 }
 
 export const ListSitesRequest: MessageFns<ListSitesRequest> = {
-  encode(_: ListSitesRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+  encode(message: ListSitesRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.usersFor !== undefined) {
+      writer.uint32(162).string(message.usersFor);
+    }
     return writer;
   },
 
@@ -526,6 +570,14 @@ export const ListSitesRequest: MessageFns<ListSitesRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.usersFor = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -541,14 +593,15 @@ export const ListSitesRequest: MessageFns<ListSitesRequest> = {
   create<I extends Exact<DeepPartial<ListSitesRequest>, I>>(base?: I): ListSitesRequest {
     return ListSitesRequest.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<ListSitesRequest>, I>>(_: I): ListSitesRequest {
+  fromPartial<I extends Exact<DeepPartial<ListSitesRequest>, I>>(object: I): ListSitesRequest {
     const message = createBaseListSitesRequest();
+    message.usersFor = object.usersFor ?? undefined;
     return message;
   },
 };
 
 function createBaseListSitesResponse(): ListSitesResponse {
-  return { clusterId: "", sites: [], buckets: [], managesSiteKeys: undefined };
+  return { clusterId: "", sites: [], buckets: [], managesSiteKeys: undefined, users: undefined };
 }
 
 export const ListSitesResponse: MessageFns<ListSitesResponse> = {
@@ -564,6 +617,9 @@ export const ListSitesResponse: MessageFns<ListSitesResponse> = {
     }
     if (message.managesSiteKeys !== undefined) {
       writer.uint32(160).bool(message.managesSiteKeys);
+    }
+    if (message.users !== undefined) {
+      UserChanges.encode(message.users, writer.uint32(170).fork()).join();
     }
     return writer;
   },
@@ -613,6 +669,14 @@ export const ListSitesResponse: MessageFns<ListSitesResponse> = {
             message.managesSiteKeys = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.users = UserChanges.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -634,6 +698,304 @@ export const ListSitesResponse: MessageFns<ListSitesResponse> = {
     message.sites = object.sites?.map((e) => Site.fromPartial(e)) || [];
     message.buckets = object.buckets?.map((e) => SiteBucket.fromPartial(e)) || [];
     message.managesSiteKeys = object.managesSiteKeys ?? undefined;
+    message.users = (object.users !== undefined && object.users !== null)
+      ? UserChanges.fromPartial(object.users)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseUserChanges(): UserChanges {
+  return { histories: [], missed: [], revokedSessions: new Map() };
+}
+
+export const UserChanges: MessageFns<UserChanges> = {
+  encode(message: UserChanges, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.histories) {
+      ChangeHistory.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.missed) {
+      MissedChange.encode(v!, writer.uint32(18).fork()).join();
+    }
+    message.revokedSessions.forEach((value, key) => {
+      UserChanges_RevokedSessionsEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UserChanges {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUserChanges();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.histories.push(ChangeHistory.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.missed.push(MissedChange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = UserChanges_RevokedSessionsEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.revokedSessions.set(entry3.key, entry3.value);
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UserChanges>, I>>(base?: I): UserChanges {
+    return UserChanges.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UserChanges>, I>>(object: I): UserChanges {
+    const message = createBaseUserChanges();
+    message.histories = object.histories?.map((e) => ChangeHistory.fromPartial(e)) || [];
+    message.missed = object.missed?.map((e) => MissedChange.fromPartial(e)) || [];
+    message.revokedSessions = (() => {
+      const m = new Map();
+      (object.revokedSessions as Map<string, number> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.Number(value));
+        }
+      });
+      return m;
+    })();
+    return message;
+  },
+};
+
+function createBaseUserChanges_RevokedSessionsEntry(): UserChanges_RevokedSessionsEntry {
+  return { key: "", value: 0 };
+}
+
+export const UserChanges_RevokedSessionsEntry: MessageFns<UserChanges_RevokedSessionsEntry> = {
+  encode(message: UserChanges_RevokedSessionsEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== 0) {
+      writer.uint32(16).uint64(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UserChanges_RevokedSessionsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUserChanges_RevokedSessionsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.value = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UserChanges_RevokedSessionsEntry>, I>>(
+    base?: I,
+  ): UserChanges_RevokedSessionsEntry {
+    return UserChanges_RevokedSessionsEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UserChanges_RevokedSessionsEntry>, I>>(
+    object: I,
+  ): UserChanges_RevokedSessionsEntry {
+    const message = createBaseUserChanges_RevokedSessionsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? 0;
+    return message;
+  },
+};
+
+function createBaseChangeHistory(): ChangeHistory {
+  return { title: "", ids: [] };
+}
+
+export const ChangeHistory: MessageFns<ChangeHistory> = {
+  encode(message: ChangeHistory, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.title !== "") {
+      writer.uint32(10).string(message.title);
+    }
+    for (const v of message.ids) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeHistory {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeHistory();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.title = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.ids.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChangeHistory>, I>>(base?: I): ChangeHistory {
+    return ChangeHistory.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChangeHistory>, I>>(object: I): ChangeHistory {
+    const message = createBaseChangeHistory();
+    message.title = object.title ?? "";
+    message.ids = object.ids?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseMissedChange(): MissedChange {
+  return { title: "", id: "" };
+}
+
+export const MissedChange: MessageFns<MissedChange> = {
+  encode(message: MissedChange, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.title !== "") {
+      writer.uint32(10).string(message.title);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissedChange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissedChange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.title = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<MissedChange>, I>>(base?: I): MissedChange {
+    return MissedChange.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MissedChange>, I>>(object: I): MissedChange {
+    const message = createBaseMissedChange();
+    message.title = object.title ?? "";
+    message.id = object.id ?? "";
     return message;
   },
 };
@@ -1046,6 +1408,140 @@ export const SetBucketSiteResponse: MessageFns<SetBucketSiteResponse> = {
   },
 };
 
+function createBaseRestoreUsersRequest(): RestoreUsersRequest {
+  return { bucket: "", snapshot: "" };
+}
+
+export const RestoreUsersRequest: MessageFns<RestoreUsersRequest> = {
+  encode(message: RestoreUsersRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.snapshot !== "") {
+      writer.uint32(18).string(message.snapshot);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RestoreUsersRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRestoreUsersRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.snapshot = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RestoreUsersRequest>, I>>(base?: I): RestoreUsersRequest {
+    return RestoreUsersRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RestoreUsersRequest>, I>>(object: I): RestoreUsersRequest {
+    const message = createBaseRestoreUsersRequest();
+    message.bucket = object.bucket ?? "";
+    message.snapshot = object.snapshot ?? "";
+    return message;
+  },
+};
+
+function createBaseRestoreUsersResponse(): RestoreUsersResponse {
+  return { restored: [], deleted: [] };
+}
+
+export const RestoreUsersResponse: MessageFns<RestoreUsersResponse> = {
+  encode(message: RestoreUsersResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.restored) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.deleted) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RestoreUsersResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRestoreUsersResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.restored.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.deleted.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RestoreUsersResponse>, I>>(base?: I): RestoreUsersResponse {
+    return RestoreUsersResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RestoreUsersResponse>, I>>(object: I): RestoreUsersResponse {
+    const message = createBaseRestoreUsersResponse();
+    message.restored = object.restored?.map((e) => e) || [];
+    message.deleted = object.deleted?.map((e) => e) || [];
+    return message;
+  },
+};
+
 /** Replication between clusters, served by the SuperNode. See docs/PROTOCOL.md, "A second site". */
 export type SiteServiceService = typeof SiteServiceService;
 export const SiteServiceService = {
@@ -1089,6 +1585,17 @@ export const SiteServiceService = {
       asBuffer(SetBucketSiteResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetBucketSiteResponse => SetBucketSiteResponse.decode(value),
   },
+  /** Undoes the other site's changes to keys, groups and policies since a snapshot. Safe to repeat. */
+  restoreUsers: {
+    path: "/quorumfs.v1.SiteService/RestoreUsers" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RestoreUsersRequest): Buffer => asBuffer(RestoreUsersRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RestoreUsersRequest => RestoreUsersRequest.decode(value),
+    responseSerialize: (value: RestoreUsersResponse): Buffer =>
+      asBuffer(RestoreUsersResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RestoreUsersResponse => RestoreUsersResponse.decode(value),
+  },
 } as const;
 
 export interface SiteServiceServer extends UntypedServiceImplementation {
@@ -1099,6 +1606,8 @@ export interface SiteServiceServer extends UntypedServiceImplementation {
   checkSite: handleUnaryCall<CheckSiteRequest, CheckSiteResponse>;
   /** Changes a bucket's role. Safe to repeat. */
   setBucketSite: handleUnaryCall<SetBucketSiteRequest, SetBucketSiteResponse>;
+  /** Undoes the other site's changes to keys, groups and policies since a snapshot. Safe to repeat. */
+  restoreUsers: handleUnaryCall<RestoreUsersRequest, RestoreUsersResponse>;
 }
 
 export interface SiteServiceClient extends Client {
@@ -1164,6 +1673,22 @@ export interface SiteServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetBucketSiteResponse) => void,
+  ): ClientUnaryCall;
+  /** Undoes the other site's changes to keys, groups and policies since a snapshot. Safe to repeat. */
+  restoreUsers(
+    request: RestoreUsersRequest,
+    callback: (error: ServiceError | null, response: RestoreUsersResponse) => void,
+  ): ClientUnaryCall;
+  restoreUsers(
+    request: RestoreUsersRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RestoreUsersResponse) => void,
+  ): ClientUnaryCall;
+  restoreUsers(
+    request: RestoreUsersRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RestoreUsersResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -511,7 +511,7 @@ export interface BucketSite {
   ruleDocument?:
     | string
     | undefined;
-  /** From the first promotion on: this site was the family's first source. */
+  /** From the first promotion on: whether this site was the family's first source. Release 0.4.0 did not note it. */
   beganHere?: boolean | undefined;
 }
 
