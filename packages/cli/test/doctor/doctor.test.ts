@@ -205,6 +205,12 @@ describe("doctor: checks", () => {
     ]);
   });
 
+  it("does not advise spreading single copies over three nodes", () => {
+    const layout = { shares: [{ node: 2, partitions: 0, preferred: 0, idealPartitions: 341 }] };
+    const findings = examine(factsOf({ status: { replicas: 1 }, layout }));
+    expect(findings.find(({ check }) => check === "space")?.advice).toContain("layout apply --replicas 3");
+  });
+
   it.each([undefined, "it has stopped answering"])("does not advise giving up a node after seconds (%s)", (fault) => {
     const nodes = [nodeOf(1, { state: "down", fault, stateSince: new Date(nowMs - 5000) }), ...others];
     const findings = JSON.stringify(examine(factsOf({ nodes })));

@@ -188,9 +188,14 @@ export function checkSpace(facts: Facts): readonly CheckResult[] {
   const holdsNothing = ({ id, state }: NodeInfo): boolean =>
     state !== "down" && layout.shares.some(({ node, partitions }) => node === id && partitions === 0);
   const emptyNodes = layout.change ? [] : activeNodes(facts).filter(holdsNothing);
+  const flag = facts.status.replicas === 1 && activeNodes(facts).length >= 3 ? " --replicas 3" : "";
   for (const node of emptyNodes) {
     faults.push(
-      warning(`${shortName(node)} has joined but holds no files`, "give it its share: quorumfs layout apply", node.id),
+      warning(
+        `${shortName(node)} has joined but holds no files`,
+        `give it its share: quorumfs layout apply${flag}`,
+        node.id,
+      ),
     );
   }
   if (emptyNodes.length === 0 && !layout.change && layout.unevenness > unevennessMax) {

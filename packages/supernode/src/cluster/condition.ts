@@ -55,7 +55,7 @@ export function conditionOf(
     ...changeNote(state),
     ...(isRecovering(state.layout) ? [recoveryNote] : []),
     ...crowdedNote(state, holders),
-    ...idleNote(memberHealth, holders),
+    ...idleNote(state, holders),
     ...drainedNote(state, holders),
     ...(isRepairing(state) ? [] : goneNote(memberHealth, holders)),
   ]
@@ -119,11 +119,16 @@ function currentAndFutureHolders({ layout, targets, change }: ClusterState): Rea
 }
 
 /** A DataNode that joins gets no files until a layout is applied. */
-function idleNote({ members, healthOf }: MemberHealth, holders: ReadonlySet<NodeId>): readonly string[] {
-  const idle = members.filter(({ id, role }) => role === "active" && !holders.has(id) && healthOf(id) !== "down");
+function idleNote(state: ClusterState, holders: ReadonlySet<NodeId>): readonly string[] {
+  const active = state.members.filter(({ id, role }) => role === "active" && state.healthOf(id) !== "down");
+  const idle = active.filter(({ id }) => !holders.has(id));
   if (idle.length === 0) return [];
+  // Spreading the only copies would let the failure of any node lose files.
+  const flag = state.replicas === 1 && active.length >= 3 ? " --replicas 3" : "";
   const [hold, get] = idle.length === 1 ? ["holds", "it its share"] : ["hold", "them their shares"];
-  return [`${dataNodes(idle.map(({ id }) => id))} ${hold} no files yet: to give ${get}, run quorumfs layout apply`];
+  return [
+    `${dataNodes(idle.map(({ id }) => id))} ${hold} no files yet: to give ${get}, run quorumfs layout apply${flag}`,
+  ];
 }
 
 /** Nodes that have finished draining. */

@@ -23,6 +23,7 @@ export function warningsOf(
     ...quorumWarnings(view, plan),
     ...machineWarnings(view, plan, holders),
     ...spareWarnings(view, plan, holders),
+    ...singleCopyWarnings(plan, holders),
     ...zoneWarnings(plan, holders),
     ...downNodeWarnings(view, plan, holders),
     ...strictBucketWarnings(view, plan),
@@ -85,6 +86,13 @@ function spareWarnings(
   if (byMachine(placed).length > replicas && hostsOf(holders).length !== replicas) return [];
   const unit = holders.length > replicas ? "machines" : unitOf(placed);
   return [`every file will be on all ${replicas} ${unit}: if one fails, it cannot be replaced until another one joins`];
+}
+
+function singleCopyWarnings({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
+  if (replicas > 1 || holders.length < 3) return [];
+  return [
+    "each file has only one copy, so losing any DataNode loses files; for three, run quorumfs layout apply --replicas 3",
+  ];
 }
 
 function zoneWarnings({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {

@@ -29,6 +29,12 @@ async function plan(): Promise<LayoutPlan> {
 /** A single replica speeds up the tests that are not about quorums. */
 const single = { replicas: 1 };
 
+test("when a single node has grown to three, the status and the plan advise three copies", async () => {
+  await begin(3, single);
+  expect(await fixture.condition()).toMatch(/hold no files yet.*layout apply --replicas 3$/);
+  expect((await plan()).warnings).toContainEqual(expect.stringMatching(/only one copy.*--replicas 3/));
+});
+
 describe("a node joins", () => {
   beforeEach(() => begin(4));
 
