@@ -39,7 +39,7 @@ export async function statLocal(path: string): Promise<Entry | "folder" | undefi
 }
 
 /** Follows links, which is how Kubernetes mounts the files of a ConfigMap. */
-export async function* walkLocal(root: string, above: readonly string[] = []): AsyncGenerator<Entry> {
+export async function* walkLocal(root: string, above: readonly string[] = []): AsyncGenerator<Entry, void> {
   const real = await realpath(root);
   if (above.includes(real)) throw invalidArgument(`${root} is a link to a directory above it`);
   for (const name of (await readdir(root)).sort()) {
@@ -53,7 +53,7 @@ export async function* walkLocal(root: string, above: readonly string[] = []): A
 }
 
 /** What `mc ls` shows of a file or folder. The path of a folder in it ends with a slash. */
-export async function* listLocal(path: string, isRecursive: boolean): AsyncGenerator<Entry> {
+export async function* listLocal(path: string, isRecursive: boolean): AsyncGenerator<Entry, void> {
   const isFolder = (await statLocal(path)) === "folder";
   if (isFolder && isRecursive) return yield* walkLocal(path);
   for (const one of isFolder ? (await readdir(path)).sort().map((name) => join(path, name)) : [path]) {
