@@ -270,6 +270,16 @@ describe("a body", () => {
     await reading;
   });
 
+  it("keeps a piece whole while its sink is busy, and hashes the chunks that it is shown only once", async () => {
+    const body = (await send(hello)).open();
+    const inspect = body.inspectChunks();
+    await body.writeTo(async (piece) => {
+      await new Promise((resolve) => setImmediate(resolve));
+      await inspect(piece);
+    });
+    expect(body.check().md5).toBe(createHash("md5").update("hello").digest("hex"));
+  });
+
   it("cannot be checked before it has been read to the end", async () => {
     const body = (await send(hello)).open();
     expect(() => body.check()).toThrow("not been read");

@@ -2,7 +2,11 @@
 const { subscribe } = process.getBuiltinModule("node:diagnostics_channel");
 const fs = process.getBuiltinModule("node:fs");
 
-process.on("worker", (worker) => worker.on("message", ({ digest }) => console.log(`hashed on a thread: ${digest}`)));
+process.on("worker", (worker) =>
+  worker.on("message", (digest) => {
+    if (typeof digest === "string" && digest) console.log(`hashed on a thread: ${digest}`);
+  }),
+);
 
 // A copy may be in a buffer from the same pool, but then has other bytes or another place than the last read into it.
 const lastReads = new WeakMap();
