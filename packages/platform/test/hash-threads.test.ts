@@ -45,6 +45,20 @@ test.each([100, undefined])("content with a size of %s is hashed at once", (size
     await expect(hash.digest()).resolves.toEqual(digestOf("md5", content));
   });
 
+  test("a caller with tiny pieces has to wait long before they add up to much", async () => {
+    using hash = streamingHash("md5", content.length);
+    const waits = Array.from({ length: 1000 }, (_, at) => hash.update(content.subarray(at, at + 1)));
+    expect(waits.at(-1)).toBeDefined();
+    await expect(hash.digest()).resolves.toEqual(digestOf("md5", content.subarray(0, 1000)));
+  });
+
+  test("a piece that is copied does not wait for the chunks that are read in place", async () => {
+    using hash = streamingHash("md5", 2 ** 30);
+    const reading = hash.update(Buffer.from(new SharedArrayBuffer(12 * 2 ** 20)));
+    expect(hash.update(content.subarray(0, 65_536))).toBeUndefined();
+    await reading;
+  });
+
   test("content that never arrives has the hash of nothing", async () => {
     await expect(streamingHash("sha256", content.length).digest()).resolves.toEqual(digestOf("sha256", ""));
   });

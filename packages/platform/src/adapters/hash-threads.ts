@@ -25,8 +25,10 @@ export interface StreamingHash extends Disposable {
 const threadedBytesMin = 256 * 1024;
 /** The main thread cannot feed more than four. Each takes about 10 MiB. */
 const threadsMax = isMemoryScarce || availableParallelism() === 1 ? 0 : Math.min(4, availableParallelism());
-/** Bounds the copies that wait for a thread. It leaves room beside the chunks that the thread reads in place. */
-const queuedBytesMax = 8 * 2 ** 20;
+/** Bounds the copies that wait for a thread. What it reads in place is bounded by its owners. */
+const copiedBytesMax = 4 * 2 ** 20;
+/** A smaller copy counts as this much, or a body in tiny pieces would queue millions of jobs. */
+const copyBytesMin = 16 * 1024;
 const noBytes = new Uint8Array(0);
 const idleMs = 10_000;
 
@@ -86,7 +88,7 @@ class HashThread {
   /** What waits for the answer to each job, oldest first. */
   readonly #jobs: ((digest: string) => void)[] = [];
   readonly #idleTimer = setTimeout(() => this.#stopIfIdle(), idleMs).unref();
-  #queuedBytes = 0;
+  #copiedBytes = 0;
   #lastId = 0;
   #failure: QuorumError | undefined;
 
@@ -124,8 +126,13 @@ class HashThread {
         if (bytes.buffer instanceof SharedArrayBuffer) return send(bytes, missingBytes === 0).then(noop);
         const copy = sharedBuffers.take(bytes.length);
         copyInto(copy, bytes, 0);
-        const hashed = send(copy, missingBytes === 0).then(() => sharedBuffers.giveBack(copy));
-        return this.#queuedBytes > queuedBytesMax ? hashed : undefined;
+        const countedBytes = Math.max(copyBytesMin, bytes.length);
+        this.#copiedBytes += countedBytes;
+        const hashed = send(copy, missingBytes === 0).then(() => {
+          this.#copiedBytes -= countedBytes;
+          return sharedBuffers.giveBack(copy);
+        });
+        return this.#copiedBytes > copiedBytesMax ? hashed : undefined;
       },
       digest: async () => {
         const digest = await send(noBytes, true);
@@ -140,10 +147,7 @@ class HashThread {
     if (this.#failure) return "";
     if (this.#jobs.length === 0) this.#worker.ref();
     this.#worker.postMessage(job, []);
-    this.#queuedBytes += job.bytes.length;
-    const answer = await new Promise<string>((resolve) => this.#jobs.push(resolve));
-    this.#queuedBytes -= job.bytes.length;
-    return answer;
+    return await new Promise<string>((resolve) => this.#jobs.push(resolve));
   }
 
   #fail(cause: unknown): void {
