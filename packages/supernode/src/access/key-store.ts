@@ -92,11 +92,11 @@ export class KeyStore {
   }
 
   writesFor(change: AccessChange, revision: number): readonly TableWrite[] {
-    const { keys = new Map(), document, tombstones = [], histories = [], rows = [] } = change;
+    const { keys = [], document, tombstones = [], histories = [], rows = [] } = change;
     const write = (table: string, key: string, row: Uint8Array | undefined) =>
       this.#table(table).write(Buffer.from(key), row);
     return [
-      ...Array.from(keys, ([name, key]) => write(tables.keys, name, key && AccessKeySecrets.encode(key).finish())),
+      ...[...keys].map(([name, key]) => write(tables.keys, name, key && AccessKeySecrets.encode(key).finish())),
       ...(document
         ? [write(tables.documents, documentKeyOf(document), document.text ? Buffer.from(document.text) : undefined)]
         : []),
