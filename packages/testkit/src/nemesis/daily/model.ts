@@ -57,7 +57,7 @@ export class Bucket {
     for (const [snapshot, files] of this.snapshots) {
       const arrived = new Map([...files].map(([key, content]) => [key, { ...content }]));
       copy.snapshots.set(snapshot, arrived);
-      copy.#atArrival.set(arrived, this.#atArrival.get(files) ?? this.#sinceSwitch);
+      copy.#atArrival.set(arrived, this.#atArrival.get(files) ?? this.#sinceSwitch.map((one) => ({ ...one })));
     }
     copy.#sinceSwitch = [...copy.inVersions()];
     return copy;
@@ -88,7 +88,7 @@ export class Bucket {
   write(key: string, content: Content | undefined, versionId: string | undefined): void {
     const id = this.versioning === "Enabled" ? String(versionId) : "null";
     if (this.versioning !== "Enabled") this.purge(key, id);
-    if (content && this.isReplicated) this.#sinceSwitch.push({ ...content });
+    if (content && this.isReplicated) this.#sinceSwitch.push(content);
     if (content || this.versioning) this.histories.set(key, [{ id, content }, ...this.history(key)]);
   }
 
