@@ -1,5 +1,7 @@
-import { expect, test } from "@jest/globals";
+import { afterEach, expect, jest, test } from "@jest/globals";
 import { SharedBuffers } from "../src/adapters/shared-buffers.js";
+
+afterEach(() => void jest.useRealTimers());
 
 test("buffers in use never overlap, also when the arena is full, and its lowest range is used again", () => {
   const sharedBuffers = new SharedBuffers();
@@ -16,4 +18,16 @@ test("buffers in use never overlap, also when the arena is full, and its lowest 
   }
   const first = sharedBuffers.take(2 ** 22);
   expect([first.buffer instanceof SharedArrayBuffer, first.byteOffset]).toEqual([true, 0]);
+});
+
+test("what has been used of the arena counts as garbage once it is idle and all of it is back", () => {
+  jest.useFakeTimers();
+  const sharedBuffers = new SharedBuffers();
+  sharedBuffers.giveBack(sharedBuffers.take(2 ** 22));
+  expect(sharedBuffers.garbageBytes).toBe(0);
+  const stalled = sharedBuffers.take(1);
+  jest.advanceTimersByTime(60_000);
+  expect(sharedBuffers.garbageBytes).toBe(0);
+  sharedBuffers.giveBack(stalled);
+  expect(sharedBuffers.garbageBytes).toBe(2 ** 22);
 });

@@ -19,6 +19,12 @@ export class SharedBuffers {
   /** An idle arena is left to the garbage collector, and used again if that has not come yet. */
   #arena: WeakRef<SharedArrayBuffer> | undefined;
   #active: { readonly arena: SharedArrayBuffer; readonly idleTimer: NodeJS.Timeout } | undefined;
+  #touchedBytes = 0;
+
+  /** The real memory of an idle arena. A collection would free it, but V8's statistics leave it out. */
+  get garbageBytes(): number {
+    return !this.#active && this.#ranges.length === 0 && this.#arena?.deref() ? this.#touchedBytes : 0;
+  }
 
   /** Returns an uninitialized buffer; an ordinary one if the arena is full. */
   take(bytes: number): Buffer {
@@ -30,6 +36,7 @@ export class SharedBuffers {
     for (let next = ranges[0]; next && next.start - start < length; next = ranges[(index += 1)]) start = next.end;
     if (start + length > arenaBytes) return Buffer.allocUnsafeSlow(bytes);
     ranges.splice(index, 0, { start, end: start + length });
+    this.#touchedBytes = Math.max(this.#touchedBytes, start + length);
     return Buffer.from(arena, start, bytes);
   }
 
@@ -46,6 +53,7 @@ export class SharedBuffers {
     if (!arena) {
       this.#arena = new WeakRef((arena = new SharedArrayBuffer(arenaBytes)));
       this.#ranges = [];
+      this.#touchedBytes = 0;
     }
     return { arena, idleTimer: setTimeout(() => (this.#active = undefined), idleMs).unref() };
   }

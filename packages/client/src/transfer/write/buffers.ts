@@ -182,10 +182,6 @@ export class ChunkBuffer {
     return this.#size;
   }
 
-  clear(): void {
-    this.#size = 0;
-  }
-
   /** Continues in a shared buffer whose first `size` bytes are filled, and owns it from now on. */
   adopt(memory: Buffer, size: number): void {
     assert(this.#size === 0, "only an empty buffer adopts memory");

@@ -4,6 +4,7 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { type Clock, noop } from "@quorumfs/core";
+import { sharedBuffers } from "@quorumfs/platform";
 
 /** Longer than the hash threads and the pools keep their memory. */
 const checkEveryMs = 15_000;
@@ -32,7 +33,7 @@ export function shrinkWhenIdle(clock: Clock): void {
 
 function heldBytes(): number {
   const heap = getHeapStatistics();
-  return heap.total_physical_size + heap.external_memory;
+  return heap.total_physical_size + heap.external_memory + sharedBuffers.garbageBytes;
 }
 
 /** Unlike `gc()`, this also compacts the heap and unmaps its free pages. The session opens no port. */
