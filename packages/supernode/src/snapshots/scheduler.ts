@@ -127,10 +127,14 @@ export class SnapshotScheduler {
     }
   }
 
-  /** A new copy is empty, and its first snapshot should not be. */
+  /** A new copy is empty, and its first snapshot should not be. After a problem, it may still lack its users. */
   async #awaitFirstCopy({ bucket, stop: { signal } }: Task, waitMsMax: number): Promise<void> {
     const { sites, clock } = this.#options;
-    const isFilling = () => sites.status.some(({ name, isComplete }) => name === bucket.name && !isComplete);
+    const isFilling = () =>
+      sites.status.some(
+        ({ name, site, isComplete, problem }) =>
+          name === bucket.name && (!isComplete || (site.withUsers && problem !== "")),
+      );
     const deadlineMs = clock.nowMs() + waitMsMax;
     while (isFilling() && clock.nowMs() < deadlineMs && !signal.aborted) await pause(clock, checkEveryMs, signal);
   }

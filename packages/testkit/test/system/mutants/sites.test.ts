@@ -59,6 +59,9 @@ const rules = {
   "revoked sessions travel both ways, but not for the copy's own roles": [
     ["only a copied role's people are logged out", users, "role === undefined ||", "true ||"],
   ],
+  "the copy's first snapshot waits for the users": [
+    ["a first snapshot has users", "supernode/src/snapshots/scheduler.ts", "site.withUsers", "false"],
+  ],
   "the copy's operator gets the users of a snapshot back": [
     ["only the first change is kept", "supernode/src/sites/former-users.ts", "!kept.has(title)", "true"],
   ],

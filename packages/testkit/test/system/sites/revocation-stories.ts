@@ -132,6 +132,17 @@ export const revocationStories = {
     assert.deepEqual(await revokedAt(b, a), both);
   }),
 
+  "the copy's first snapshot waits for the users": story(withUsers, async (a, b, world) => {
+    for (const { fs } of [b, a]) await fs.keys.create("app", { allow: ["read:box"] });
+    await b.until(({ problem }) => problem.includes("each site has its own"));
+    await b.fs.sites.schedule("box", { every: "1h", keep: 1 });
+    await world.sleep(8000);
+    assert.deepEqual(await b.snapshotNames(), []);
+    await b.fs.keys.delete("app");
+    await world.sleep(8000);
+    assert.equal((await b.snapshotNames()).length, 1);
+  }),
+
   "the copy's operator gets the users of a snapshot back": story(withUsers, async (a, b) => {
     const { keys, access } = a.fs;
     await addReaders(a);
