@@ -10,7 +10,8 @@ function watchedLoop() {
     loop.wakeUps += 1;
     return clock.after(delayMs + loop.lateMs, run);
   };
-  const delays = new EventLoopDelays({ clock: { nowMs: () => clock.nowMs(), after }, activeMs: () => loop.activeMs });
+  const eventLoop = { clock: { nowMs: () => clock.nowMs(), after }, activeMs: () => loop.activeMs };
+  const delays = new EventLoopDelays(eventLoop);
   const wakeUpsIn = async (durationMs: number, { utilization = 0, lateMs = 0 } = {}): Promise<number> => {
     Object.assign(loop, { wakeUps: 0, lateMs });
     for (let passedMs = 0; passedMs < durationMs; passedMs += 100) {
@@ -19,19 +20,31 @@ function watchedLoop() {
     }
     return loop.wakeUps;
   };
-  return { delays, wakeUpsIn };
+  return { eventLoop, delays, wakeUpsIn };
 }
 
 test("an idle process is woken 2.5 times a second, and after half a second of work 50 times", async () => {
   const { wakeUpsIn } = watchedLoop();
   await wakeUpsIn(1000);
-  expect(await wakeUpsIn(10_000, { utilization: 0.01 })).toBeCloseTo(25, -0.5);
+  expect(await wakeUpsIn(10_000, { utilization: 0.1 })).toBeCloseTo(25, -0.5);
 
   await wakeUpsIn(500, { utilization: 0.5 });
   expect(await wakeUpsIn(2000, { utilization: 0.5 })).toBe(100);
 
   await wakeUpsIn(1000);
   expect(await wakeUpsIn(10_000)).toBeCloseTo(25, -0.5);
+});
+
+test("several readers share one timer, which ends with the last of them", async () => {
+  const { eventLoop, delays, wakeUpsIn } = watchedLoop();
+  const other = new EventLoopDelays(eventLoop);
+  expect(await wakeUpsIn(2000, { utilization: 0.5 })).toBe(100);
+
+  delays.close();
+  await wakeUpsIn(2000, { lateMs: 100 });
+  expect(other.percentileMs(100)).toBeCloseTo(100, 0);
+  other.close();
+  expect(await wakeUpsIn(2000)).toBe(0);
 });
 
 test("a process that has no work but is starved of CPU time reports its delay", async () => {

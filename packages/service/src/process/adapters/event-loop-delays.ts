@@ -15,8 +15,8 @@ const idleEveryMs = 500;
 const idleSpreadMs = 200;
 /** Its multiples spread evenly, and never repeat. */
 const goldenRatio = (1 + Math.sqrt(5)) / 2;
-/** A process is idle below this utilization. Sampling at the finer interval stays well below it. */
-const busyUtilizationMin = 0.05;
+/** A process is idle below this utilization. Heartbeats plus the finer sampling stay below it, also on a slow core. */
+const busyUtilizationMin = 0.2;
 
 export interface EventLoop {
   readonly clock: Pick<Clock, "nowMs" | "after" | "pace">;
@@ -24,18 +24,21 @@ export interface EventLoop {
   readonly activeMs: () => number;
 }
 
+const samplers = new WeakMap<EventLoop, Sampler>();
+let ownLoop: EventLoop | undefined;
+
+/** One reader's view of the delays. The readers of a loop share its timer. */
 export class EventLoopDelays {
-  readonly #loop: EventLoop;
   /** Each is one too high, since a histogram cannot record 0. */
   readonly #microseconds: RecordableHistogram = createHistogram();
-  #window: { readonly sinceMs: number; readonly activeMs: number };
-  #cancelTimer: CancelTimer;
-  #idleSamples = 0;
+  readonly #sampler: Sampler;
 
-  constructor(loop: EventLoop = { clock: processClock(), activeMs: () => performance.eventLoopUtilization().active }) {
-    this.#loop = loop;
-    this.#window = { sinceMs: loop.clock.nowMs(), activeMs: loop.activeMs() };
-    this.#cancelTimer = this.#sampleAfter(busyEveryMs);
+  constructor(
+    loop = (ownLoop ??= { clock: processClock(), activeMs: () => performance.eventLoopUtilization().active }),
+  ) {
+    this.#sampler = samplers.get(loop) ?? new Sampler(loop);
+    samplers.set(loop, this.#sampler);
+    this.#sampler.add(this.#microseconds);
   }
 
   /** Of the delays since the last {@link reset}; 0 if there were none. */
@@ -48,7 +51,31 @@ export class EventLoopDelays {
   }
 
   close(): void {
-    this.#cancelTimer();
+    this.#sampler.remove(this.#microseconds);
+  }
+}
+
+class Sampler {
+  readonly #loop: EventLoop;
+  readonly #histograms = new Set<RecordableHistogram>();
+  #window = { sinceMs: 0, activeMs: 0 };
+  #cancelTimer: CancelTimer | undefined;
+  #idleSamples = 0;
+
+  constructor(loop: EventLoop) {
+    this.#loop = loop;
+  }
+
+  add(histogram: RecordableHistogram): void {
+    this.#histograms.add(histogram);
+    this.#cancelTimer?.();
+    this.#endWindow();
+    this.#cancelTimer = this.#sampleAfter(busyEveryMs);
+  }
+
+  remove(histogram: RecordableHistogram): void {
+    this.#histograms.delete(histogram);
+    if (this.#histograms.size === 0) this.#cancelTimer?.();
   }
 
   #sampleAfter(intervalMs: number): CancelTimer {
@@ -61,7 +88,7 @@ export class EventLoopDelays {
     const dueMs = clock.nowMs() + waitMs;
     return clock.after(waitMs, () => {
       const delayMs = Math.max(0, clock.nowMs() - dueMs);
-      this.#microseconds.record(1 + Math.round(1000 * delayMs));
+      for (const histogram of this.#histograms) histogram.record(1 + Math.round(1000 * delayMs));
       const mayRest = intervalMs === idleEveryMs || clock.nowMs() - this.#window.sinceMs >= idleEveryMs;
       const isIdle = mayRest && this.#endWindow() < busyUtilizationMin && delayMs < busyEveryMs;
       this.#cancelTimer = this.#sampleAfter(isIdle ? idleEveryMs : busyEveryMs);
