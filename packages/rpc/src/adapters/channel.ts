@@ -14,6 +14,7 @@ import {
   type TlsSource,
 } from "@quorumfs/core";
 import type { LocalSockets, TlsContexts } from "@quorumfs/platform";
+import { ControlServiceService } from "@quorumfs/proto";
 import { BulkClient } from "./bulk/bulk-client.js";
 import { checkServer } from "./check-server.js";
 import { ClientDuplex } from "./client-duplex.js";
@@ -23,6 +24,7 @@ import { callOnce, isDirect } from "./direct-call.js";
 import { identityToMetadata } from "./identity.js";
 import { InProcessClient } from "./in-process/endpoints.js";
 import { channelOptionsFor } from "./limits.js";
+import { isPoll, PollStream, streamedMethod } from "./poll-stream.js";
 import { relayedNameOf } from "./relay.js";
 import { errorDetailKey, fromStatus } from "./status.js";
 import { timeoutToHeader } from "./timeout-header.js";
@@ -40,8 +42,8 @@ interface ClientCall extends Cancellable {
 
 /**
  * A channel to one peer, with connections of its own: a grpc-js one for ordinary calls and server streams, one for
- * duplex streams, one for direct calls (see `direct-call.ts`), which must not queue behind bulk data, and bulk
- * connections for chunks. Each is opened on first use.
+ * duplex streams, one for direct calls (see `direct-call.ts`), which must not queue behind bulk data, one for polls
+ * (see `poll-stream.ts`), and bulk connections for chunks. Each is opened on first use.
  */
 export class GrpcChannel implements Channel {
   readonly address: string;
@@ -54,6 +56,8 @@ export class GrpcChannel implements Channel {
   readonly #target: string;
   readonly #connection: Connection;
   readonly #directConnection: Connection;
+  readonly #pollConnection: Connection;
+  readonly #polls = new Map<string, PollStream>();
   readonly #bulk: BulkClient;
   readonly #inProcess: InProcessClient | undefined;
   readonly #headers: OutgoingHttpHeaders;
@@ -72,6 +76,7 @@ export class GrpcChannel implements Channel {
     this.#client = this.#connect();
     this.#connection = new Connection(options, contexts);
     this.#directConnection = new Connection(options, contexts);
+    this.#pollConnection = new Connection(options, contexts);
     this.#bulk = new BulkClient(options, contexts, local);
     this.#inProcess = inProcessAs && new InProcessClient(options, inProcessAs);
     this.#headers = { ...duplexHeaders, ":authority": options.address, ...Object.fromEntries(options.identity) };
@@ -83,6 +88,32 @@ export class GrpcChannel implements Channel {
   }
 
   unary<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: CallOptions,
+  ): Promise<Response> {
+    // A stream sends its headers once, but the proof of an access key expires. `FindLeader` needs no proof.
+    const isStreamed =
+      isPoll(method) && (method.path === ControlServiceService.findLeader.path || !this.#options.credentials);
+    if (!isStreamed) return this.#unary(method, request, options);
+    this.#followRenewal();
+    return this.#pollOf(method).call(request, options) as Promise<Response>;
+  }
+
+  #pollOf(method: Method<unknown, unknown>): PollStream {
+    const poll =
+      this.#polls.get(method.path) ??
+      new PollStream({
+        address: this.address,
+        // Only a stream that the server has a route for gets the offer of bulk connections.
+        open: (onAccepted) => this.#open(this.#pollConnection, streamedMethod(method), {}, onAccepted),
+        callOrdinarily: (request, options) => this.#unary(method, request, options),
+      });
+    this.#polls.set(method.path, poll);
+    return poll;
+  }
+
+  #unary<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     options: CallOptions,
@@ -154,6 +185,7 @@ export class GrpcChannel implements Channel {
     connection: Connection,
     method: Method<Request, Response>,
     options: CallOptions,
+    onBulkOffer = this.#bulk.onOffer,
   ): Duplex<Request, Response> {
     const timeout = options.timeoutMs === undefined ? {} : { "grpc-timeout": timeoutToHeader(options.timeoutMs) };
     const credentialHeaders = this.#options.credentials && Object.fromEntries(this.#options.credentials());
@@ -169,7 +201,7 @@ export class GrpcChannel implements Channel {
     return new ClientDuplex<Request, Response>(stream, {
       codec: codecOf(method),
       timeoutMs: options.timeoutMs,
-      onBulkOffer: this.#bulk.onOffer,
+      onBulkOffer,
       translate: (failure, cause) => {
         const { address } = this;
         const call = { address, timeoutMs: options.timeoutMs, cancelled: watch.cancelled, sent: !session.connecting };
@@ -182,6 +214,7 @@ export class GrpcChannel implements Channel {
     this.#client.close();
     this.#connection.close();
     this.#directConnection.close();
+    this.#pollConnection.close();
     this.#bulk.close();
     this.#inProcess?.close();
   }
@@ -202,15 +235,19 @@ export class GrpcChannel implements Channel {
     });
   }
 
-  /** grpc-js keeps the certificate that it started with, so the client is recreated after a renewal. */
-  #currentClient(): Client {
+  /** A connection keeps the certificate that it started with, so a renewal needs new ones. Running calls continue. */
+  #followRenewal(): void {
     const context = this.#contexts?.context;
-    if (context !== this.#context) {
-      // Running calls continue.
-      this.#client.close();
-      this.#context = context;
-      this.#client = this.#connect();
-    }
+    if (context === this.#context) return;
+    this.#client.close();
+    this.#context = context;
+    this.#client = this.#connect();
+    for (const poll of this.#polls.values()) poll.restart();
+    this.#pollConnection.renew();
+  }
+
+  #currentClient(): Client {
+    this.#followRenewal();
     return this.#client;
   }
 

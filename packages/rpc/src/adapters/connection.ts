@@ -46,6 +46,11 @@ export class Connection {
     return { stream: session.request(headers), session };
   }
 
+  /** Further streams get a new connection. The present one ends with its last stream. */
+  renew(): void {
+    this.#session?.close();
+  }
+
   /** Ends the connection and its streams. Idempotent. */
   close(): void {
     this.#closed = true;

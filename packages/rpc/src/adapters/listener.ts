@@ -12,6 +12,7 @@ import { duplexHandler } from "./duplex-route.js";
 import { adaptHttp2Server, type OpenSessions, type StreamHandler } from "./http2-server.js";
 import { InProcessServer } from "./in-process/endpoints.js";
 import { connectionsMax, serverOptions } from "./limits.js";
+import { isPoll, PollServer } from "./poll-stream.js";
 import { relayOrServe } from "./relay.js";
 import { registerRoute } from "./routes.js";
 import { StandardServices } from "./standard-services.js";
@@ -33,7 +34,11 @@ export async function openListener(
   const services = [...new Set(options.routes.map(({ method }) => serviceOf(method.path)))];
   const standardServices = new StandardServices({ server, services, log });
   const sessions = adaptHttp2Server(server, duplexHandlers, standardServices.loadFor);
-  for (const declaredRoute of options.routes) {
+  const polls = new PollServer();
+  const pollRoutes = options.routes.flatMap((route) =>
+    route.kind === "unary" && isPoll(route.method) ? polls.routeFor(route) : [],
+  );
+  for (const declaredRoute of [...options.routes, ...pollRoutes]) {
     // "Direct" unary calls bypass grpc-js: they are served as duplex streams with one message each way.
     const route =
       declaredRoute.kind === "unary" && isDirect(declaredRoute.method) ? asDuplexRoute(declaredRoute) : declaredRoute;
@@ -58,6 +63,7 @@ export async function openListener(
     close: (graceMs) => {
       closing ??= (async () => {
         standardServices.stopServing();
+        polls.drain();
         await Promise.all([acceptor.close(graceMs), ownCalls && waitAtMost(ownCalls.drain(), graceMs)]);
         ownCalls?.close();
       })();
