@@ -24,9 +24,11 @@ const sampleMs = 1000;
 
 /**
  * A lone SuperNode writes samples in which nothing has happened together, this many at a time. A crash loses the unwritten
- * ones. A group writes each sample, because only a write shows that the leader's disk hangs.
+ * ones.
  */
 const quietSamplesMax = 60;
+/** Only a write shows that a leader's disk hangs. So a group collects fewer, and only after a long quiet. */
+const quietGroup = { samplesMax: 5, afterSamples: 30 };
 
 /**
  * The encoded history must fit into one message of a watch. A busy DataNode takes about 240 bytes a second, so this
@@ -71,6 +73,7 @@ export class ActivityHistory {
   #isResting = false;
   #latest: ActivitySample | undefined;
   #count = 0;
+  #quietInARow = 0;
   #dueMs: number;
   #cancelTimer: CancelTimer | undefined;
 
@@ -152,7 +155,7 @@ export class ActivityHistory {
   }
 
   #sample(): void {
-    const { nodes, isAlone, clock } = this.#options;
+    const { nodes, clock } = this.#options;
     const reports = this.#reports;
     this.#reports = new Map();
     const sample: ActivitySample = {
@@ -166,9 +169,15 @@ export class ActivityHistory {
     this.#latest = sample;
     this.#count += 1;
     this.#store(ActivitySample.encode({ ...sample, nodes: sample.nodes.map(forHistory) }).finish());
-    const mayWait = isAlone() && sample.nodes.every(isQuietNode);
-    if (!mayWait || this.#unwritten.length >= quietSamplesMax) this.#write();
+    this.#quietInARow = sample.nodes.every(isQuietNode) ? this.#quietInARow + 1 : 0;
+    if (this.#unwritten.length >= this.#samplesPerWrite()) this.#write();
     this.sampled.announce();
+  }
+
+  #samplesPerWrite(): number {
+    const { isAlone, clock } = this.#options;
+    if (isAlone()) return this.#quietInARow > 0 ? quietSamplesMax : 1;
+    return clock.pace && this.#quietInARow > quietGroup.afterSamples ? quietGroup.samplesMax : 1;
   }
 
   #store(bytes: Uint8Array): void {
