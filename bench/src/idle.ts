@@ -8,22 +8,25 @@ import { median } from "./comparison.js";
 import { sleep } from "./load.js";
 import { describeMachine } from "./machine.js";
 import { PeerProcesses, retry, versionOf } from "./peer-processes.js";
-import { proportionalMemoryBytes, threadMicroseconds, treeOf, writtenBytes } from "./proc.js";
+import { childrenOf, proportionalMemoryBytes, threadMicroseconds, treeOf, writtenBytes } from "./proc.js";
 import { writeResults } from "./results-file.js";
 import { S3Client } from "./s3/client.js";
 import { isInNamespace, rerunInNamespace } from "./s3/namespace.js";
+import { startWithTls } from "./s3/quorumfs.js";
 
 const usage = `npm run bench -- idle [options]
 
 Starts \`quorumfs-server server DIR\` and \`minio server DIR\` in turns, on empty directories, and times each until it has
 created a bucket, stored an object and returned it. Then leaves them alone. Needs Linux, unshare and ip.
 
+  --three          instead, leave three machines of QuorumFS alone after a load
+  --uploads N      that load, in objects of 256 KiB (default 2000)
   --rounds N       starts of each (default 5)
   --settle N       seconds between the last start and the idle measurement (default 60)
   --seconds N      how long that lasts (default 40)
   --baseline DIR   also measure the built clone there
   --directory DIR  where the data goes meanwhile (default: the system's temporary directory)
-  --name NAME      write bench/results/NAME.json (default: idle)
+  --name NAME      write bench/results/NAME.json (default: idle, or idle-three)
 `;
 
 const credentials = { accessKey: "benchmark", secretKey: randomBytes(16).toString("hex") };
@@ -41,23 +44,35 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({
     args: [...args],
     options: {
+      three: { type: "boolean", default: false },
+      uploads: { type: "string", default: "2000" },
       rounds: { type: "string", default: "5" },
       settle: { type: "string", default: "60" },
       seconds: { type: "string", default: "40" },
       baseline: { type: "string" },
       directory: { type: "string", default: tmpdir() },
-      name: { type: "string", default: "idle" },
+      name: { type: "string" },
       help: { type: "boolean", default: false },
     },
   });
   const plan = { rounds: Number(values.rounds), settle: Number(values.settle), seconds: Number(values.seconds) };
-  if (values.help || !Object.values(plan).every((value) => Number.isInteger(value) && value > 0)) {
+  const uploads = Number(values.uploads);
+  if (values.help || ![uploads, ...Object.values(plan)].every((value) => Number.isInteger(value) && value > 0)) {
     process.stderr.write(usage);
     process.exitCode = values.help ? 0 : 2;
     return;
   }
   if (!isInNamespace) {
     process.exitCode = await rerunInNamespace();
+    return;
+  }
+  if (values.three) {
+    const { settle, seconds } = plan;
+    const load = { directory: values.directory, uploads, settle, seconds };
+    const rows = await idleAfterLoad("QuorumFS", load);
+    if (values.baseline) rows.push(...(await idleAfterLoad("Baseline", { ...load, clone: resolve(values.baseline) })));
+    for (const row of rows) process.stdout.write(`${row.name}: ${idleText(row)}\n`);
+    await writeResults(values.name ?? "idle-three", { machine: describeMachine(), uploads, settle, seconds, rows });
     return;
   }
   const minio = versionOf("minio");
@@ -90,11 +105,10 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
     for (const row of rows) {
       process.stdout.write(
         `${row.name}: usable after ${row.usableMs.toFixed(0)} ms and ${row.cpuMs.toFixed(0)} ms of CPU time; ` +
-          `idle: ${row.idlePercent.toFixed(2)} % of a core, ${(row.writtenBytesPerSecond / 1024).toFixed(1)} KiB/s written, ` +
-          `${(row.memoryBytes / 2 ** 20).toFixed(0)} MiB\n`,
+          `idle: ${idleText(row)}\n`,
       );
     }
-    await writeResults(values.name, { machine: describeMachine(), minio, ...plan, rows, starts });
+    await writeResults(values.name ?? "idle", { machine: describeMachine(), minio, ...plan, rows, starts });
   } finally {
     for (const server of servers) await server[Symbol.asyncDispose]();
   }
@@ -126,6 +140,36 @@ function start({ name, program, port }: Contender, parent: string) {
     const tree = treeOf(pid);
     return { tree, start: { name, usableMs, cpuMs: threadMicroseconds(tree) / 1000 } };
   });
+}
+
+async function idleAfterLoad(
+  name: string,
+  options: Readonly<{ directory: string; clone?: string; uploads: number; settle: number; seconds: number }>,
+) {
+  await using store = await startWithTls(options);
+  const body = randomBytes(256 * 1024);
+  let begun = 0;
+  await Promise.all(
+    store.endpoints.map(async (endpoint) => {
+      using client = new S3Client(endpoint, store.credentials);
+      // The key may not have reached this gateway yet.
+      await retry(() => client.put("first", content));
+      while (begun < options.uploads) await client.put(String(begun++), body);
+    }),
+  );
+  await sleep(options.settle * 1000);
+  const machines = childrenOf(process.pid).filter((pid) => store.pids.includes(pid));
+  return await Promise.all(
+    machines.map(async (pid, index) => ({
+      name: `${name}, machine ${index + 1}`,
+      ...(await idle(treeOf(pid), options.seconds)),
+    })),
+  );
+}
+
+function idleText(row: Awaited<ReturnType<typeof idle>>): string {
+  const written = `${(row.writtenBytesPerSecond / 1024).toFixed(1)} KiB/s written`;
+  return `${row.idlePercent.toFixed(2)} % of a core, ${written}, ${(row.memoryBytes / 2 ** 20).toFixed(0)} MiB`;
 }
 
 async function idle(pids: readonly number[], seconds: number) {

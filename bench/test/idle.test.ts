@@ -16,3 +16,13 @@ test(
   },
   timeoutMs,
 );
+
+test(
+  "idle --three: each machine is measured after a load",
+  async () => {
+    const args = ["idle", "--three", "--uploads", "6", "--settle", "1", "--seconds", "1"];
+    const { results } = await runBench<{ rows: { idlePercent: number }[] }>(args);
+    expect(results.rows.map(({ idlePercent }) => idlePercent > 0)).toEqual([true, true, true]);
+  },
+  timeoutMs,
+);
