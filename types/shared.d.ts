@@ -542,6 +542,8 @@ interface Clock {
   readonly isInDoubt?: boolean;
   /** Slows routine work while the process is unused. Without it, all work keeps its intervals. */
   readonly pace?: Pace | undefined;
+  /** Whether periodic work should share its wake-ups. A simulation tries more orders of events without that. */
+  readonly alignsTimers?: boolean | undefined;
   /** Runs `action` once after `delayMs`; never keeps a process alive by itself. */
   after(delayMs: number, action: () => void): CancelTimer;
   /**

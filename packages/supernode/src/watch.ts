@@ -1,4 +1,12 @@
-import { type CancelSignal, CancelSource, type Clock, type Method, type Principal, routineOf } from "@quorumfs/core";
+import {
+  alignedMs,
+  type CancelSignal,
+  CancelSource,
+  type Clock,
+  type Method,
+  type Principal,
+  routineOf,
+} from "@quorumfs/core";
 import { ClusterServiceService, type Loads, type WatchLayoutRequest, type WatchLayoutResponse } from "@quorumfs/proto";
 import { visibleCluster } from "./access/visible.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
@@ -57,7 +65,7 @@ async function* updates(options: WatchOptions, over: CancelSignal): AsyncGenerat
   const { state, loads, loadsEveryMs, principal, clock } = options;
   let revision = options.revision;
   let loadsDueMs = clock.nowMs();
-  let sent: { readonly loads: Loads; readonly atMs: number } | undefined;
+  let sent: { readonly loads: Loads; readonly nextDueMs: number } | undefined;
   while (!over.aborted) {
     if (state.revision !== revision) {
       revision = state.revision;
@@ -66,10 +74,10 @@ async function* updates(options: WatchOptions, over: CancelSignal): AsyncGenerat
         relayPort: options.relayPort?.(),
       };
     } else if (clock.nowMs() >= loadsDueMs) {
-      loadsDueMs = clock.nowMs() + loadsEveryMs;
+      loadsDueMs = clock.nowMs() + alignedMs(clock, loadsEveryMs);
       const report = loads();
-      if (report === sent?.loads && isCalm(report) && clock.nowMs() - sent.atMs < repeatCalmMs) continue;
-      sent = { loads: report, atMs: clock.nowMs() };
+      if (report === sent?.loads && isCalm(report) && Math.round(loadsDueMs - sent.nextDueMs) < repeatCalmMs) continue;
+      sent = { loads: report, nextDueMs: loadsDueMs };
       yield { update: { $case: "loads", value: report } };
     } else {
       await sleepUntilChange(options, loadsDueMs, over);

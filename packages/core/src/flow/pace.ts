@@ -73,3 +73,14 @@ export class Pace {
 export function routineOf(clock: Pick<Clock, "after" | "pace">): Pick<Clock, "after"> {
   return clock.pace ?? clock;
 }
+
+/** A timer may fire this much too early, and must not then be set for the same moment again. */
+const earlyMsMax = 2;
+
+/**
+ * The delay until the next round of periodic work. Waking a process costs more than most such work, so where the clock
+ * asks for it, rounds fall on the multiples of their interval, and thus together. The first may come early.
+ */
+export function alignedMs(clock: Pick<Clock, "nowMs" | "alignsTimers">, intervalMs: number): number {
+  return clock.alignsTimers ? intervalMs + earlyMsMax - ((clock.nowMs() + earlyMsMax) % intervalMs) : intervalMs;
+}

@@ -28,6 +28,10 @@ export class ClusterClock implements Clock {
     return this.machine.pace;
   }
 
+  get alignsTimers(): boolean | undefined {
+    return this.machine.alignsTimers;
+  }
+
   get isInDoubt(): boolean {
     return this.nowMs() >= this.#agreedUntilMs;
   }

@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { Pace, restAfterMs, restTickMs } from "../../src/flow/pace.js";
+import { alignedMs, Pace, restAfterMs, restTickMs } from "../../src/flow/pace.js";
 
 /** A pace that has not been used for a while, with a check that repeats every second. */
 function unusedPace({ mayRest = true } = {}) {
@@ -50,4 +50,12 @@ test("work can be cancelled during a rest, and after its end", () => {
   cancel();
   clock.advanceSync(2 * restTickMs);
   expect(ran).toEqual(["kept"]);
+});
+
+test.each([
+  [3000, 4000],
+  [3700, 4000],
+  [3999, 5000],
+])("aligned work of every second that ends at %d ms is next due at %d ms", (nowMs, dueMs) => {
+  expect(nowMs + alignedMs({ nowMs: () => nowMs, alignsTimers: true }, 1000)).toBe(dueMs);
 });

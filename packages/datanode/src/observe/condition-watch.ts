@@ -2,7 +2,7 @@
  * Checks this node's condition once a second and emits events when it changes: disk full, refusing load, catching up,
  * damage found or repaired. Each is debounced, so that a flapping condition causes one event instead of hundreds.
  */
-import { type CancelTimer, type Clock, routineOf } from "@quorumfs/core";
+import { alignedMs, type CancelTimer, type Clock, routineOf } from "@quorumfs/core";
 import { SyncState, type SyncStatus } from "@quorumfs/proto";
 import type { EventOutbox } from "./event-outbox.js";
 import { operationKinds, type OperationMeter } from "./operation-meter.js";
@@ -53,7 +53,8 @@ export class ConditionWatch {
   }
 
   start(): void {
-    this.#cancelTimer = routineOf(this.#options.clock).after(checkEveryMs, () => {
+    const { clock } = this.#options;
+    this.#cancelTimer = routineOf(clock).after(alignedMs(clock, checkEveryMs), () => {
       this.check();
       this.start();
     });

@@ -10,6 +10,7 @@ export function systemClock(): Clock {
       return () => clearTimeout(timer);
     },
     endOfTurn: (action) => void setImmediate(action),
+    alignsTimers: true,
   };
 }
 

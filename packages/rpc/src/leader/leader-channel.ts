@@ -6,7 +6,9 @@
  * close its connections.
  */
 import {
+  alignedMs,
   type CallOptions,
+  type CancelSignal,
   type CancelTimer,
   type Channel,
   type Clock,
@@ -201,7 +203,7 @@ export class LeaderChannel implements Channel {
       .finally(() => (this.#searching = undefined)));
   }
 
-  async #query(address: string, signal: AbortSignal): Promise<FindLeaderResponse> {
+  async #query(address: string, signal: CancelSignal): Promise<FindLeaderResponse> {
     const channel = this.#channelTo(address);
     const answer = await channel
       .unary(ControlServiceService.findLeader, {}, { signal })
@@ -264,7 +266,11 @@ export class LeaderChannel implements Channel {
       this.#cancelCheck = undefined;
       this.#scheduleLeaderCheck();
     };
-    this.#cancelCheck = this.#options.clock.after(checkEveryMs, () => void this.#search().then(reschedule, reschedule));
+    const { clock } = this.#options;
+    this.#cancelCheck = clock.after(
+      alignedMs(clock, checkEveryMs),
+      () => void this.#search().then(reschedule, reschedule),
+    );
   }
 
   #channelTo(address: string): Channel {
@@ -277,7 +283,7 @@ export class LeaderChannel implements Channel {
 }
 
 /** Neither a DataNode nor a SuperNode of release 0.1.0 knows `FindLeader`. A call that all SuperNodes know tells them apart. */
-async function checkIsSuperNode(channel: Channel, address: string, signal: AbortSignal): Promise<void> {
+async function checkIsSuperNode(channel: Channel, address: string, signal: CancelSignal): Promise<void> {
   await channel.unary(AdminServiceService.listBuckets, {}, { signal }).catch((thrown: unknown) => {
     throw isUnimplemented(thrown) ? notSentError("unavailable", `${address} is not a SuperNode`) : thrown;
   });

@@ -1,5 +1,4 @@
-import { setMaxListeners } from "node:events";
-import { type Clock, pause, QuorumError } from "@quorumfs/core";
+import { type CancelSignal, CancelSource, type Clock, pause, QuorumError } from "@quorumfs/core";
 import type { FindLeaderResponse } from "@quorumfs/proto";
 
 /** How long only the likely leader is asked. If it hangs, it delays the search by no more than this. */
@@ -18,7 +17,7 @@ export interface LeaderSearchOptions {
   readonly likelyLeader: string;
   /** The addresses to poll. The list may grow with each answer. */
   readonly addresses: () => readonly string[];
-  readonly query: (address: string, signal: AbortSignal) => Promise<FindLeaderResponse>;
+  readonly query: (address: string, signal: CancelSignal) => Promise<FindLeaderResponse>;
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
@@ -31,12 +30,10 @@ export interface LeaderSearchOptions {
  */
 export async function searchLeader(options: LeaderSearchOptions): Promise<FoundLeader> {
   const { likelyLeader, addresses, query, clock } = options;
-  const search = new AbortController();
-  const { signal } = search;
-  setMaxListeners(0, signal);
+  const signal = new CancelSource();
   const outcomes = new Map<string, QuorumError | "pending" | "follower">();
   const rejoining = new Map<string, FindLeaderResponse>();
-  const end = (): void => search.abort();
+  const end = (): void => signal.abort(undefined);
   let leader: FoundLeader | undefined;
 
   const pollOthers = (): void => {

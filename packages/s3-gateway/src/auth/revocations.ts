@@ -1,6 +1,6 @@
 /** While no SuperNode is up, or none is in reach of this gateway, only the DataNodes can tell it of revoked keys. */
 import type { QuorumFs } from "@quorumfs/client";
-import { type AccessKeys, type Clock, pause } from "@quorumfs/core";
+import { alignedMs, type AccessKeys, type Clock, pause } from "@quorumfs/core";
 
 const askEveryMs = 1000;
 const timeoutMs = 2000;
@@ -21,7 +21,7 @@ export async function followRevocations(options: {
   };
   const repeat = async (): Promise<void> => {
     for (;;) {
-      await pause(clock, askEveryMs, signal);
+      await pause(clock, alignedMs(clock, askEveryMs), signal);
       if (signal.aborted) return;
       await ask();
     }

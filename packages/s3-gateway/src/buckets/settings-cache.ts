@@ -11,6 +11,7 @@
 import { crc32 } from "node:zlib";
 import type { BucketInfo, BucketSettingsInfo, QuorumFs } from "@quorumfs/client";
 import {
+  alignedMs,
   type BucketSettingsChange,
   type Clock,
   bucketAccessOf,
@@ -178,7 +179,7 @@ export class SettingsCache {
         if (bucket.settingsRevision !== undefined && !signal.aborted) await this.of(bucket).catch(noop);
       }
       await this.#save();
-      await pause(clock, refreshEveryMs, signal);
+      await pause(clock, alignedMs(clock, refreshEveryMs), signal);
     }
     await this.#save();
   }

@@ -12,7 +12,16 @@ import { Buffer } from "node:buffer";
 import { mkdirSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { assert, type CancelTimer, type Log, noop, QuorumError, routineOf, type Table } from "@quorumfs/core";
+import {
+  alignedMs,
+  assert,
+  type CancelTimer,
+  type Log,
+  noop,
+  QuorumError,
+  routineOf,
+  type Table,
+} from "@quorumfs/core";
 import { processClock, volumeSpace } from "@quorumfs/platform";
 import { type DamageOptions, LmdbTables, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 
@@ -130,7 +139,9 @@ export class ShrinkingTables implements Tables {
     this.#cancelTimer = (this.#copy ? clock : routineOf(clock)).after(delayMs, () => {
       const sinceMs = performance.now();
       // Rest for as long as a step took, so that clients keep at least half of the disk's time.
-      void this.shrinkSome().then((hasMore) => this.#schedule(hasMore ? performance.now() - sinceMs : this.#retryMs));
+      void this.shrinkSome().then((hasMore) =>
+        this.#schedule(hasMore ? performance.now() - sinceMs : alignedMs(clock, this.#retryMs)),
+      );
     });
   }
 

@@ -1,4 +1,14 @@
-import { type Ballot, type Clock, compareBallots, maxBallot, pause, sameBallot, zeroBallot } from "@quorumfs/core";
+import {
+  alignedMs,
+  type Ballot,
+  CancelSource,
+  type Clock,
+  compareBallots,
+  maxBallot,
+  pause,
+  sameBallot,
+  zeroBallot,
+} from "@quorumfs/core";
 import type { GroupMember } from "@quorumfs/proto";
 import { withHeld } from "./group.js";
 import type { Peers } from "./peers.js";
@@ -28,7 +38,7 @@ export class Follower {
   #confirmedRound = 0;
   #heardAtMs: number;
   #votedAtMs = -Infinity;
-  #idle: AbortController | undefined;
+  #idle: CancelSource | undefined;
   #isClosed = false;
 
   constructor(options: FollowerOptions) {
@@ -63,14 +73,14 @@ export class Follower {
       const maySendNext = await this.#send();
       const isBehind = !sameBallot(this.#held, voter.state.accepted) || this.#confirmedRound < round();
       if (this.#isClosed || (maySendNext && isBehind)) continue;
-      this.#idle = new AbortController();
-      await pause(clock, beatMs, this.#idle.signal);
+      this.#idle = new CancelSource();
+      await pause(clock, alignedMs(clock, beatMs), this.#idle);
     }
   }
 
   /** Sends the next message now, without waiting for the next heartbeat. */
   wake(): void {
-    this.#idle?.abort();
+    this.#idle?.abort(undefined);
   }
 
   close(): void {

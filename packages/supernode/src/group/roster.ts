@@ -1,5 +1,14 @@
 /** The leader's management of the group: it lets SuperNodes in, removes them, and reports which of them are up. */
-import { type Clock, type EventKind, type Log, pause, QuorumError, type Random, type Semaphore } from "@quorumfs/core";
+import {
+  alignedMs,
+  type Clock,
+  type EventKind,
+  type Log,
+  pause,
+  QuorumError,
+  type Random,
+  type Semaphore,
+} from "@quorumfs/core";
 import type { ChangeSuperNodesRequest, Group, SuperNodeStatus } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { EventLog } from "../events/event-log.js";
@@ -144,7 +153,7 @@ export class Roster {
       await changes
         .run(() => this.#applyAutomaticChanges())
         .catch((thrown: unknown) => log.warn("supernode.change-failed", { reason: QuorumError.from(thrown).message }));
-      await pause(clock, 2 * beatMs, stopping);
+      await pause(clock, alignedMs(clock, 2 * beatMs), stopping);
     }
   }
 

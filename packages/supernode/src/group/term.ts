@@ -6,6 +6,7 @@
  * A SuperNode that has always been alone has no group. It writes straight to its disk until a second one joins.
  */
 import {
+  alignedMs,
   assert,
   type Ballot,
   type CancelTimer,
@@ -251,7 +252,7 @@ export class Term {
   #armCheck(): void {
     const { clock, backOff } = this.#options;
     if (this.#isOver) return;
-    this.#cancelCheck = clock.after(beatMs, () => {
+    this.#cancelCheck = clock.after(alignedMs(clock, beatMs), () => {
       const isIsolated =
         this.#followers.size > 0 && !this.#hasQuorum(({ silentMs }) => silentMs < backOff.stretch(isolationMs));
       if (isIsolated) this.end("no majority of the SuperNodes follows it");

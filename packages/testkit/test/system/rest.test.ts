@@ -1,8 +1,9 @@
 import { expect, test } from "@jest/globals";
 import { ClusterServiceService } from "@quorumfs/proto";
-import { play } from "./recovery/disaster.js";
+import { large, play } from "./recovery/disaster.js";
 
 const single = { nodes: 1, replicas: 1, mayRest: true };
+const three = { nodes: 3, replicas: 3, mayRest: true };
 
 async function heartbeatsIn({ cluster, world }, durationMs: number): Promise<number> {
   let count = 0;
@@ -99,6 +100,50 @@ test("after a pause of the whole machine, the SuperNode waits for the heartbeat 
         await story.world.sleep(50);
       }
     }
+    await story.world.sleep(5000);
+    expect(await healthEvents(story)).toEqual([]);
+  }));
+
+async function addTwoSuperNodes({ cluster }): Promise<void> {
+  const join = cluster.endpoints;
+  for (const server of [cluster.addSuperNode(), cluster.addSuperNode()]) {
+    cluster.flags.set(server.machine, { join });
+    await server.start();
+  }
+}
+
+test("three idle machines keep to their budget of messages and writes, also after a load", () =>
+  play(three, async (story) => {
+    // For each second, with requests and answers counted apart. The client polls for the leader too.
+    const budget = { ControlVote: 28, FindLeader: 14, Heartbeat: 6.5, WatchLayout: 2.5, others: 2 };
+    await addTwoSuperNodes(story);
+    await story.fs.buckets.create("box");
+    for (const files of [0, 20]) {
+      for (let index = 0; index < files; index++) await story.fs.put(`box/${index}`, large(String(index)));
+      await story.world.sleep(35_000);
+      const rates = {};
+      const writes = new Set();
+      story.cluster.network.observe = (path, message) => {
+        if (message.step?.value.rows?.length > 0) writes.add(message.ballot.incarnation);
+        const cause = Object.keys(budget).find((method) => path.endsWith(method)) ?? "others";
+        rates[cause] = (rates[cause] ?? 0) + 1 / 60;
+      };
+      await story.world.sleep(60_000);
+      expect(writes.size).toBeGreaterThanOrEqual(12);
+      expect(writes.size).toBeLessThanOrEqual(15);
+      expect(Object.keys(rates).sort()).toEqual(Object.keys(budget).sort());
+      expect(Object.entries(rates).filter(([cause, rate]) => rate > budget[cause])).toEqual([]);
+    }
+  }));
+
+test("an idle leader that hangs is replaced within a second, and no DataNode is suspected", () =>
+  play(three, async (story) => {
+    await addTwoSuperNodes(story);
+    await story.world.sleep(30_000);
+    const [leader, ...others] = story.cluster.superNodes;
+    leader.pause();
+    await story.world.sleep(1000);
+    expect(others.filter(({ running }) => running.isLeader)).toHaveLength(1);
     await story.world.sleep(5000);
     expect(await healthEvents(story)).toEqual([]);
   }));

@@ -1,6 +1,7 @@
 /** Keeps this node's clock at the cluster's time, by comparing the machines' clocks now and then. */
 import { setMaxListeners } from "node:events";
 import {
+  alignedMs,
   byClock,
   type CancelTimer,
   clockToleranceMs,
@@ -183,7 +184,7 @@ export class Timekeeper {
 
   #scheduleTick(): void {
     const { clock } = this.#options;
-    this.#cancelTick = routineOf(clock).after(tickMs, () => {
+    this.#cancelTick = routineOf(clock).after(alignedMs(clock, tickMs), () => {
       const { atMs, machineOriginMs } = this.#lastRound;
       const hasMoved = Math.abs(originOf(clock.machine) - machineOriginMs) > clockPrecisionMs;
       const isDue = clock.nowMs() - atMs >= this.#everyMs / (clock.isInDoubt ? hurryFactor : 1);

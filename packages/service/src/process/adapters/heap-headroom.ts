@@ -4,7 +4,7 @@
  * after that the headroom is a multiple of the heap's size, which is too little for a heap of 20 MiB.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
-import { routineOf } from "@quorumfs/core";
+import { alignedMs, routineOf } from "@quorumfs/core";
 import { isMemoryScarce, processClock } from "@quorumfs/platform";
 
 /** Above this heap size, V8's default growth leaves enough headroom. */
@@ -19,14 +19,15 @@ const checkEveryMs = 1000;
 export function keepHeapHeadroom(): void {
   if (isMemoryScarce) return;
   let wasSmall = false;
-  const routine = routineOf(processClock());
+  const clock = processClock();
+  const routine = routineOf(clock);
   const check = (): void => {
     const old = getHeapSpaceStatistics().find((space) => space.space_name === "old_space");
     const isSmall = old !== undefined && old.space_used_size < smallHeapBytes;
     // 0 restores V8's default.
     if (isSmall !== wasSmall) setFlagsFromString(`--heap-growing-percent=${isSmall ? growthPercent : 0}`);
     wasSmall = isSmall;
-    routine.after(checkEveryMs, check);
+    routine.after(alignedMs(clock, checkEveryMs), check);
   };
   routine.after(checkEveryMs, check);
 }

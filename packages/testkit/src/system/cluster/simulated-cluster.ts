@@ -20,7 +20,7 @@ export interface ClusterOptions {
   readonly nodes: number;
   readonly superNode: Partial<SuperNodeConfig>;
   readonly dataNode: Partial<DataNodeConfig>;
-  /** Gives each server a pace, as its real process has. */
+  /** Gives each server a pace and aligned timers, as its real process has. */
   readonly mayRest?: boolean;
   /** For several clusters on one network: the prefix of this one's machines, and its replicator. */
   readonly site?: {
@@ -178,7 +178,7 @@ export class SimulatedCluster {
   }
 
   #clockOf({ clock }: SimulatedProcess): Clock {
-    return this.#options.mayRest ? Object.assign(clock, { pace: new Pace(clock) }) : clock;
+    return this.#options.mayRest ? Object.assign(clock, { pace: new Pace(clock), alignsTimers: true }) : clock;
   }
 
   #machine(name: string): Machine {
