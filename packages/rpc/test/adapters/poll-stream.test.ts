@@ -87,7 +87,7 @@ test("the late answer to a cancelled poll is not given to the next", async () =>
 test("a server that stops answers the running poll, and waits for no stream", async () => {
   connect();
   await pollUntilStreamed();
-  let closed;
+  let closed: Promise<void> | undefined;
   answer = async () => {
     closed = listener.close(3_600_000);
     return "last";
@@ -133,7 +133,7 @@ test("polls use a renewed certificate, and the running one is still answered", a
 test("a server without such streams, as in release 0.4.0, answers every poll", async () => {
   const server = new Server();
   server.addService({ checkHealth }, { checkHealth: (_call, reply) => reply(null, { fault: "old" }) });
-  const port = await new Promise((resolve) =>
+  const port = await new Promise<number>((resolve) =>
     server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (_error, bound) => resolve(bound)),
   );
   connect({ address: `127.0.0.1:${port}` });
