@@ -38,7 +38,7 @@ export const rebuildRowChecks = {
 };
 
 /** A row that may be outdated is never served. */
-type Remains = Omit<DamagedStore, "unproven" | "file">;
+type Remains = Omit<DamagedStore, "unproven" | "unreplayed" | "isJournalNeeded" | "file">;
 
 export interface RebuildPlan extends RebuiltStore {
   /** The keys of the records that are known to be lost. */

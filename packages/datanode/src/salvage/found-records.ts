@@ -27,8 +27,8 @@ export interface FoundStore {
   readonly directory: string;
   /** The data directory of its node. */
   readonly home: string;
-  /** `unproven`: the records that a scan has found in a damaged store, and that may be outdated. */
-  readonly kind: "current" | "spare" | "set aside" | "unproven";
+  /** The last two are records of a damaged store that may be outdated: found by a scan, or in its journal. */
+  readonly kind: "current" | "spare" | "set aside" | "unproven" | "unreplayed";
   readonly tables: Pick<DamagedStore, "table" | "commits" | "areCommitsLost" | "damage">;
 }
 
@@ -46,6 +46,13 @@ export interface FoundRecord {
   readonly doubt: string | undefined;
   readonly isFromCurrentStore: boolean;
 }
+
+const doubts = {
+  current: "which was no longer in use for it",
+  "set aside": "which was no longer in use for it",
+  unproven: "whose damage may have destroyed a newer record",
+  unreplayed: "in a journal that may be outdated or another store's",
+};
 
 export class FoundRecords {
   readonly #sources: readonly Source[];
@@ -142,9 +149,7 @@ export class FoundRecords {
     if (!found) return undefined;
     // The doubt about a spare is the same for all of its files; see `findings`.
     const { kind, directory } = found.source;
-    const reason =
-      kind === "unproven" ? "whose damage may have destroyed a newer record" : "which was no longer in use for it";
-    const doubt = kind === "spare" ? undefined : `only ${directory} has it, ${reason}`;
+    const doubt = kind === "spare" ? undefined : `only ${directory} has it, ${doubts[kind]}`;
     return { record: found.record, doubt, isFromCurrentStore: false };
   }
 

@@ -22,6 +22,7 @@ import type { PageFile } from "../lmdb/tree-check.js";
 import { salvageCommit, type SalvagedCommit, type SalvageOptions } from "../salvage/commit-salvage.js";
 import { findCommits } from "../salvage/found-commits.js";
 import {
+  isLost,
   lostTable,
   type RowChecks,
   type SalvagedTable,
@@ -31,7 +32,7 @@ import {
 } from "../salvage/salvaged-table.js";
 import { findValues, type WantedRow } from "../salvage/unreached.js";
 import { isSealedRow } from "../sealed-table.js";
-import { salvageJournal } from "./journal-replay.js";
+import { allChangesIn, type FoundJournal, lastKnownMeta, salvageJournal } from "./journal-salvage.js";
 import { isMoveComplete, moveTable } from "./moving-tables.js";
 import { isEncrypted, keyNeededError } from "./open-tables.js";
 
@@ -72,6 +73,10 @@ export interface DamagedStore extends Disposable {
   table(name: string): SalvagedTable;
   /** The newest versions that are left of rows which the table has lost. They may have been replaced or deleted since. */
   unproven(name: string): SalvagedTable;
+  /** The lost rows of a searched table that the journal has but cannot vouch for: it may be outdated, or foreign. */
+  unreplayed(name: string): SalvagedTable;
+  /** Whether the journal may hold something that `table` does not return. */
+  readonly isJournalNeeded: boolean;
   /** Undefined if it is missing. */
   readonly file: DamagedFile | undefined;
   /** Whether the last commits may be missing, so that any row may be older than one that was acknowledged. */
@@ -127,8 +132,10 @@ function readStore(
   const segments = ["journal-0", "journal-1"].map((name) => open(name)).map((file) => file?.read(0, file.size));
   const read = (file: TolerantFile | undefined, cipher?: RowCipher) => {
     const options = { segments, keys, rowChecks, cipher, distinctChecks: search.byCheck };
-    if (!file)
-      return { ...withJournal(undefined, options, false), file, damage: ["data.mdb is missing", commitsLostText] };
+    if (!file) {
+      const reading = withJournal(undefined, { segments, keys, lastKnown: lastKnownMeta(lostTable, []) }, false);
+      return { ...reading, ...restOfJournal(reading, search), file, damage: ["data.mdb is missing", commitsLostText] };
+    }
     const pages = pagesOf(file);
     const { commit, ...best } = bestReading(pages, options);
     for (const [name, wanted] of Object.entries(search.byHash)) {
@@ -137,6 +144,7 @@ function readStore(
     }
     return {
       ...best,
+      ...restOfJournal(best, search),
       tableNames: namesOf(best.tables),
       file: { path: file.path, pages, encryptedRows: commit.encryptedRows },
     };
@@ -148,20 +156,20 @@ function readStore(
   return isMoving ? read(open("plain", "data.mdb")) : encrypted;
 }
 
-interface ReadingOptions extends SalvageOptions {
-  readonly segments: readonly (Buffer | undefined)[];
-  readonly keys: DataKeys | undefined;
-}
+type ReadingOptions = SalvageOptions & Omit<FoundJournal, "lastKnown">;
 
 type CommitReading = ReturnType<typeof withJournal> & { readonly commit: SalvagedCommit };
 
 function bestReading(file: PageFile, options: ReadingOptions): CommitReading & Pick<DamagedStore, "damage"> {
   const { commits, hasNewest } = findCommits(file);
-  const damage = hasNewest ? [] : ["a meta page is damaged"];
+  const newest = salvageCommit(file, commits[0], options);
+  const damage = [...(hasNewest ? [] : ["a meta page is damaged"]), ...newest.damage];
+  const withFreePages = () => salvageCommit(file, undefined, { ...options, distinctChecks: {} }).unreached;
+  const ownTable = newest.tables.get(journalTable) ?? absentTableOf(newest);
+  const journal = { ...options, lastKnown: lastKnownMeta(ownTable, [() => newest.unreached, withFreePages]) };
   const read = (index: number): CommitReading => {
-    const commit = salvageCommit(file, commits[index], options);
-    if (index === 0) damage.push(...commit.damage);
-    return { ...withJournal(commit, options, hasNewest && index === 0), commit };
+    const commit = index === 0 ? newest : salvageCommit(file, commits[index], options);
+    return { ...withJournal(commit, journal, hasNewest && index === 0), commit };
   };
   let best: CommitReading | undefined;
   for (const [index, { free }] of commits.entries()) {
@@ -189,29 +197,46 @@ function isOlderBetter({ older, newer }: Record<"older" | "newer", CommitReading
   return gain === 0 ? older.lostRanges < newer.lostRanges : gain > 0;
 }
 
-function withJournal(commit: SalvagedCommit | undefined, { segments, keys }: ReadingOptions, isNewest: boolean) {
+function withJournal(commit: SalvagedCommit | undefined, journal: FoundJournal, isNewest: boolean) {
   const tables = new Map(commit?.tables);
-  const table = (name: string) => tables.get(name) ?? (commit?.hasListOfTables ? emptyTable : lostTable);
-  // Without any tables, nothing shows that the journal belongs to this store.
-  const ownSegments = commit?.hasListOfTables || tables.size > 0 ? segments : [];
-  const { changes, applied, ...journal } = salvageJournal(table(journalTable), {
-    segments: ownSegments,
-    keys,
-    isNewest,
-  });
+  const table = (name: string) => tables.get(name) ?? absentTableOf(commit);
+  const hasTables = commit?.hasListOfTables === true || tables.size > 0;
+  const { changes, applied, ...outcome } = salvageJournal(table(journalTable), { ...journal, isNewest, hasTables });
   for (const [name, values] of changes) tables.set(name, withChanges(table(name), values));
   const unproven = new Map<string, SalvagedTable>();
   for (const [name, rows] of commit?.unproven ?? [])
     unproven.set(name, withRows(emptyTable, new Map([...rows].filter(([key]) => !changes.get(name)?.has(key)))));
   const tableNames = namesOf(tables);
   return {
-    ...journal,
+    ...outcome,
+    journal,
     tables,
     tableNames,
     table,
     unproven: (name: string) => unproven.get(name) ?? emptyTable,
     commits: applied,
     lostRanges: commit?.hasListOfTables ? tableNames.reduce((sum, name) => sum + table(name).lost.length, 0) : Infinity,
+  };
+}
+
+function absentTableOf(commit: SalvagedCommit | undefined): SalvagedTable {
+  return commit?.hasListOfTables ? emptyTable : lostTable;
+}
+
+function restOfJournal(
+  { table, journal, isReplayed }: ReturnType<typeof withJournal>,
+  { byCheck, byHash }: RowSearch,
+): Pick<DamagedStore, "unreplayed" | "isJournalNeeded"> {
+  const damaged = Object.keys({ ...byCheck, ...byHash }).filter((name) => table(name).lost.length > 0);
+  const unreplayed = new Map<string, SalvagedTable>();
+  for (const [name, values] of damaged.length > 0 ? allChangesIn(journal) : []) {
+    if (!damaged.includes(name)) continue;
+    const rows = [...values].filter(([key, value]) => value && isLost(table(name), Buffer.from(key, "latin1")));
+    if (rows.length > 0) unreplayed.set(name, withChanges(emptyTable, new Map(rows)));
+  }
+  return {
+    unreplayed: (name) => unreplayed.get(name) ?? emptyTable,
+    isJournalNeeded: !isReplayed || unreplayed.size > 0,
   };
 }
 

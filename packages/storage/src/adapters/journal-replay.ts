@@ -8,19 +8,17 @@ import { randomBytes } from "node:crypto";
 import type { Log } from "@quorumfs/core";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { FrameCipher } from "../encryption/frame-cipher.js";
-import { type Frame, frameAlign, frameNumberAt, highestFrameNumber, saltBytes } from "../journal/frame.js";
+import { frameAlign, saltBytes } from "../journal/frame.js";
 import { Layer } from "../journal/layer.js";
-import { journalTable, lostCommitsKey, lostCommitsWrite } from "../journal/lost-commits.js";
-import { framesIn, framesToReplay } from "../journal/recovery.js";
-import { unlessDamaged } from "../lmdb/tree-check.js";
-import type { SalvagedTable } from "../salvage/salvaged-table.js";
-import { SealedTable, unsealed } from "../sealed-table.js";
+import { journalTable, lostCommitsWrite } from "../journal/lost-commits.js";
+import { framesToReplay } from "../journal/recovery.js";
+import { SealedTable } from "../sealed-table.js";
 import { isLabelled, readSegments, resetSegments } from "./journal-file.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
 
 const idBytes = 16;
 
-const rows = {
+export const rows = {
   salt: Buffer.from("salt"),
   applied: Buffer.from("applied"),
   /** The number of the data key that encrypts the frames; absent if they are not encrypted. */
@@ -32,7 +30,7 @@ const rows = {
   drained: Buffer.from("drained"),
 };
 
-type Meta = Pick<SealedTable, "get">;
+export type Meta = Pick<SealedTable, "get">;
 
 export interface ReplayResult {
   /** The salt for new frames. */
@@ -78,113 +76,44 @@ export function replay(
   return { salt, applied, cipher: keys && new FrameCipher({ keys, number: keys.current.number, salt }) };
 }
 
-/**
- * The writes that a damaged store's tables lack, also those after a frame that is lost.
- *
- * @param table the store's {@link journalTable}
- * @param options.isNewest false if the tables may be those of an earlier commit
- */
-export function salvageJournal(
-  table: SalvagedTable,
-  options: {
-    readonly segments: readonly (Buffer | undefined)[];
-    readonly keys: DataKeys | undefined;
-    readonly isNewest: boolean;
-  },
-): {
-  /** By table, and by key in Latin-1. */
-  readonly changes: ReadonlyMap<string, ReadonlyMap<string, Buffer | undefined>>;
-  readonly applied: number;
-  readonly areCommitsLost: boolean;
-  readonly isJournalDamaged: boolean;
-} {
-  const { keys, isNewest } = options;
-  const meta: Meta = { get: (key) => unsealed(key, table.get(key) ?? new Uint8Array()) };
-  const segments = options.segments.filter((segment) => segment !== undefined);
-  const { applied: inTables, salt } = lastRunOf(meta, keys);
-  // A lost row or a lost commit may have had the salt of the last run.
-  const newest = isNewest && (salt || table.lost.length === 0) ? undefined : newestSalt(segments);
-  const hasUnknownRun = newest !== undefined && !(salt && Buffer.compare(salt, newest) === 0);
-  const later = hasUnknownRun ? framesOfRun(segments, newest, keys) : [];
-  const earlier = salt ? framesOfRun(segments, salt, keys) : [];
-  const found = [...earlier.filter(({ number }) => number < (later[0]?.number ?? Infinity)), ...later].filter(
-    ({ number }) => number > inTables,
-  );
-  // Frames before a gap may be left over from an earlier use of their segment, and older than the tables.
-  const afterLastGap = found.findLastIndex(({ number }, index) => found[index - 1]?.number !== number - 1);
-  const frames = meta.get(rows.applied) ? found : found.slice(afterLastGap);
-  const changes = new Map<string, Map<string, Buffer | undefined>>();
-  for (const { table: name, key, value } of frames.flatMap(({ writes }) => writes)) {
-    const values = changes.get(name) ?? new Map<string, Buffer | undefined>();
-    changes.set(name, values.set(key, value?.frame.subarray(value.start, value.end)));
-  }
-  const applied = frames.at(-1)?.number ?? inTables;
-  const id = meta.get(rows.id);
-  const hasLabels = id !== undefined && areLabelled(options.segments, id);
-  // A later commit may have begun another run, whose salt is unknown.
-  const mayLackRun = !isNewest && (!hasLabels || segments.some((segment) => highestFrameNumber(segment) > applied));
-  const isJournalDamaged = lacksSegment(meta, options.segments) || hasHole(frames, segments);
-  const areCommitsLost =
-    table.lost.length > 0 ||
-    (later.at(-1)?.number ?? 0) > inTables ||
-    meta.get(lostCommitsKey) !== undefined ||
-    applied !== inTables + frames.length ||
-    isJournalDamaged ||
-    mayLackRun;
-  return { changes, applied, areCommitsLost, isJournalDamaged };
-}
-
-/** In order. The row that names their key may be lost, but a frame can be decrypted only with its own. */
-function framesOfRun(segments: readonly Buffer[], salt: Uint8Array, keys: DataKeys | undefined): readonly Frame[] {
-  const ciphers = keys?.all.map(({ number }) => new FrameCipher({ keys, number, salt })) ?? [];
-  for (const cipher of [...ciphers, undefined]) {
-    const frames = unlessDamaged(() => segments.flatMap((segment) => framesIn(segment, salt, cipher))) ?? [];
-    if (frames.length > 0) return frames.sort((a, b) => a.number - b.number);
-  }
-  return [];
-}
-
-/** The salt of the segment that was begun last. No value can pose as the first frame of a segment. */
-function newestSalt(segments: readonly Buffer[]): Uint8Array | undefined {
-  const heads = segments.map((segment) => ({
-    salt: segment.subarray(frameAlign, frameAlign + saltBytes),
-    number: frameNumberAt(segment, frameAlign),
-  }));
-  return heads.filter(({ number }) => number > 0).sort((a, b) => b.number - a.number)[0]?.salt;
-}
-
-function areLabelled(segments: readonly (Buffer | undefined)[], id: Uint8Array): boolean {
+export function areLabelled(segments: readonly (Buffer | undefined)[], id: Uint8Array): boolean {
   return segments.every((segment) => segment && isLabelled(segment, id));
 }
 
 /** Whether a segment is missing or foreign, and may have held frames that the tables lack. */
-function lacksSegment(meta: Meta, segments: readonly (Buffer | undefined)[]): boolean {
-  const [id, salt] = [meta.get(rows.id), meta.get(rows.salt)];
-  if (!salt || namesLastRun(meta, rows.drained)) return false;
+export function lacksSegment(meta: Meta, segments: readonly (Buffer | undefined)[]): boolean {
+  if (!meta.get(rows.salt) || namesLastRun(meta, rows.drained)) return false;
   if (!namesLastRun(meta, rows.labelled)) return segments.includes(undefined);
-  // A bad sector may have destroyed the label. The salt of a first frame proves as much.
-  const isOwn = (segment: Buffer): boolean =>
-    (id !== undefined && isLabelled(segment, id)) || segment.subarray(frameAlign, frameAlign + saltBytes).equals(salt);
-  return !segments.every((segment) => segment && isOwn(segment));
+  return !segments.every((segment) => segment && isOwnSegment(meta, segment));
 }
 
-/**
- * Whether frames are missing in the middle of a segment, which takes damage. A copy of a running store has gaps too, but
- * only before the first frame of a segment.
- */
-function hasHole(frames: readonly Frame[], segments: readonly Buffer[]): boolean {
-  const firsts = segments.map((segment) => frameNumberAt(segment, frameAlign)).filter((number) => number > 0);
-  const numbers = frames.map(({ number }) => number).filter((number) => number >= Math.min(...firsts));
-  return numbers.some((number, index) => index > 0 && numbers[index - 1] !== number - 1 && !firsts.includes(number));
+export function isOwnSegment(meta: Meta, segment: Buffer): boolean {
+  const [id, salt] = [meta.get(rows.id), meta.get(rows.salt)];
+  // A bad sector may have destroyed the label. The salt of a first frame proves as much.
+  return (id !== undefined && isLabelled(segment, id)) || (salt !== undefined && firstSaltOf(segment).equals(salt));
+}
+
+/** No value can pose as the first frame of a segment. */
+export function firstSaltOf(segment: Buffer): Buffer {
+  return segment.subarray(frameAlign, frameAlign + saltBytes);
+}
+
+/** The number of the last frame that is in the tables. */
+export function appliedIn(meta: Meta): number {
+  const stored = meta.get(rows.applied);
+  return stored ? Buffer.from(stored).readUIntLE(0, 6) : 0;
+}
+
+/** False from a store's creation or rebuild until its next start. */
+export function hasRun(tables: Tables): boolean {
+  return new SealedTable(tables.table(journalTable)).get(rows.salt) !== undefined;
 }
 
 function lastRunOf(meta: Meta, keys: DataKeys | undefined) {
-  const stored = meta.get(rows.applied);
-  const applied = stored ? Buffer.from(stored).readUIntLE(0, 6) : 0;
   const salt = meta.get(rows.salt);
   const dataKey = keys && meta.get(rows.dataKey);
   const cipher = dataKey && salt && new FrameCipher({ keys, number: Buffer.from(dataKey).readUInt16LE(), salt });
-  return { applied, salt, cipher };
+  return { applied: appliedIn(meta), salt, cipher };
 }
 
 function missingWrites(

@@ -29,7 +29,7 @@ import { JournalFile, type JournalOptions } from "./journal-file.js";
 import { appliedWrite, drainedWrite, replay, type ReplayResult, writesOf } from "./journal-replay.js";
 import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
-import { resumeRebuild } from "./rebuild-store.js";
+import { resumeRebuild, resumeRebuildInPlace } from "./rebuild-store.js";
 import { requireSharedMappings } from "./shared-mappings.js";
 import { syncDirectory } from "./sync-directory.js";
 
@@ -98,6 +98,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     requireSharedMappings(directory);
     resumeRebuild(directory);
     tables = openTables({ directory, keys, log, rowChecks, onDamage });
+    resumeRebuildInPlace(directory, tables);
     const start = replay(tables, { directory, keys, log });
     tables.openForWriting?.(options.opensTables ?? []);
     const journal = new JournalFile(directory, options);

@@ -7,7 +7,10 @@
  *     installing/   the new store; its files move up
  *     damaged/      the original; it becomes a store that was set aside
  *
- * Without room for both, the store is rebuilt within its own file; see `rebuild-in-place.ts`.
+ * Without room for both, the store is rebuilt within its own file; see `rebuild-in-place.ts`. If it does not take
+ * over all of its journal, that is set aside:
+ *
+ *     old-journal/  made before the switch to the new tables; the journal moves there after it
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -19,15 +22,17 @@ import type { PlacedWrite } from "../rebuild/shared-leaves.js";
 import { SealedTable } from "../sealed-table.js";
 import { type DamagedStore, type DamagedStoreOptions, readDamagedStore } from "./damaged-store.js";
 import { segmentBytes } from "./journal-file.js";
-import { appliedWrite } from "./journal-replay.js";
-import type { LmdbWrite } from "./lmdb-tables.js";
+import { appliedWrite, hasRun } from "./journal-replay.js";
+import type { LmdbWrite, Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
 import { areKeysProven, requireOwnKeys } from "./own-keys.js";
 import { rebuildInPlace } from "./rebuild-in-place.js";
 import { setStoreAside } from "./set-aside.js";
 import { syncDirectory } from "./sync-directory.js";
 
-const storeFiles = ["data.mdb", "data.mdb.damaged", "lock.mdb", "journal-0", "journal-1", "encrypted", "plain"];
+const journalFiles = ["journal-0", "journal-1"];
+const oldJournal = "old-journal";
+const storeFiles = ["data.mdb", "data.mdb.damaged", "lock.mdb", ...journalFiles, "encrypted", "plain"];
 
 // Large enough that the waits for the disk hardly count.
 const rowsPerCommit = 16_384;
@@ -90,6 +95,11 @@ export function resumeRebuild(directory: string): void {
   if (existsSync(join(directory, "damaged"))) setOriginalAside(directory);
 }
 
+/** Completes a rebuild in place that a crash has interrupted. Call it before anything is written to the journal. */
+export function resumeRebuildInPlace(directory: string, tables: Tables): void {
+  if (existsSync(join(directory, oldJournal)) && !hasRun(tables)) setJournalAside(directory);
+}
+
 /** Whether a crash has interrupted the exchange of files, so that `data.mdb` may be missing although nothing is lost. */
 export function isBeingRebuilt(directory: string): boolean {
   return ["rebuilt", "installing"].some((name) => existsSync(join(directory, name)));
@@ -119,9 +129,12 @@ async function tryInPlace(
   rebuildInPlace(file, writes, keys, () => {
     if (unprovenBytes > 0)
       setStoreAside({ dataDirectory: dirname(directory), store: join(basename(directory), "rebuilding") });
+    if (damaged.isJournalNeeded) mkdirSync(join(directory, oldJournal), { recursive: true });
+    syncDirectory(directory);
   });
+  if (damaged.isJournalNeeded) setJournalAside(directory);
   // The new tables name no run of the journal, so it does no harm if a crash leaves these.
-  for (const name of ["journal-0", "journal-1"]) rmSync(join(directory, name), { force: true });
+  for (const name of journalFiles) rmSync(join(directory, name), { force: true });
   return true;
 }
 
@@ -192,6 +205,13 @@ function moveAll(names: readonly string[], { from, to }: { readonly from: string
   for (const name of names) if (existsSync(join(from, name))) renameSync(join(from, name), join(to, name));
   syncDirectory(to);
   syncDirectory(from);
+}
+
+function setJournalAside(directory: string): void {
+  const to = join(directory, oldJournal);
+  moveAll(journalFiles, { from: directory, to });
+  if (readdirSync(to).length === 0) rmdirSync(to);
+  else setStoreAside({ dataDirectory: dirname(directory), store: join(basename(directory), oldJournal) });
 }
 
 function setOriginalAside(directory: string): string {

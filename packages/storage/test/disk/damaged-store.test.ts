@@ -6,7 +6,7 @@ import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-clu
 import { isSoak } from "@quorumfs/test-support/suite";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { type DamagedStore, readDamagedStore } from "../../src/adapters/damaged-store.js";
-import { salvageJournal } from "../../src/adapters/journal-replay.js";
+import { salvageJournal } from "../../src/adapters/journal-salvage.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import type { DataKeys } from "../../src/encryption/data-keys.js";
 import { encodeFrame } from "../../src/journal/frame.js";
@@ -181,7 +181,9 @@ test("replays no outdated frame if it has forgotten which ones its tables have",
   const { changes, applied } = salvageJournal(tableOfLeaves([], [allKeys]), {
     segments,
     keys: undefined,
+    lastKnown: { get: () => undefined },
     isNewest: true,
+    hasTables: true,
   });
   expect({ tables: [...changes.keys()], applied }).toEqual({ tables: ["new"], applied: 8 });
 });

@@ -115,7 +115,8 @@ class Search {
       // The link of a node says more about a store in a metadata directory than the place where it was found.
       if (home !== directory || !this.#stores.has(path)) this.#stores.set(path, { directory: path, home, kind });
       // A rebuild that was interrupted leaves the store's files in these.
-      for (const part of ["rebuilt", "installing", "damaged"].map((each) => join(path, each)).filter(isDirectory))
+      const parts = ["rebuilt", "installing", "damaged", "old-journal"].map((each) => join(path, each));
+      for (const part of parts.filter(isDirectory))
         this.#stores.set(part, { directory: part, home, kind: "set aside" });
     }
     return hasStores;

@@ -71,8 +71,7 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
           search: rowSearch,
         });
         opened.push(tables);
-        const table = (name: string) => (name === "records" ? tables.unproven(name) : tables.table(name));
-        unproven.push({ ...store, kind: "unproven", tables: { ...tables, table } });
+        unproven.push(...doubtfulPartsOf(store, tables));
         return [{ ...store, tables }];
       } catch (thrown) {
         const reason = `cannot read ${store.directory}: ${QuorumError.from(thrown).message}`;
@@ -110,6 +109,16 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
   } finally {
     for (const store of opened) store.close();
   }
+}
+
+/** The records that a store cannot vouch for, as stores of their own. */
+function doubtfulPartsOf(store: Omit<FoundStore, "tables">, tables: DamagedStore): readonly FoundStore[] {
+  const scanned = (name: string) => (name === "records" ? tables.unproven(name) : tables.table(name));
+  const journaled = (name: string) => (name === "node" ? tables.table(name) : tables.unreplayed(name));
+  return [
+    { ...store, kind: "unproven", tables: { ...tables, table: scanned } },
+    { ...store, kind: "unreplayed", tables: { ...tables, table: journaled } },
+  ];
 }
 
 /** The data keys of each node that encrypts. */

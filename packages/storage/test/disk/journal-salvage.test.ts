@@ -1,0 +1,140 @@
+/** A crash, and then damage to the tables: what becomes of the journal, also if it is not the right one. */
+import { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { smallVolume } from "@quorumfs/test-support/disks";
+import { testKeys } from "@quorumfs/test-support/test-keys";
+import { type DamagedStore, readDamagedStore } from "../../src/adapters/damaged-store.js";
+import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
+import { rebuildStore } from "../../src/adapters/rebuild-store.js";
+import { commitIn } from "../../src/lmdb/tree-check.js";
+import type { SalvagedTable } from "../../src/salvage/salvaged-table.js";
+import { isSealedRow, SealedTable, unsealed } from "../../src/sealed-table.js";
+
+const pageBytes = 4096;
+const segments = ["journal-0", "journal-1"];
+const rowChecks = { records: (key: Buffer, row: Buffer) => key.length === 1 && isSealedRow(key, row) };
+const search = { byCheck: rowChecks, byHash: {} };
+
+/** Undefined deletes the file. */
+type Files = Record<string, string | undefined>;
+
+const filesIn = (table: SalvagedTable): Files =>
+  Object.fromEntries([...table.rows()].map(({ key, value }) => [String(key), String(unsealed(key, value))]));
+
+const keepAll = (store: DamagedStore) => ({
+  writes: [...store.table("records").rows()].map((row) => ({ table: "records", ...row })),
+  areCommitsLost: store.areCommitsLost,
+});
+
+const volume = smallVolume({ bytes: 4 * 2 ** 20 });
+if (!volume) console.warn("SKIPPED: a rebuild on a full volume. This needs the right to mount a tmpfs.");
+const testOnVolume = volume ? test : test.skip;
+afterAll(() => volume?.remove());
+
+describe.each([
+  { kind: "a plain", keys: undefined, file: "data.mdb" },
+  { kind: "an encrypted", keys: testKeys(), file: "encrypted/data.mdb" },
+])("$kind store", ({ keys, file }) => {
+  let root: TemporaryDirectory;
+  const journaled = { a: "second", b: "first" };
+  const optionsOf = (directory: string) => ({ directory, keys, rowChecks, search });
+
+  /** @param crashed gets a copy in which only the journal has these commits */
+  async function run(name: string, commits: readonly Files[], crashed?: string): Promise<void> {
+    const disk = openLmdbDisk({ directory: join(root.path, name), keys, settleMs: 3_600_000 });
+    const table = new SealedTable(disk.table("records"));
+    for (const files of commits.map((each) => Object.entries(each)))
+      await disk.commit(files.map(([key, text]) => table.write(Buffer.from(key), text && Buffer.from(text))));
+    if (crashed) cpSync(join(root.path, name), join(root.path, crashed), { recursive: true });
+    await disk.close();
+  }
+
+  beforeAll(async () => {
+    root = await temporaryDirectory("quorumfs-");
+    await run("later", [{ a: "first", b: "first", c: "first" }, { a: "second" }, { c: undefined }], "crashed");
+    await run("later", [{ a: "third", b: undefined }]);
+    await run("foreign", Array<Files>(9).fill({ a: "foreign", b: "foreign" }));
+  });
+
+  afterAll(() => root.remove());
+
+  function copyOf(name: string, { journalOf = name } = {}): string {
+    const home = join((volume ?? root).path, "home");
+    rmSync(home, { recursive: true, force: true });
+    cpSync(join(root.path, name), join(home, "store"), { recursive: true });
+    for (const segment of segments) cpSync(join(root.path, journalOf, segment), join(home, "store", segment));
+    return join(home, "store");
+  }
+
+  function zero(directory: string, pagesOf: (bytes: Buffer) => readonly number[]): string {
+    const bytes = readFileSync(join(directory, file));
+    for (const page of pagesOf(bytes)) bytes.fill(0, page * pageBytes, (page + 1) * pageBytes);
+    writeFileSync(join(directory, file), bytes);
+    return directory;
+  }
+
+  const commitsIn = (bytes: Buffer) => [0, pageBytes].map((at) => commitIn(bytes.subarray(at)));
+  const lists = (bytes: Buffer) => commitsIn(bytes).map(({ main }) => main.root);
+  const roots = (bytes: Buffer) => [...lists(bytes), ...commitsIn(bytes).map(({ free }) => free.root)];
+  const all = (bytes: Buffer) => Array.from({ length: bytes.length / pageBytes }, (_, page) => page);
+
+  test.each([
+    ["both lists of tables", lists],
+    ["all four roots", roots],
+  ])("keeps the files that only its journal has, without %s", async (_, pages) => {
+    const directory = zero(copyOf("crashed"), pages);
+    await rebuildStore(optionsOf(directory), keepAll);
+    using store = readDamagedStore(optionsOf(directory));
+    expect(filesIn(store.table("records"))).toEqual(journaled);
+    if (volume) expect(existsSync(join(directory, "../set-aside-1"))).toBe(false);
+  });
+
+  test("finds the files in its journal wherever its tables are cut off", () => {
+    const directory = copyOf("crashed");
+    for (const page of all(readFileSync(join(directory, file))).reverse()) {
+      truncateSync(join(directory, file), page * pageBytes);
+      using store = readDamagedStore(optionsOf(directory));
+      const found = { ...filesIn(store.unreplayed("records")), ...filesIn(store.table("records")) };
+      expect({ page, found }).toEqual({ page, found: journaled });
+    }
+  });
+
+  test("leaves its journal to salvage if nothing shows whose it is", async () => {
+    const directory = zero(copyOf("crashed"), all);
+    await rebuildStore(optionsOf(directory), keepAll);
+    using store = readDamagedStore(optionsOf(directory));
+    using aside = readDamagedStore(optionsOf(join(directory, "../set-aside-1")));
+    expect([store, aside].map((each) => filesIn(each.table("records")))).toEqual([{}, {}]);
+    expect(filesIn(aside.unreplayed("records"))).toEqual(journaled);
+  });
+
+  describe.each([
+    ["an outdated", "crashed"],
+    ["a foreign", "foreign"],
+  ])("with %s journal", (_, journalOf) => {
+    test("takes nothing from it", () => {
+      using store = readDamagedStore(optionsOf(zero(copyOf("later", { journalOf }), lists)));
+      expect(filesIn(store.table("records"))).toEqual({ a: "third" });
+      using rootless = readDamagedStore(optionsOf(zero(copyOf("later", { journalOf }), roots)));
+      expect(filesIn(rootless.table("records"))).toEqual({});
+      expect(rootless).toMatchObject({ areCommitsLost: true, isJournalDamaged: true, commits: 4 });
+    });
+
+    test("brings nothing back, whichever page is lost", () => {
+      for (const page of all(readFileSync(join(root.path, "later", file)))) {
+        using store = readDamagedStore(optionsOf(zero(copyOf("later", { journalOf }), () => [page])));
+        expect({ page, a: "third", ...filesIn(store.table("records")) }).toEqual({ page, a: "third" });
+      }
+    });
+
+    testOnVolume("sets it aside in a rebuild in place", async () => {
+      const directory = zero(copyOf("later", { journalOf }), roots);
+      expect(await rebuildStore(optionsOf(directory), keepAll)).toMatchObject({ original: undefined });
+      const journalIn = (path: string) => Buffer.concat(segments.map((name) => readFileSync(join(path, name))));
+      // The first has the records that the scan has found.
+      expect(journalIn(join(directory, "../set-aside-2")).equals(journalIn(join(root.path, journalOf)))).toBe(true);
+    });
+  });
+});
