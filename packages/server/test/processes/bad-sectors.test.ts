@@ -5,6 +5,7 @@
  * A start takes seconds, so each one gets a bad sector in each of four places. They hold different things, and so each
  * loss can be traced to one sector. Larger accidents hit only the records, on volumes with and without room for a copy.
  */
+import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
   cpSync,
@@ -29,6 +30,7 @@ import {
   buildTimeoutMs,
   connectAs,
   hashOf,
+  isInstalled,
   Program,
   salvaged,
   waitUntil,
@@ -89,9 +91,10 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 
+const serverArgs = () => ["server", volume(), `--address=127.0.0.1:${port + 181}`, `--port=${port}`];
+
 async function start(flags: readonly string[]) {
-  const args = ["server", volume(), `--address=127.0.0.1:${port + 181}`, `--port=${port}`, ...flags];
-  const server = new Program(binary("server"), args);
+  const server = new Program(binary("server"), [...serverArgs(), ...flags]);
   try {
     const condition = () => {
       if (server.stderr.split("server.process-exited").length > 4) throw new Error("a process keeps failing");
@@ -238,6 +241,19 @@ async function salvagedOf(stored: readonly Stored[], flags: readonly string[]): 
 /** At 90 %, this leaves too little room for a second store with its journal. */
 const volumeBytes = 160 * 2 ** 20;
 
+function smallCopyOf(original: string) {
+  rmSync(volume(), { recursive: true });
+  mkdirSync(volume());
+  const mounted = smallVolume({ bytes: volumeBytes, path: volume() });
+  if (!mounted) console.warn("SKIPPED: filling the volume. This needs the right to mount a tmpfs.");
+  cpSync(original, volume(), { recursive: true, verbatimSymlinks: true });
+  const fillTo = (percent: number): void => {
+    const bytes = volumeSpace(volume()).freeBytes - (volumeBytes * (100 - percent)) / 100;
+    if (mounted) writeFileSync(inVolume("filler"), Buffer.alloc(bytes));
+  };
+  return { isMounted: Boolean(mounted), fillTo, [Symbol.dispose]: () => mounted?.remove() };
+}
+
 function accidentRounds({ isEncrypted, isKilled }: { isEncrypted: boolean; isKilled: boolean }) {
   const roundsOf = (accident: string, count: number) =>
     range(count).map((round) => ({ accident, round, percent: round % 2 === 0 ? 90 : 60 }));
@@ -257,6 +273,7 @@ const machines = [
 describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKilled, rounds }) => {
   const flags = () => (isEncrypted ? [`--encrypt-with=${join(home, "key")}`] : []);
   const original = () => join(home, title);
+  const tablesPath = () => inVolume(`datanode/records/${isEncrypted ? "encrypted/" : ""}data.mdb`);
   let stored: Stored[];
   /** How many objects each bad sector has cost. The other two places hold none. */
   const costs = { tables: [] as number[], records: [] as number[], chunks: [] as number[] };
@@ -309,13 +326,9 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
   test.each(accidentRounds({ isEncrypted, isKilled }))(
     "keeps its intact objects if the store loses $accident on a volume that is $percent % full: round $round",
     async ({ accident, round, percent }) => {
-      rmSync(volume(), { recursive: true });
-      mkdirSync(volume());
-      const mounted = smallVolume({ bytes: volumeBytes, path: volume() });
-      using _ = { [Symbol.dispose]: () => mounted?.remove() };
-      cpSync(original(), volume(), { recursive: true, verbatimSymlinks: true });
+      using small = smallCopyOf(original());
       const ownPagesOf = ownPagesIn(inVolume("datanode"), isEncrypted ? bytesOf("key", 32) : undefined);
-      const path = inVolume(`datanode/records/${isEncrypted ? "encrypted/" : ""}data.mdb`);
+      const path = tablesPath();
       const [file, name] = [readFileSync(path), `${title}, ${accident}, round ${round}`];
       const pages: number[] = accidents[accident](file, (what: string, below: number) =>
         draw(`${name} ${what}`, below),
@@ -323,12 +336,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       for (const page of pages)
         file.fill(round % 4 < 2 ? 0 : bytesOf(`${name} ${page}`, pageBytes), page * pageBytes, (page + 1) * pageBytes);
       writeFileSync(path, accident === "its tail" ? file.subarray(0, pages[0] * pageBytes) : file);
-      if (!mounted) console.warn("SKIPPED: filling the volume. This needs the right to mount a tmpfs.");
-      else
-        writeFileSync(
-          inVolume("filler"),
-          Buffer.alloc(volumeSpace(volume()).freeBytes - (volumeBytes * (100 - percent)) / 100),
-        );
+      small.fillTo(percent);
 
       const lost = await lossesAfter(`pages ${pages.join()}`);
       const intact = stored.filter(
@@ -359,6 +367,28 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
         restore();
         for (const name of ["journal-0", "journal-1"]) rmSync(inVolume(`datanode/records/${name}`));
         await lossesAfter("without the journal");
+      },
+      timeoutMs,
+    );
+  }
+
+  // The second flush is the last before the switch to the new trees. CI runs `killed-rebuild.test.ts` instead.
+  if (isSoak && isKilled) {
+    (isInstalled("strace") ? test : test.skip).each([2, 3])(
+      "loses nothing if it is killed at flush %i of a rebuild in place",
+      async (flush) => {
+        using small = smallCopyOf(original());
+        if (!small.isMounted) return;
+        const file = readFileSync(tablesPath());
+        for (const page of accidents["both lists of tables"](file))
+          file.fill(0, page * pageBytes, (page + 1) * pageBytes);
+        writeFileSync(tablesPath(), file);
+        small.fillTo(90);
+        const kill = ["-Df", "-o/dev/null", "-P", tablesPath(), `-einject=fdatasync:signal=KILL:when=${flush}`];
+        const command = [process.execPath, binary("server"), ...serverArgs(), ...flags()];
+        const { signal, stderr } = spawnSync("strace", [...kill, ...command], { encoding: "utf8", timeout: 90_000 });
+        expect({ signal, stderr }).toEqual({ signal: "SIGKILL", stderr: expect.stringContaining("store.rebuilding") });
+        expect(await lossesAfter(`flush ${flush}`)).toEqual([]);
       },
       timeoutMs,
     );
