@@ -73,9 +73,9 @@ export interface DamagedStore extends Disposable {
   table(name: string): SalvagedTable;
   /** The newest versions that are left of rows which the table has lost. They may have been replaced or deleted since. */
   unproven(name: string): SalvagedTable;
-  /** The lost rows of a searched table that the journal has but cannot vouch for: it may be outdated, or foreign. */
+  /** The journal's copies of rows that a searched table may have lost. They may be outdated, or another store's. */
   unreplayed(name: string): SalvagedTable;
-  /** Whether the journal may hold something that `table` does not return. */
+  /** Whether the journal has frames that were not replayed, and may never have reached the tables. */
   readonly isJournalNeeded: boolean;
   /** Undefined if it is missing. */
   readonly file: DamagedFile | undefined;
@@ -134,7 +134,7 @@ function readStore(
     const options = { segments, keys, rowChecks, cipher, distinctChecks: search.byCheck };
     if (!file) {
       const reading = withJournal(undefined, { segments, keys, lastKnown: lastKnownMeta(lostTable, []) }, false);
-      return { ...reading, ...restOfJournal(reading, search), file, damage: ["data.mdb is missing", commitsLostText] };
+      return { ...reading, ...unreplayedOf(reading, search), file, damage: ["data.mdb is missing", commitsLostText] };
     }
     const pages = pagesOf(file);
     const { commit, ...best } = bestReading(pages, options);
@@ -144,8 +144,7 @@ function readStore(
     }
     return {
       ...best,
-      ...restOfJournal(best, search),
-      tableNames: namesOf(best.tables),
+      ...unreplayedOf(best, search),
       file: { path: file.path, pages, encryptedRows: commit.encryptedRows },
     };
   };
@@ -223,21 +222,22 @@ function absentTableOf(commit: SalvagedCommit | undefined): SalvagedTable {
   return commit?.hasListOfTables ? emptyTable : lostTable;
 }
 
-function restOfJournal(
-  { table, journal, isReplayed }: ReturnType<typeof withJournal>,
+function unreplayedOf(
+  { tables, table, journal }: ReturnType<typeof withJournal>,
   { byCheck, byHash }: RowSearch,
-): Pick<DamagedStore, "unreplayed" | "isJournalNeeded"> {
-  const damaged = Object.keys({ ...byCheck, ...byHash }).filter((name) => table(name).lost.length > 0);
+): Pick<DamagedStore, "unreplayed" | "tableNames"> {
+  const searched = Object.keys({ ...byCheck, ...byHash });
+  // A row without a check of its own may be damaged unnoticed. Its hash tells salvage which copy is right.
+  const isWanted = (name: string, key: Buffer, value: Buffer) =>
+    isLost(table(name), key) || (name in byHash && table(name).get(key)?.equals(value) === false);
   const unreplayed = new Map<string, SalvagedTable>();
-  for (const [name, values] of damaged.length > 0 ? allChangesIn(journal) : []) {
-    if (!damaged.includes(name)) continue;
-    const rows = [...values].filter(([key, value]) => value && isLost(table(name), Buffer.from(key, "latin1")));
+  for (const [name, values] of searched.length > 0 ? allChangesIn(journal) : []) {
+    if (!searched.includes(name)) continue;
+    const rows = [...values].filter(([key, value]) => value && isWanted(name, Buffer.from(key, "latin1"), value));
     if (rows.length > 0) unreplayed.set(name, withChanges(emptyTable, new Map(rows)));
   }
-  return {
-    unreplayed: (name) => unreplayed.get(name) ?? emptyTable,
-    isJournalNeeded: !isReplayed || unreplayed.size > 0,
-  };
+  const tableNames = namesOf(new Map([...tables, ...unreplayed]));
+  return { tableNames, unreplayed: (name) => unreplayed.get(name) ?? emptyTable };
 }
 
 function namesOf(tables: ReadonlyMap<string, SalvagedTable>): readonly string[] {

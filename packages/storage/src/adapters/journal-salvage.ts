@@ -39,8 +39,8 @@ interface SalvagedJournal {
   readonly applied: number;
   readonly areCommitsLost: boolean;
   readonly isJournalDamaged: boolean;
-  /** Whether each frame is in `changes`, or is known to have reached the tables. */
-  readonly isReplayed: boolean;
+  /** Whether a frame is neither in `changes` nor known to have reached the tables. */
+  readonly isJournalNeeded: boolean;
 }
 
 /**
@@ -88,14 +88,18 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
     isJournalDamaged,
     mayLackRun,
   ].includes(true);
-  const hasGap = applied - frames.length > reached;
-  const isReplayed = !hasDoubtfulFrames && !hasLaterFrames && !hasGap;
+  // A segment is begun again only when the tables have all its frames.
+  const begun = Math.min(...segments.map((segment) => frameNumberAt(segment, frameAlign)));
+  const skipped = found
+    .slice(0, found.length - frames.length)
+    .filter(({ number }) => number > reached && number >= begun);
+  const isJournalNeeded = hasDoubtfulFrames || hasLaterFrames || skipped.length > 0;
   return {
     changes: changesOf(frames),
     applied: Math.max(applied, reached),
     areCommitsLost,
     isJournalDamaged,
-    isReplayed,
+    isJournalNeeded,
   };
 }
 

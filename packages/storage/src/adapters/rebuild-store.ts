@@ -7,10 +7,11 @@
  *     installing/   the new store; its files move up
  *     damaged/      the original; it becomes a store that was set aside
  *
- * Without room for both, the store is rebuilt within its own file; see `rebuild-in-place.ts`. If it does not take
- * over all of its journal, that is set aside:
+ * Without room for both, the store is rebuilt within its own file; see `rebuild-in-place.ts`. Before the switch
+ * to the new tables, an empty directory notes what becomes of the journal after it:
  *
- *     old-journal/  made before the switch to the new tables; the journal moves there after it
+ *     old-journal/    it holds something that was not taken over, so it moves here and is set aside
+ *     spent-journal/  it is deleted
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -32,6 +33,7 @@ import { syncDirectory } from "./sync-directory.js";
 
 const journalFiles = ["journal-0", "journal-1"];
 const oldJournal = "old-journal";
+const spentJournal = "spent-journal";
 const storeFiles = ["data.mdb", "data.mdb.damaged", "lock.mdb", ...journalFiles, "encrypted", "plain"];
 
 // Large enough that the waits for the disk hardly count.
@@ -75,7 +77,7 @@ export async function rebuildStore<Plan extends RebuiltStore>(
     renameSync(draft, join(directory, "rebuilt"));
     syncDirectory(directory);
     exchangeFiles(directory);
-    return { plan: planned, original: setOriginalAside(directory) };
+    return { plan: planned, original: setPartAside(directory, "damaged") };
   } catch (cause) {
     rmSync(draft, { recursive: true, force: true });
     if (cause instanceof QuorumError) throw cause;
@@ -92,12 +94,14 @@ export async function rebuildStore<Plan extends RebuiltStore>(
 export function resumeRebuild(directory: string): void {
   rmSync(join(directory, "rebuilding"), { recursive: true, force: true });
   exchangeFiles(directory);
-  if (existsSync(join(directory, "damaged"))) setOriginalAside(directory);
+  if (existsSync(join(directory, "damaged"))) setPartAside(directory, "damaged");
 }
 
 /** Completes a rebuild in place that a crash has interrupted. Call it before anything is written to the journal. */
 export function resumeRebuildInPlace(directory: string, tables: Tables): void {
-  if (existsSync(join(directory, oldJournal)) && !hasRun(tables)) setJournalAside(directory);
+  if (!hasRun(tables)) return retireJournal(directory);
+  // The switch has not happened, and the old tables can be read again.
+  rmSync(join(directory, spentJournal), { recursive: true, force: true });
 }
 
 /** Whether a crash has interrupted the exchange of files, so that `data.mdb` may be missing although nothing is lost. */
@@ -119,23 +123,30 @@ async function tryInPlace(
   // Other keys may still open the original, so it must be kept.
   if (keys && !areKeysProven(file, keys)) return false;
   // The pages of unproven rows become free, so those rows are set aside first. If they are many, a copy of the rest may fit.
-  function* unproven(): Generator<LmdbWrite> {
-    for (const table of damaged.tableNames) for (const row of damaged.unproven(table).rows()) yield { table, ...row };
-  }
-  const unprovenBytes = roomFor(unproven());
+  const unprovenBytes = roomFor(doubtfulRows(damaged, "unproven"));
   if (!hasRoom(directory, unprovenBytes)) return false;
-  if (unprovenBytes > 0) await writeStore(join(directory, "rebuilding"), unproven(), keys);
+  // A few rows of the journal take less room than all of it.
+  const unreplayedBytes = roomFor(doubtfulRows(damaged, "unreplayed"));
+  const lacksRoom = unreplayedBytes > 0 && !hasRoom(directory, unprovenBytes + unreplayedBytes + segmentBytes);
+  const keepsJournal = damaged.isJournalNeeded || lacksRoom;
+  const kinds: DoubtfulKind[] = unprovenBytes > 0 ? ["unproven"] : [];
+  if (unreplayedBytes > 0 && !keepsJournal) kinds.push("unreplayed");
+  for (const kind of kinds) await writeStore(join(directory, "rebuilding", kind), doubtfulRows(damaged, kind), keys);
   // No earlier, or each failed attempt would leave another copy, and less room for the next.
   rebuildInPlace(file, writes, keys, () => {
-    if (unprovenBytes > 0)
-      setStoreAside({ dataDirectory: dirname(directory), store: join(basename(directory), "rebuilding") });
-    if (damaged.isJournalNeeded) mkdirSync(join(directory, oldJournal), { recursive: true });
+    for (const kind of kinds) setPartAside(directory, join("rebuilding", kind));
+    rmSync(join(directory, "rebuilding"), { recursive: true, force: true });
+    mkdirSync(join(directory, keepsJournal ? oldJournal : spentJournal), { recursive: true });
     syncDirectory(directory);
   });
-  if (damaged.isJournalNeeded) setJournalAside(directory);
-  // The new tables name no run of the journal, so it does no harm if a crash leaves these.
-  for (const name of journalFiles) rmSync(join(directory, name), { force: true });
+  retireJournal(directory);
   return true;
+}
+
+type DoubtfulKind = "unproven" | "unreplayed";
+
+function* doubtfulRows(damaged: DamagedStore, kind: DoubtfulKind): Generator<LmdbWrite> {
+  for (const table of damaged.tableNames) for (const row of damaged[kind](table).rows()) yield { table, ...row };
 }
 
 function hasRoom(directory: string, bytes: number): boolean {
@@ -159,7 +170,7 @@ function* withPosition({ writes, areCommitsLost }: RebuiltStore, commits: number
 }
 
 async function writeStore(directory: string, writes: Iterable<LmdbWrite>, keys: DataKeys | undefined): Promise<void> {
-  mkdirSync(directory);
+  mkdirSync(directory, { recursive: true });
   // lmdb-js may crash the process if it cannot create its file, or write a page.
   const requireRoom = (bytes: number): void => {
     if (!hasRoom(directory, bytes + emptyStoreBytesMax)) throw new Error("its volume is too full");
@@ -207,13 +218,19 @@ function moveAll(names: readonly string[], { from, to }: { readonly from: string
   syncDirectory(from);
 }
 
-function setJournalAside(directory: string): void {
-  const to = join(directory, oldJournal);
-  moveAll(journalFiles, { from: directory, to });
-  if (readdirSync(to).length === 0) rmdirSync(to);
-  else setStoreAside({ dataDirectory: dirname(directory), store: join(basename(directory), oldJournal) });
+/** If two attempts have left different notes, the journal is kept. */
+function retireJournal(directory: string): void {
+  const [old, spent] = [join(directory, oldJournal), join(directory, spentJournal)];
+  if (existsSync(old)) {
+    moveAll(journalFiles, { from: directory, to: old });
+    if (readdirSync(old).length === 0) rmdirSync(old);
+    else setPartAside(directory, oldJournal);
+  }
+  if (!existsSync(spent)) return;
+  for (const name of journalFiles) rmSync(join(directory, name), { force: true });
+  rmdirSync(spent);
 }
 
-function setOriginalAside(directory: string): string {
-  return setStoreAside({ dataDirectory: dirname(directory), store: join(basename(directory), "damaged") }).directory;
+function setPartAside(directory: string, part: string): string {
+  return setStoreAside({ dataDirectory: dirname(directory), store: join(basename(directory), part) }).directory;
 }

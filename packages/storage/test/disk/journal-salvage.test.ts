@@ -28,7 +28,7 @@ const keepAll = (store: DamagedStore) => ({
   areCommitsLost: store.areCommitsLost,
 });
 
-const volume = smallVolume({ bytes: 4 * 2 ** 20 });
+const volume = smallVolume({ bytes: 12 * 2 ** 20 });
 if (!volume) console.warn("SKIPPED: a rebuild on a full volume. This needs the right to mount a tmpfs.");
 const testOnVolume = volume ? test : test.skip;
 afterAll(() => volume?.remove());
@@ -39,6 +39,7 @@ describe.each([
 ])("$kind store", ({ keys, file }) => {
   let root: TemporaryDirectory;
   const journaled = { a: "second", b: "first" };
+  const large = { a: "x".repeat(9000) };
   const optionsOf = (directory: string) => ({ directory, keys, rowChecks, search });
 
   /** @param crashed gets a copy in which only the journal has these commits */
@@ -55,6 +56,7 @@ describe.each([
     root = await temporaryDirectory("quorumfs-");
     await run("later", [{ a: "first", b: "first", c: "first" }, { a: "second" }, { c: undefined }], "crashed");
     await run("later", [{ a: "third", b: undefined }]);
+    await run("large", [large]);
     await run("foreign", Array<Files>(9).fill({ a: "foreign", b: "foreign" }));
   });
 
@@ -108,6 +110,32 @@ describe.each([
     using aside = readDamagedStore(optionsOf(join(directory, "../set-aside-1")));
     expect([store, aside].map((each) => filesIn(each.table("records")))).toEqual([{}, {}]);
     expect(filesIn(aside.unreplayed("records"))).toEqual(journaled);
+  });
+
+  /** The first page of the large file's row. */
+  function largePageIn(directory: string): number {
+    using sound = readDamagedStore(optionsOf(directory));
+    const rows = [...(sound.file.encryptedRows ?? sound.table("records")).rows()];
+    return rows.find(({ value }) => value.length > large.a.length).place.value;
+  }
+
+  test("offers its journal's copy of a damaged row that has no check", () => {
+    const directory = copyOf("large");
+    zero(directory, () => [largePageIn(directory) + 1]);
+    using store = readDamagedStore({ directory, keys, search: { byCheck: {}, byHash: { records: () => [] } } });
+    expect(filesIn(store.unreplayed("records"))).toEqual(large);
+  });
+
+  testOnVolume.each([
+    ["those rows", 0, "table"],
+    ["the journal, if room is short,", 8, "unreplayed"],
+  ] as const)("sets %s aside where only its journal still has rows that the tables had", async (_, fillerMib, part) => {
+    const directory = copyOf("large");
+    zero(directory, () => [largePageIn(directory)]);
+    writeFileSync(join(directory, "filler"), Buffer.alloc(fillerMib * 2 ** 20));
+    await rebuildStore(optionsOf(directory), keepAll);
+    using aside = readDamagedStore(optionsOf(join(directory, "../set-aside-1")));
+    expect(filesIn(aside[part]("records"))).toEqual(large);
   });
 
   describe.each([
