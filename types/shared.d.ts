@@ -266,7 +266,7 @@ declare const eventKinds: {
   };
   readonly "records.restored": {
     readonly severity: "warning";
-    readonly meaning: "A DataNode has taken lost records of large files from its spare; the message says which may be old.";
+    readonly meaning: "A DataNode has restored large files from its spare records; the message says which may be old.";
   };
   readonly "quarantine.filled": {
     readonly severity: "warning";
