@@ -105,6 +105,7 @@ export class GrpcChannel implements Channel {
       this.#polls.get(method.path) ??
       new PollStream({
         address: this.address,
+        path: method.path,
         // Only a stream that the server has a route for gets the offer of bulk connections.
         open: (onAccepted) => this.#open(this.#pollConnection, streamedMethod(method), {}, onAccepted),
         callOrdinarily: (request, options) => this.#unary(method, request, options),

@@ -18,7 +18,12 @@ import {
   type Route,
   type ServedDuplex,
 } from "@quorumfs/core";
-import { AccessServiceService, ControlServiceService, MaintenanceServiceService } from "@quorumfs/proto";
+import {
+  AccessServiceService,
+  ControlServiceService,
+  type FindLeaderResponse,
+  MaintenanceServiceService,
+} from "@quorumfs/proto";
 import { fromStatus } from "./status.js";
 
 const pollPaths: ReadonlySet<string> = new Set([
@@ -41,6 +46,7 @@ export function streamedMethod(method: Method<unknown, unknown>): Method<unknown
 
 interface PollStreamOptions {
   readonly address: string;
+  readonly path: string;
   readonly open: (onAccepted: () => void) => Duplex<unknown, unknown>;
   readonly callOrdinarily: (request: unknown, options: CallOptions) => Promise<unknown>;
 }
@@ -64,7 +70,7 @@ export class PollStream {
     const stream = this.#stream;
     if (!stream || !this.#isAccepted || this.#call || signal?.aborted) {
       const response = await this.#options.callOrdinarily(request, options);
-      if ((this.#successes += 1) === ordinaryPolls) this.#open();
+      if (this.#mayStream(response) && (this.#successes += 1) === ordinaryPolls) this.#open();
       return response;
     }
     // A late answer must not be taken for that of the next call, so the stream goes too.
@@ -89,6 +95,16 @@ export class PollStream {
     if (this.#call) this.#stream?.end();
     else this.#drop(this.#errorOf(Status.CANCELLED, "the call was cancelled"));
     this.#isAccepted = false;
+  }
+
+  /**
+   * "I lead" must hold for the channel's other calls too. Behind a load balancer or a shared name, the stream's
+   * connection might reach another SuperNode than theirs. So it is opened only to a SuperNode's own address.
+   */
+  #mayStream(response: unknown): boolean {
+    const { address, path } = this.#options;
+    if (path !== ControlServiceService.findLeader.path) return true;
+    return (response as FindLeaderResponse).superNodes?.addresses.includes(address) === true;
   }
 
   #open(): void {

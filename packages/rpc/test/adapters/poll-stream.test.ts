@@ -1,7 +1,7 @@
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type CallContext, type Channel, type Listener, QuorumError, silentLog, unaryRoute } from "@quorumfs/core";
-import { MaintenanceServiceService } from "@quorumfs/proto";
+import { ControlServiceService, type FindLeaderResponse, MaintenanceServiceService } from "@quorumfs/proto";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
 import { ordinaryPolls, streamedMethod } from "../../src/adapters/poll-stream.js";
 import { grpcNetwork } from "../../src/index.js";
@@ -128,6 +128,23 @@ test("polls use a renewed certificate, and the running one is still answered", a
   expect(await poll()).toBe("new");
   await pollUntilStreamed();
   expect(calls.at(-1).proved.name.id).toBe("new");
+});
+
+test("the leader is asked over a second connection only at its own address, not at a load balancer's", async () => {
+  const { findLeader } = ControlServiceService;
+  const peers = new Set<string>();
+  const addresses = ["behind-the-balancer:7000"];
+  const route = unaryRoute(findLeader, async (_request, { peer }): Promise<FindLeaderResponse> => {
+    peers.add(peer);
+    return { clusterId: "c", leads: true, term: 1, superNodes: { generation: 0, addresses } };
+  });
+  opened.push((listener = await network.listen({ host: "127.0.0.1", port: 0, routes: [route] })));
+  connect();
+  for (let count = 0; count < 5 * ordinaryPolls; count++) await channel.unary(findLeader, {}, {});
+  expect(peers.size).toBe(1);
+
+  addresses.push(listener.address);
+  while (peers.size === 1) await channel.unary(findLeader, {}, {});
 });
 
 test("a server without such streams, as in release 0.4.0, answers every poll", async () => {
