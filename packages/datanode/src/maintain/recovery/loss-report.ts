@@ -17,6 +17,7 @@ import {
   isWithin,
   type ListedFile,
   type ListedVersion,
+  type NodeId,
   parseEntryPath,
   QuorumError,
   revisionOf,
@@ -34,7 +35,7 @@ import { lacksPages, type ManifestPages } from "../../content/files/manifest-pag
 import type { NeededChunks } from "../../content/files/needed-chunks.js";
 import type { ChunkPlaces } from "../../content/pieces/chunk-places.js";
 import { mayHaveShards } from "../../content/pieces/chunk-targets.js";
-import type { PiecePeers } from "../../content/pieces/piece-peers.js";
+import type { PiecePeers, ReportedPiece } from "../../content/pieces/piece-peers.js";
 import { searchPieces } from "../../content/pieces/piece-search.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
@@ -202,10 +203,11 @@ export class LossReport {
   }
 
   async #isReadable(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
-    const { store, pieces, clock } = this.#options;
+    const { store, clock } = this.#options;
     const { view } = store;
     const key = { owner, upload: chunk.upload, index: chunk.index };
     if (!mayHaveShards(view, key)) return this.#hasCopy(owner, chunk, signal);
+    const pieces = { sources: (node: NodeId) => this.#readablePieces(node, key, signal) };
     try {
       await searchPieces({ pieces, clock, view, chunk: key, expected: undefined, signal });
       return true;
@@ -213,6 +215,22 @@ export class LossReport {
       if (isGone(thrown)) return false;
       throw thrown;
     }
+  }
+
+  /** Reads the footer and first block of each piece, since a backup may hold its row and only half of its file. */
+  async #readablePieces(node: NodeId, key: ChunkKey, signal: CancelSignal): Promise<readonly ReportedPiece[]> {
+    const { pieces } = this.#options;
+    const readable: ReportedPiece[] = [];
+    for (const piece of await pieces.sources(node, key, signal)) {
+      try {
+        await pieces.read(node, { ...key, shard: piece.shard }, { offset: 0, target: new Uint8Array(1) }, signal);
+        readable.push(piece);
+      } catch (thrown) {
+        // A piece that is not found has just moved, so it proves no loss.
+        if (QuorumError.from(thrown).code !== "corrupt") throw thrown;
+      }
+    }
+    return readable;
   }
 
   /** Reads from the nodes that a client would ask: the first block, or all of a copy in which damage has been found. */

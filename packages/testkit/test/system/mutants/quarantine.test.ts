@@ -35,6 +35,14 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /never deleted/,
   },
   {
+    rule: "the report does not rely on the row of a shard",
+    story: "half-written shards",
+    file: report,
+    find: "this.#readablePieces(node, key, signal)",
+    replace: "this.#options.pieces.sources(node, key, signal)",
+    failure: /not reported/,
+  },
+  {
     rule: "a rebuild adopts",
     story: "rebuilt from its own",
     file: "datanode/src/store/chunks/chunk-writer.ts",

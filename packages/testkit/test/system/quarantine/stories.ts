@@ -353,6 +353,19 @@ export const stories = {
       assert.match(JSON.stringify(await disaster.report()), /half/);
     }),
 
+  "half-written shards are reported if too few others are left": () =>
+    play(three, async (disaster) => {
+      await fillCoded(disaster);
+      const halve = ({ files }, count: number) => {
+        for (const [place, bytes] of [...files].slice(0, count)) files.set(place, bytes.subarray(0, 100_000));
+      };
+      halve(disaster.node(1).volume, names.length);
+      halve(disaster.node(2).volume, 1);
+      await disaster.kill(1, 2, 3);
+      await disaster.restart(1, 2, 3);
+      assert.deepEqual(Object.values(await disaster.report()), ["unreadable"], "the loss is not reported");
+    }),
+
   "chunks that are newer than all records stay, although nobody notices the restore": () =>
     play({ ...three, nodes: 1, replicas: 1 }, async (disaster) => {
       const { superNode } = disaster.cluster;
