@@ -52,6 +52,13 @@ export interface ContentFiles {
   readonly allocate?: (bytes: number) => Uint8Array;
   /** The file's size in bytes; undefined if there is no such file. */
   size(place: string): Promise<number | undefined>;
+  /**
+   * Makes a listed file durable, if it still exists: what a killed process has left of a draft may be complete, and yet
+   * only in the page cache. Absent if all listed files are durable.
+   *
+   * @throws QuorumError `internal` as {@link ContentDraft.publish}
+   */
+  sync?(place: string): Promise<void>;
   /** Removes files; missing ones are ignored. Not durable at once: they may reappear after a crash. */
   remove(places: readonly string[]): Promise<void>;
   /**

@@ -54,6 +54,7 @@ export function poweredContentFiles(files: ContentFiles, power: Power): ContentF
     },
     read: (place, offset, target) => unlessOff(() => files.read(place, offset, target)),
     size: (place) => unlessOff(() => files.size(place)),
+    sync: (place) => unlessOff(async () => files.sync?.(place)),
     remove: (places) => unlessOff(() => files.remove(places)),
     quarantine: (place) => unlessOff(() => files.quarantine(place)),
     list: async function* () {

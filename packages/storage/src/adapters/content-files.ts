@@ -17,7 +17,7 @@ import { alignedBuffer, lockDirectory, threadPool } from "@quorumfs/platform";
 import { BlockingCalls } from "../blocking-calls.js";
 import { DiskTrust } from "../content/disk-trust.js";
 import { FileDraft } from "../content/file-draft.js";
-import type { FileSystem } from "../content/file-system.js";
+import type { FileSystem, OpenDirectory, OpenFile } from "../content/file-system.js";
 import { OpenFiles } from "../content/open-files.js";
 import { Quarantine, quarantineBytesMax } from "../content/quarantine.js";
 import { Rewriter } from "../content/rewriter.js";
@@ -233,6 +233,19 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     }
   }
 
+  async sync(place: string): Promise<void> {
+    const path = this.#pathOf(place);
+    if (path === undefined) return;
+    try {
+      await this.#track(async () => {
+        await this.#syncAndClose(await this.#fileSystem.open(path));
+        await this.#syncAndClose(await this.#fileSystem.openDirectory(dirname(path)));
+      });
+    } catch (error) {
+      if (!isMissing(error)) throw readErrorOf(error);
+    }
+  }
+
   remove(places: readonly string[]): Promise<void> {
     return this.#track(async () => {
       const shelves = new Set<number>();
@@ -311,6 +324,10 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
 
   #checkOpen(): void {
     if (this.#closing) throw new QuorumError({ code: "unavailable", message: "the content files are closed" });
+  }
+
+  #syncAndClose(handle: OpenFile | OpenDirectory): Promise<void> {
+    return this.#trust.sync(() => handle.sync()).finally(() => handle.close());
   }
 
   async #closeCached(path: string): Promise<void> {

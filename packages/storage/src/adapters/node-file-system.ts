@@ -89,6 +89,8 @@ class NodeFile implements OpenFile {
   }
 
   sync(): Promise<void> {
+    // Windows refuses to sync a file that is open for reading, which must not count as a failed disk.
+    if (process.platform === "win32" && !this.#isForWriting) return done;
     return inPool((end) => fdatasync(this.#descriptor, end));
   }
 

@@ -110,6 +110,22 @@ describe("content files in a directory", () => {
     ]);
   });
 
+  test.each([undefined, testKeys()])("sync covers a file and its directory, and a failure lasts (%#)", async (keys) => {
+    const { directory, files, fileSystem } = await opened({ keys });
+    const at = await publish(files, "aa", Buffer.from("x"));
+    fileSystem.steps.length = 0;
+    await files.sync(at);
+    await files.sync("000000/bb");
+    expect(fileSystem.steps.filter(({ operation }) => operation.startsWith("sync"))).toEqual([
+      { operation: "sync", path: join(directory, at) },
+      { operation: "syncDirectory", path: join(directory, "000000") },
+    ]);
+    fileSystem.failWhen(({ operation }) => (operation === "sync" ? "EIO" : undefined));
+    await expect(files.sync(at)).rejects.toMatchObject({ code: "internal" });
+    fileSystem.failWhen(() => undefined);
+    await expect(files.sync(at)).rejects.toMatchObject({ code: "internal" });
+  });
+
   test("an fsync of the directory serves the files that were created before it began, and no others", async () => {
     const { files, fileSystem } = await opened();
     const [early, late] = [files.create("aa"), files.create("bb")];

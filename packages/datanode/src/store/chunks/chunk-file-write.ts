@@ -151,13 +151,8 @@ export class ChunkFileWrite implements ChunkWrite {
   }
 
   async #handleFailure(thrown: unknown): Promise<QuorumError> {
-    const error = QuorumError.from(thrown);
     await this.#options.draft.discard();
-    // The content files report a failed disk as `internal`; a full one, for example, is no reason to stop.
-    if (error.code !== "internal") return error;
-    this.#options.onDiskError(error);
-    // Report `unavailable`: the request is valid, and another replica may accept the chunk.
-    return new QuorumError({ code: "unavailable", message: error.message, cause: error });
+    return reportWriteFailure(thrown, this.#options.onDiskError);
   }
 
   #end(): void {
@@ -174,6 +169,16 @@ export class ChunkFileWrite implements ChunkWrite {
  */
 export function corruptedInTransit(message: string): QuorumError {
   return new QuorumError({ code: "corrupt", message: `the chunk was not stored: ${message}; send it again` });
+}
+
+/** Calls `onDiskError` if the disk has failed. @returns the error for the sender of the chunk */
+export function reportWriteFailure(thrown: unknown, onDiskError: (error: QuorumError) => void): QuorumError {
+  const error = QuorumError.from(thrown);
+  // The content files report a failed disk as `internal`; a full one, for example, is no reason to stop.
+  if (error.code !== "internal") return error;
+  onDiskError(error);
+  // Report `unavailable`: the request is valid, and another replica may accept the chunk.
+  return new QuorumError({ code: "unavailable", message: error.message, cause: error });
 }
 
 function append(draft: ContentDraft, pieces: readonly Uint8Array[]): Promise<void> {

@@ -15,7 +15,7 @@ import type { CachePolicy } from "./cache-policy.js";
 import { type ChunkDamage, logFieldsOf } from "./chunk-damage.js";
 import { blocksIn, footerBytes } from "./chunk-file.js";
 import type { ChunkIndex } from "./chunk-index.js";
-import { ChunkFileWrite, type ChunkFileWriteOptions } from "./chunk-file-write.js";
+import { ChunkFileWrite, type ChunkFileWriteOptions, reportWriteFailure } from "./chunk-file-write.js";
 import { type ChunkKey, chunkKeyBytes, indexedPartOf, uploadPartOf } from "./chunk-key.js";
 import type { ChunkReader } from "./chunk-reader.js";
 import { type ChunkRow, openChunkRow } from "./chunk-rows.js";
@@ -278,8 +278,12 @@ export class ChunkWriter {
   }
 
   async #adoptFile(chunk: IncomingChunk, place: string): Promise<boolean> {
-    const { index, quarantine, damage, leases } = this.#options;
+    const { index, files, quarantine, damage, leases, onDiskError } = this.#options;
     const { keyBytes, content } = chunk;
+    // Its writer may have been killed just before the fsync.
+    await files.sync?.(place).catch((error: unknown) => {
+      throw reportWriteFailure(error, onDiskError);
+    });
     const adoption = await index.change((change) => {
       const row = change.chunk(keyBytes);
       const hasRow = typeof row === "object";

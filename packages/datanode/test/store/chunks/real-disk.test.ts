@@ -1,8 +1,8 @@
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "@jest/globals";
-import { type ContentFiles, type Disk, silentLog } from "@quorumfs/core";
+import { afterEach, beforeEach, expect, jest, test } from "@jest/globals";
+import { type ContentFiles, type Disk, QuorumError, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { openContentFiles, openLmdbDisk } from "@quorumfs/storage";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
@@ -94,6 +94,20 @@ test("an encrypted store that has lost its records adopts its copies and shards"
   expect(await second.begin(keyOf(1, 0), contentOf(bytes), never)).toBe("held");
   expect(await second.begin(shardKey, shardContent, never)).toBe("held");
   expect(filesOnDisk()).toEqual(files);
+});
+
+test("a file without a row is synced before it counts as a copy", async () => {
+  const bytes = bytesOf(1, 1000);
+  await put(await open(), 1, 0, bytes);
+  await close();
+  rmSync(join(directory, "records"), { recursive: true });
+  const store = await open();
+  const sync = jest.spyOn(opened.files, "sync");
+  sync.mockRejectedValueOnce(new QuorumError({ code: "resource_exhausted", message: "too many open files" }));
+  await expect(store.begin(keyOf(1, 0), contentOf(bytes), never)).rejects.toThrow("too many open files");
+  expect(store.has(keyOf(1, 0))).toBe(false);
+  expect(await store.begin(keyOf(1, 0), contentOf(bytes), never)).toBe("held");
+  expect(sync).toHaveBeenLastCalledWith(filesOnDisk()[0]);
 });
 
 test("chunks on a real disk survive a restart, and are deleted when overwritten", async () => {
