@@ -4356,8 +4356,17 @@ interface Sites {
       readonly force?: boolean;
     },
   ): Promise<void>;
-  /** Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`. */
-  follow(bucket: string, options?: OperationOptions & Pick<ReplicateOptions, "peer">): Promise<void>;
+  /**
+   * Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`.
+   * Without `force`, refused if that would change the bucket's policy, ACL or public access block.
+   */
+  follow(
+    bucket: string,
+    options?: OperationOptions &
+      Pick<ReplicateOptions, "peer"> & {
+        readonly force?: boolean;
+      },
+  ): Promise<void>;
   /** At a copy: schedules snapshots of its own, over which the source has no say. `null` ends that, and deletes none. */
   schedule(bucket: string, schedule: SnapshotSchedule | null, options?: OperationOptions): Promise<void>;
   /**

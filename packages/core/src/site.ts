@@ -237,6 +237,8 @@ export interface SiteLink {
   meet(answer: readonly SiteBucketStatus[] | QuorumError): Promise<void>;
   /** Set by the replicator: tries to reach the peer's leader and DataNodes. */
   check?: () => Promise<readonly UnreachedNode[]>;
+  /** Set by the replicator: names a bucket's settings that give or limit access, and differ at the peer. */
+  compareAccess?: (bucket: string) => Promise<readonly string[]>;
   /** Locks all earlier replicators out of a copy that still has this `since`. @returns the new turn */
   takeTurn(bucket: string, since: number): Promise<number>;
   /** @param documents a change of settings, as JSON */

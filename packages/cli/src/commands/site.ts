@@ -229,11 +229,16 @@ const follow = command({
   details:
     "Versions that the other site lacks are moved to the bucket .site-kept, which only operators can read. " +
     "With --users, keys whose changes the other site has missed are disabled at both; site status there names them.",
-  options: { site: { ...text, describe: "The other site, if there are several" }, yes },
+  options: {
+    site: { ...text, describe: "The other site, if there are several" },
+    force: { type: "boolean", default: false, describe: "Accept its bucket policy and public access, if they differ" },
+    yes,
+  },
   examples: [["$0 site follow files", "At a site that is back after the other was promoted"]],
   async run({ operands: [bucket = ""], values }, context) {
     if (!values.yes) await confirm(context, `Make ${bucket} here read-only, and equal to the other site's?`);
-    await (await context.cluster()).sites.follow(bucket, { ...operationOptions(context), peer: values.site });
+    const { sites } = await context.cluster();
+    await sites.follow(bucket, { ...operationOptions(context), peer: values.site, force: values.force });
     await showRole(context, bucket);
   },
 });

@@ -13,6 +13,7 @@ import {
   type SiteLink,
   type UnreachedNode,
 } from "@quorumfs/core";
+import { differingAccess } from "./access-settings.js";
 import { BucketCopy, outdated, tickMs, timeoutMs } from "./bucket-copy.js";
 import { SiteKeys } from "./site-keys.js";
 import { UserCopy } from "./users.js";
@@ -46,12 +47,14 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
   >();
   let connected: QuorumFs | undefined;
   const there = async () => connected ?? Promise.reject(outdated());
+  const contact = { timeoutMs: contactTimeoutMs, signal };
+  link.compareAccess = async (bucket) => differingAccess(bucket, { here, there: await there(), call: contact });
   const users = new UserCopy({ here, there, link, call: { timeoutMs, signal } });
   const keys = new SiteKeys(new KeyRecord({ cluster: here, clock, call: { timeoutMs, signal } }));
   const ask = async () => {
     const client = connected ?? (await connect(peer));
     try {
-      const { clusterId, buckets } = await client.sites.status({ timeoutMs: contactTimeoutMs, signal });
+      const { clusterId, buckets } = await client.sites.status(contact);
       if (clusterId !== link.peer.clusterId)
         throw invalidArgument("another cluster answers there; run quorumfs site add");
       connected = client;
@@ -66,7 +69,7 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
       const answer = await ask().catch((thrown: unknown) => QuorumError.from(thrown));
       await link.meet(answer);
       if (!(answer instanceof QuorumError)) {
-        await users.hear(clusterId, answer, { timeoutMs: contactTimeoutMs, signal }).catch((thrown: unknown) => {
+        await users.hear(clusterId, answer, contact).catch((thrown: unknown) => {
           if (!signal.aborted) log.warn("site.failed", { reason: QuorumError.from(thrown).message });
         });
       }

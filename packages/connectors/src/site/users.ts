@@ -10,6 +10,7 @@ import {
   hasSeenChange,
   isAllowedInCluster,
   lastChangeOf,
+  mayHaveDroppedChanges,
   type MissedChange,
   parseAccessRule,
   QuorumError,
@@ -137,7 +138,10 @@ export class UserCopy {
     const revoked = new Set(offered.filter((item) => this.#isRevoked(item, sides)));
     const ledger = { ...sides.stored };
     for (const { title } of revoked) ledger[title] = "";
+    // While the roles last, all changes come from the source, so one that it no longer lists is only old.
+    const hasKeptRoles = Object.values(sides.stored).some((entry) => entry?.endsWith(`:${sides.roles}`));
     const missed = offered
+      .filter(({ title }) => !(hasKeptRoles && mayHaveDroppedChanges(sides.histories?.get(title))))
       .filter((item) => revoked.has(item) || overwrites(item, sides))
       .map(({ title }) => ({ title, id: this.#options.link.users.lastChange(title) }))
       .filter(({ title, id }) => sides.histories && !hasSeenChange(sides.histories.get(title), id));
@@ -153,7 +157,7 @@ export class UserCopy {
   }
 
   #hasNewChanges(title: string, { histories }: Sides): boolean {
-    return histories !== undefined && lastChangeOf(histories.get(title)) !== this.#options.link.users.lastChange(title);
+    return lastChangeOf(histories?.get(title)) !== this.#options.link.users.lastChange(title);
   }
 
   async #align(sides: Sides, round: Round, confirm: () => Promise<unknown>): Promise<void> {
@@ -204,7 +208,8 @@ export class UserCopy {
       if (!changed.has(item)) continue;
       if (own?.hash !== item.hash) await this.#replace(own, item, sides);
       ledger[item.title] = `${item.hash}:${roles}`;
-      if (histories) adopted.set(item.title, histories.get(item.title));
+      // Also from release 0.4.0, which would seem to have missed this site's ids once it is upgraded.
+      adopted.set(item.title, histories?.get(item.title));
     }
   }
 

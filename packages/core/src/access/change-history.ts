@@ -24,7 +24,7 @@ export interface UserChanges {
 
 /** Stands for all that happened before the users were shared. */
 const firstId = "0";
-/** A copy that is further behind on one item takes its own last change for missed. */
+/** After a change of roles, a copy that is further behind on one item takes its own last change for missed. */
 const idsMax = 100;
 const idCharsMax = 16;
 
@@ -33,7 +33,11 @@ export function lastChangeOf(ids: readonly string[] | undefined): string {
 }
 
 export function hasSeenChange(ids: readonly string[] | undefined, id: string): boolean {
-  return (ids ?? [firstId]).includes(id);
+  return id === firstId || ids?.includes(id) === true;
+}
+
+export function mayHaveDroppedChanges(ids: readonly string[] = []): boolean {
+  return ids.length >= idsMax;
 }
 
 export function withChanges(ids: readonly string[] = [firstId], later: readonly string[] = [firstId]): string[] {

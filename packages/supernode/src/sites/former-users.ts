@@ -28,10 +28,15 @@ export class FormerUsers {
     return changes.run(async () => {
       const snapshots = state.buckets.filter((bucket) => bucket.site?.peer === site).flatMap(ownSnapshotsOf);
       const times = snapshots.map(({ createdAtMs }) => createdAtMs).sort((a, b) => a - b);
-      const [oldestMs = Infinity] = times;
       const stored = this.#rows(site);
       const rows = new Map<string, Uint8Array | undefined>();
-      for (const { row, atMs } of stored) if (atMs < oldestMs) rows.set(row, undefined);
+      // A snapshot needs only the first row of each item from its time on.
+      const served = new Set<string>();
+      for (const { row, atMs, title } of stored.toSorted((a, b) => a.atMs - b.atMs)) {
+        const snapshotMs = times.findLast((timeMs) => timeMs <= atMs);
+        if (snapshotMs === undefined || served.has(`${snapshotMs}/${title}`)) rows.set(row, undefined);
+        served.add(`${snapshotMs}/${title}`);
+      }
       const newestMs = times.at(-1);
       if (newestMs !== undefined) {
         const kept = new Set(stored.filter(({ atMs }) => atMs >= newestMs).map(({ title }) => title));

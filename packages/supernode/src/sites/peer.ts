@@ -47,6 +47,7 @@ export class Peer implements SiteLink {
   /** By bucket name: what a caller that is about to ask again has waited for. */
   readonly #awaited = new Map<string, { readonly contacts: number; readonly untilMs: number }>();
   check?: NonNullable<SiteLink["check"]>;
+  compareAccess?: NonNullable<SiteLink["compareAccess"]>;
 
   constructor(peer: Site, roles: Roles, options: UserLinkOptions) {
     this.peer = peer;
@@ -125,6 +126,18 @@ export class Peer implements SiteLink {
     if (this.#contacts >= contacts) return this.roleOf(bucket);
     this.#awaited.set(bucket, { contacts, untilMs: clock.nowMs() + waitMsMax / 2 });
     throw notYet(`site ${this.peer.name} has not answered yet; try again`);
+  }
+
+  /** A difference may be a revocation that never arrived there, and only the operator can tell. */
+  async requireSameAccess(bucket: string): Promise<void> {
+    const site = `site ${this.peer.name}`;
+    if (!this.compareAccess) throw notYet(`${site} has not answered yet; try again`);
+    const differing = await this.compareAccess(bucket);
+    if (differing.length === 0) return;
+    throw refused(
+      `bucket ${bucket} has another ${differing.join(" and ")} at ${site}, so following it could undo a revocation; ` +
+        `compare quorumfs bucket settings ${bucket} at both sites, and repeat your change there with quorumfs bucket set, or accept that site's with --force`,
+    );
   }
 
   progressOf(bucket: string, own: BucketSite): CopyProgress {

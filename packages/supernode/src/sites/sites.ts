@@ -279,16 +279,19 @@ export class Sites {
         const above = this.#peers.get(site.peer)?.roleOf(name)?.generation ?? 0;
         return this.#roles.promote(name, { isForced: request.force, above }, by);
       }
-      case "follow": {
-        const link = this.#peerNamed(peerName);
-        const theirs = await link.freshRoleOf(name);
-        if (theirs?.role !== "source")
-          throw refused(`site ${link.peer.name} does not answer, or does not replicate ${name} to this one`);
-        return this.#roles.follow(name, { peer: link.peer, theirs }, by);
-      }
+      case "follow":
+        return this.#follow(request, this.#peerNamed(peerName), by);
       default:
         throw invalidArgument("the action must be replicate, stop, demote, promote, follow or schedule");
     }
+  }
+
+  async #follow({ name, force }: SetBucketSiteRequest, link: Peer, by: string): Promise<void> {
+    const theirs = await link.freshRoleOf(name);
+    if (theirs?.role !== "source")
+      throw refused(`site ${link.peer.name} does not answer, or does not replicate ${name} to this one`);
+    if (theirs.withSettings && !force) await link.requireSameAccess(name);
+    await this.#roles.follow(name, { peer: link.peer, theirs }, by);
   }
 
   async #awaitHandover(name: string, peer: Peer): Promise<void> {

@@ -27,6 +27,8 @@ export interface UserLinkOptions extends RightsOptions {
 
 /** As for S3's signatures. Without a limit, the other site could lock a person out for good. */
 const clockSkewMsMax = 15 * 60_000;
+/** Nothing removes a revocation, so the other site's must leave room for the policies that a restore brings back. */
+const reservedBytes = 1024 * 1024;
 const anonymousTitle = `key ${anonymousName}`;
 
 export class UserLink implements SiteUsers {
@@ -76,7 +78,10 @@ export class UserLink implements SiteUsers {
   }
 
   async reportMissed(missed: readonly MissedChange[]): Promise<void> {
-    for (const { title } of missed) await this.#options.changes.run(() => this.#disableDependents(title, new Map()));
+    const { changes, former, offered } = this.#options;
+    const dependents = missed.flatMap(({ title }) => offered.dependentsOf(title)).map((name) => `key ${name}`);
+    if (dependents.length > 0) await former.keep(this.#site, dependents);
+    for (const { title } of missed) await changes.run(() => this.#disableDependents(title, new Map()));
     this.#missed = missed;
   }
 
@@ -99,7 +104,7 @@ export class UserLink implements SiteUsers {
     for (const [name, atMs] of revoked) {
       const isKnown = Number(keys.state.documents.get(`revocation/${name}`)?.text) >= atMs;
       if (isKnown || !this.#isSharedRevocation(name)) continue;
-      if (keys.state.freeBytes("documents") <= 0)
+      if (keys.state.freeBytes("documents") <= reservedBytes)
         throw refused("there is no room for the other site's revoked sessions; delete policies or groups");
       await documents.revokeSessions(name, Math.min(atMs, clock.wallMs() + clockSkewMsMax), `site ${this.#site}`);
     }

@@ -36,6 +36,8 @@ interface Task {
 
 const by = "its schedule";
 const checkEveryMs = 1000;
+/** A problem may last, and the source can cause one. The files must not stay without a snapshot for that. */
+const usersWaitMsMax = 60_000;
 const retryMsMin = 5000;
 const retryMsMax = 5 * 60_000;
 
@@ -130,13 +132,13 @@ export class SnapshotScheduler {
   /** A new copy is empty, and its first snapshot should not be. After a problem, it may still lack its users. */
   async #awaitFirstCopy({ bucket, stop: { signal } }: Task, waitMsMax: number): Promise<void> {
     const { sites, clock } = this.#options;
-    const isFilling = () =>
-      sites.status.some(
-        ({ name, site, isComplete, problem }) =>
-          name === bucket.name && (!isComplete || (site.withUsers && problem !== "")),
-      );
-    const deadlineMs = clock.nowMs() + waitMsMax;
-    while (isFilling() && clock.nowMs() < deadlineMs && !signal.aborted) await pause(clock, checkEveryMs, signal);
+    const waitWhile = async (holds: (status: SiteBucketStatus) => boolean, waitMs: number) => {
+      const deadlineMs = clock.nowMs() + waitMs;
+      const isWaiting = () => sites.status.some((status) => status.name === bucket.name && holds(status));
+      while (isWaiting() && clock.nowMs() < deadlineMs && !signal.aborted) await pause(clock, checkEveryMs, signal);
+    };
+    await waitWhile(({ isComplete }) => !isComplete, waitMsMax);
+    await waitWhile(({ site, problem }) => site.withUsers && problem !== "", Math.min(waitMsMax, usersWaitMsMax));
   }
 
   async #deleteSurplus(bucket: Bucket, keep: number): Promise<void> {

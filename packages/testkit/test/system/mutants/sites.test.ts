@@ -54,10 +54,16 @@ const rules = {
     ["a missed change is not overwritten", users, " || overwrites(item, sides)", ""],
   ],
   "a restored source brings back neither old secrets nor old rights": [
-    ["ids travel with the users", users, "if (histories) adopted", "if (false) adopted"],
+    ["ids travel with the users", users, "histories?.get(item.title)", "undefined"],
   ],
   "revoked sessions travel both ways, but not for the copy's own roles": [
     ["only a copied role's people are logged out", users, "role === undefined ||", "true ||"],
+  ],
+  "many changes during an outage disable nobody": [
+    ["an old change is not a missed one", users, "hasKeptRoles &&", "false &&"],
+  ],
+  "only the operator gives up a bucket policy that never arrived": [
+    ["following compares the access", "supernode/src/sites/sites.ts", "theirs.withSettings && !force", "false"],
   ],
   "the copy's first snapshot waits for the users": [
     ["a first snapshot has users", "supernode/src/snapshots/scheduler.ts", "site.withUsers", "false"],

@@ -94,6 +94,56 @@ export const revocationStories = {
     for (const at of [a, b]) assert.deepEqual(await enabledAt(at), ["bob", "eve"]);
   }),
 
+  "keys that were disabled for a missed change are restored as they were": story(withUsers, async (a, b, world) => {
+    await addReaders(a);
+    const restore = a.image();
+    await a.fs.access.setPolicy("reading", allowing("s3:ListBucket"));
+    await b.caughtUp();
+    await b.snapshot("good");
+    await restore();
+    await b.fs.sites.follow("box");
+    await world.sleep(6000);
+    assert.deepEqual(await enabledAt(b), ["eve"]);
+    await b.fs.sites.promote("box", { force: true });
+    await b.fs.sites.restoreUsers("box", "good");
+    assert.deepEqual(await enabledAt(b), ["ada", "bob", "eve"]);
+  }),
+
+  "many changes during an outage disable nobody": story(withUsers, async (a, b, world) => {
+    await addReaders(a);
+    await b.caughtUp();
+    const heal = a.cutFrom(b);
+    for (let count = 0; count < 101; count += 1)
+      await a.fs.access.setPolicy("reading", allowing("s3:GetObject", `arn:aws:s3:::box/${count}`));
+    heal();
+    await world.sleep(6000);
+    await handOver(a, b);
+    for (const at of [a, b]) assert.deepEqual(await enabledAt(at), ["ada", "bob", "eve"]);
+  }),
+
+  "only the operator gives up a bucket policy that never arrived": story(withUsers, async (a, b) => {
+    const Statement = [{ Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::box/*" }];
+    await a.fs.buckets.setSettings("box", { policy: JSON.stringify({ Statement }), acl: "public-read" });
+    await b.caughtUp();
+    const heal = a.cutFrom(b);
+    await a.fs.buckets.setSettings("box", { policy: null, acl: null });
+    await assert.rejects(failOver(a, b, heal), /another policy and ACL at site other/);
+    await b.fs.buckets.setSettings("box", { policy: null });
+    await assert.rejects(a.fs.sites.follow("box"), /another ACL at/);
+    assert.equal((await a.status()).site.role, "demoted");
+    await a.fs.sites.follow("box", { force: true });
+    await a.caughtUp();
+    assert.deepEqual((await a.fs.buckets.settings("box")).settings, { acl: "public-read" });
+  }),
+
+  "a lasting problem does not keep the copy from its first snapshot": story(withUsers, async (a, b, world) => {
+    for (const { fs } of [b, a]) await fs.keys.create("app", { allow: ["read:box"] });
+    await b.until(({ problem }) => problem.includes("each site has its own"));
+    await b.fs.sites.schedule("box", { every: "1h", keep: 1 });
+    await world.sleep(68_000);
+    assert.equal((await b.snapshotNames()).length, 1);
+  }),
+
   "a restored source brings back neither old secrets nor old rights": story(withUsers, async (a, b) => {
     await addReaders(a);
     const restore = a.image();
@@ -132,6 +182,14 @@ export const revocationStories = {
     assert.deepEqual(await revokedAt(b, a), both);
   }),
 
+  "the source's revoked sessions leave room for policies": story(withUsers, async (a, b) => {
+    const large = allowing("s3:GetObject").padEnd(20_000);
+    for (let count = 0; count < 106; count += 1) await b.fs.access.setPolicy(`large${count}`, large);
+    await a.fs.access.revokeSessions({ session: `ASIA${"A".repeat(16)}` });
+    await b.until(({ problem }) => problem.includes("no room for the other site's revoked sessions"));
+    await b.fs.access.setPolicy("more", large);
+  }),
+
   "the copy's first snapshot waits for the users": story(withUsers, async (a, b, world) => {
     for (const { fs } of [b, a]) await fs.keys.create("app", { allow: ["read:box"] });
     await b.until(({ problem }) => problem.includes("each site has its own"));
@@ -164,6 +222,10 @@ export const revocationStories = {
     await b.snapshot("bad");
     await access.deletePolicy("reading");
     await keys.disable("bob");
+    await b.caughtUp();
+    // The next change drops what only this one has needed.
+    await b.fs.snapshots.delete("box", "bad");
+    await keys.disable("planted");
     await a.snapshot("theirs");
     await b.caughtUp();
     await assert.rejects(b.fs.sites.restoreUsers("box", "good"), /promote it first/);

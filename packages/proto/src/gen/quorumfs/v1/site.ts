@@ -131,7 +131,7 @@ export interface SetBucketSiteRequest {
   ruleDocument?:
     | string
     | undefined;
-  /** For "promote": do not wait for a handover. */
+  /** For "promote": do not wait for a handover. For "follow": accept another policy, ACL or public access block. */
   force: boolean;
   actsFor?:
     | string
