@@ -32,6 +32,7 @@ import {
 } from "../salvage/salvaged-table.js";
 import { findValues, type WantedRow } from "../salvage/unreached.js";
 import { isSealedRow } from "../sealed-table.js";
+import { idIn } from "./journal-replay.js";
 import { allChangesIn, type FoundJournal, lastKnownMeta, salvageJournal } from "./journal-salvage.js";
 import { isMoveComplete, moveTable } from "./moving-tables.js";
 import { isEncrypted, keyNeededError } from "./open-tables.js";
@@ -64,6 +65,8 @@ export interface DamagedFile {
   readonly path: string;
   readonly pages: PageFile;
   readonly encryptedRows: SalvagedTable | undefined;
+  /** The id by which its pages know their journal, if any of them still has it. */
+  readonly journalId?: Uint8Array | undefined;
 }
 
 export interface DamagedStore extends Disposable {
@@ -145,7 +148,7 @@ function readStore(
     return {
       ...best,
       ...unreplayedOf(best, search),
-      file: { path: file.path, pages, encryptedRows: commit.encryptedRows },
+      file: { path: file.path, pages, encryptedRows: commit.encryptedRows, journalId: idIn(best.journal.lastKnown) },
     };
   };
   if (!isEncrypted(directory)) return read(open("data.mdb"));

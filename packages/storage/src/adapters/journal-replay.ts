@@ -52,7 +52,7 @@ export function replay(
   const { directory, keys, log } = options;
   const meta = new SealedTable(tables.table(journalTable));
   const segments = readSegments(directory);
-  const id = meta.get(rows.id) ?? randomBytes(idBytes);
+  const id = idIn(meta) ?? randomBytes(idBytes);
   const hasLabels = areLabelled(segments, id);
   const areCommitsLost = lacksSegment(meta, segments);
   const { layer, applied } = missingWrites(meta, { segments, keys, stopsAtGap: areCommitsLost });
@@ -63,7 +63,7 @@ export function replay(
     log?.error("store.journal-lost", { directory, reason });
     writes.push({ ...lostCommitsWrite(tables, "with their journal"), table: journalTable });
   }
-  const opening = [metaWrite(meta, rows.id, id), metaWrite(meta, rows.labelled, salt), drainedWrite(meta, undefined)];
+  const opening = [idWrite(meta, id), metaWrite(meta, rows.labelled, salt), drainedWrite(meta, undefined)];
   if (keys) opening.push(metaWrite(meta, rows.dataKey, numberBytes(keys.current.number, 2)));
   const holdsPlaintext = keys !== undefined && !meta.get(rows.dataKey);
   if (hasLabels && !holdsPlaintext) tables.applySync([...writes, ...opening]);
@@ -104,6 +104,10 @@ export function appliedIn(meta: Meta): number {
   return stored ? Buffer.from(stored).readUIntLE(0, 6) : 0;
 }
 
+export function idIn(meta: Meta): Uint8Array | undefined {
+  return meta.get(rows.id);
+}
+
 /** False from a store's creation or rebuild until its next start. */
 export function hasRun(tables: Tables): boolean {
   return new SealedTable(tables.table(journalTable)).get(rows.salt) !== undefined;
@@ -136,6 +140,10 @@ function missingWrites(
 /** Records the number of the last frame that is in the tables. */
 export function appliedWrite(meta: SealedTable, number: number): LmdbWrite {
   return metaWrite(meta, rows.applied, numberBytes(number, 6));
+}
+
+export function idWrite(meta: SealedTable, id: Uint8Array): LmdbWrite {
+  return metaWrite(meta, rows.id, id);
 }
 
 /** Records that the tables do not need the journal of the run with this salt. */

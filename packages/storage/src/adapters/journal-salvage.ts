@@ -72,10 +72,10 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
   const isOutdated = found.length > 0 && found.every(({ number }) => number < reached);
   const frames = meta.get(rows.applied) ? found : isOutdated ? [] : found.slice(afterLastGap);
   const applied = frames.at(-1)?.number ?? inTables;
-  const hasLaterFrames = segments.some((segment) => highestFrameNumber(segment) > applied);
+  const highest = Math.max(0, ...segments.map(highestFrameNumber));
   const id = meta.get(rows.id);
-  // A later commit may have begun another run, whose salt is unknown.
-  const mayLackRun = !isNewest && (!id || !areLabelled(options.segments, id) || hasLaterFrames);
+  // A later commit may have begun another run, whose salt is unknown, or a rebuild another journal.
+  const mayLackRun = !isNewest && (!id || !areLabelled(options.segments, id) || highest === 0 || highest > applied);
   const hasDoubtfulFrames = doubtful.some((segment) => highestFrameNumber(segment) > 0);
   const isRefused = table.lost.length > 0 && (isOutdated || hasDoubtfulFrames);
   const isJournalDamaged = isRefused || lacksSegment(meta, options.segments) || hasHole(frames, segments);
@@ -93,7 +93,7 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
   const skipped = found
     .slice(0, found.length - frames.length)
     .filter(({ number }) => number > reached && number >= begun);
-  const isJournalNeeded = hasDoubtfulFrames || hasLaterFrames || skipped.length > 0;
+  const isJournalNeeded = hasDoubtfulFrames || highest > applied || skipped.length > 0;
   return {
     changes: changesOf(frames),
     applied: Math.max(applied, reached),
@@ -107,8 +107,7 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
 export function allChangesIn({ segments: all, keys, lastKnown }: FoundJournal): Changes {
   const segments = all.filter((segment) => segment !== undefined);
   const salts = [...saltsOf(segments.filter((segment) => !isForeign(lastKnown, segment))), lastKnown.get(rows.salt)];
-  const distinct = new Map(salts.filter((salt) => salt !== undefined).map((salt) => [salt.join(), salt]));
-  const frames = [...distinct.values()].flatMap((salt) => framesOfRun(segments, salt, keys));
+  const frames = runsOf(salts, segments, keys).flatMap((run) => run.frames);
   return changesOf(frames.sort((a, b) => a.number - b.number));
 }
 
@@ -122,8 +121,10 @@ function framesAfter(table: SalvagedTable, options: JournalSalvageOptions) {
   const doubtful = segments.filter((one) => (hasTables ? isForeign(lastKnown, one) : !isOwnSegment(lastKnown, one)));
   // A lost row or a lost commit may have had the salt of the last run.
   const knowsLastRun = isNewest && (salt !== undefined || table.lost.length === 0);
-  const [newest] = knowsLastRun ? [] : saltsOf(segments.filter((segment) => !doubtful.includes(segment)));
-  const later = newest && !(salt && newest.equals(salt)) ? framesOfRun(segments, newest, keys) : [];
+  const [inJournal] = saltsOf(segments.filter((segment) => !doubtful.includes(segment)));
+  // A damaged first frame does not show its salt.
+  const [newest] = knowsLastRun ? [] : runsOf([inJournal, lastKnown.get(rows.salt)], segments, keys);
+  const later = newest && !(salt && Buffer.compare(newest.salt, salt) === 0) ? newest.frames : [];
   const earlier = salt ? framesOfRun(segments, salt, keys) : [];
   const all = [...earlier.filter(({ number }) => number < (later[0]?.number ?? Infinity)), ...later];
   const isMissing = ({ number }: Frame) => number > inTables;
@@ -145,6 +146,14 @@ function changesOf(frames: readonly Frame[]): Changes {
     changes.set(table, values.set(key, value?.frame.subarray(value.start, value.end)));
   }
   return changes;
+}
+
+/** The runs with these salts, the newest first. */
+function runsOf(salts: readonly (Uint8Array | undefined)[], segments: readonly Buffer[], keys: DataKeys | undefined) {
+  const distinct = new Map(salts.filter((salt) => salt !== undefined).map((salt) => [salt.join(), salt]));
+  return [...distinct.values()]
+    .map((salt) => ({ salt, frames: framesOfRun(segments, salt, keys) }))
+    .sort((a, b) => (b.frames.at(-1)?.number ?? 0) - (a.frames.at(-1)?.number ?? 0));
 }
 
 /** In order. The row that names their key may be lost, but a frame can be decrypted only with its own. */

@@ -23,7 +23,7 @@ import type { PlacedWrite } from "../rebuild/shared-leaves.js";
 import { SealedTable } from "../sealed-table.js";
 import { type DamagedStore, type DamagedStoreOptions, readDamagedStore } from "./damaged-store.js";
 import { segmentBytes } from "./journal-file.js";
-import { appliedWrite, hasRun } from "./journal-replay.js";
+import { appliedWrite, hasRun, idWrite } from "./journal-replay.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
 import { areKeysProven, requireOwnKeys } from "./own-keys.js";
@@ -41,6 +41,8 @@ const rowsPerCommit = 16_384;
 const bytesPerCommit = 16 * 2 ** 20;
 
 const emptyStoreBytesMax = 256 * 1024;
+
+const emptyJournalTable = { name: journalTable, get: () => undefined, range: () => [], count: () => 0 };
 
 /** What the new store is to hold. */
 export interface RebuiltStore {
@@ -133,7 +135,7 @@ async function tryInPlace(
   if (unreplayedBytes > 0 && !keepsJournal) kinds.push("unreplayed");
   for (const kind of kinds) await writeStore(join(directory, "rebuilding", kind), doubtfulRows(damaged, kind), keys);
   // No earlier, or each failed attempt would leave another copy, and less room for the next.
-  rebuildInPlace(file, writes, keys, () => {
+  rebuildInPlace(file, withJournalId(writes, file.journalId), keys, () => {
     for (const kind of kinds) setPartAside(directory, join("rebuilding", kind));
     rmSync(join(directory, "rebuilding"), { recursive: true, force: true });
     mkdirSync(join(directory, keepsJournal ? oldJournal : spentJournal), { recursive: true });
@@ -163,10 +165,15 @@ function roomFor(writes: Iterable<LmdbWrite>): number {
 
 /** Adds the number of commits. Others have seen it, and would take a store with fewer for an old copy. */
 function* withPosition({ writes, areCommitsLost }: RebuiltStore, commits: number): Generator<PlacedWrite> {
-  const table = { name: journalTable, get: () => undefined, range: () => [], count: () => 0 };
   yield* writes;
-  yield appliedWrite(new SealedTable(table), commits);
-  yield { ...lostCommitsWrite({ table: () => table }, areCommitsLost), table: journalTable };
+  yield appliedWrite(new SealedTable(emptyJournalTable), commits);
+  yield { ...lostCommitsWrite({ table: () => emptyJournalTable }, areCommitsLost), table: journalTable };
+}
+
+/** The old pages stay in the file. After further damage, they would make a journal with a new id look foreign. */
+function* withJournalId(writes: Iterable<PlacedWrite>, id: Uint8Array | undefined): Generator<PlacedWrite> {
+  yield* writes;
+  if (id) yield idWrite(new SealedTable(emptyJournalTable), id);
 }
 
 async function writeStore(directory: string, writes: Iterable<LmdbWrite>, keys: DataKeys | undefined): Promise<void> {

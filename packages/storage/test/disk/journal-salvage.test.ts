@@ -1,6 +1,6 @@
 /** A crash, and then damage to the tables: what becomes of the journal, also if it is not the right one. */
 import { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { smallVolume } from "@quorumfs/test-support/disks";
@@ -44,11 +44,16 @@ describe.each([
 
   /** @param crashed gets a copy in which only the journal has these commits */
   async function run(name: string, commits: readonly Files[], crashed?: string): Promise<void> {
-    const disk = openLmdbDisk({ directory: join(root.path, name), keys, settleMs: 3_600_000 });
+    const disk = openLmdbDisk({
+      directory: resolve(root.path, name),
+      keys,
+      settleMs: 3_600_000,
+      isOnlyCopy: () => true,
+    });
     const table = new SealedTable(disk.table("records"));
     for (const files of commits.map((each) => Object.entries(each)))
       await disk.commit(files.map(([key, text]) => table.write(Buffer.from(key), text && Buffer.from(text))));
-    if (crashed) cpSync(join(root.path, name), join(root.path, crashed), { recursive: true });
+    if (crashed) cpSync(resolve(root.path, name), join(root.path, crashed), { recursive: true });
     await disk.close();
   }
 
@@ -91,6 +96,40 @@ describe.each([
     using store = readDamagedStore(optionsOf(directory));
     expect(filesIn(store.table("records"))).toEqual(journaled);
     if (volume) expect(existsSync(join(directory, "../set-aside-1"))).toBe(false);
+  });
+
+  test("keeps them if a bad sector has also hit the journal's first frame", async () => {
+    const directory = zero(copyOf("crashed"), lists);
+    const path = join(directory, segments[0]);
+    writeFileSync(path, readFileSync(path).fill(0, pageBytes, pageBytes + 512));
+    await rebuildStore(optionsOf(directory), keepAll);
+    using store = readDamagedStore(optionsOf(directory));
+    expect(filesIn(store.table("records"))).toEqual(journaled);
+  });
+
+  testOnVolume("recognizes its journal by pages from before a rebuild in place", async () => {
+    const rebuilt = zero(copyOf("later"), lists);
+    const before = readFileSync(join(rebuilt, file));
+    await rebuildStore(optionsOf(rebuilt), keepAll);
+    await run(rebuilt, [{ a: "fourth", d: "first" }], "crashed again");
+    const isNew = (bytes: Buffer, at: number) =>
+      !bytes.subarray(at, at + pageBytes).equals(before.subarray(at, at + pageBytes));
+    const directory = zero(copyOf("crashed again"), (bytes) =>
+      all(bytes).filter((page) => isNew(bytes, page * pageBytes)),
+    );
+    using store = readDamagedStore(optionsOf(directory));
+    expect(filesIn(store.table("records"))).toEqual({ a: "fourth", d: "first" });
+    expect(store.areCommitsLost).toBe(true);
+  });
+
+  testOnVolume("does not take a commit from before a rebuild in place for its last", async () => {
+    const directory = copyOf("crashed");
+    const before = readFileSync(join(directory, file));
+    await rebuildStore(optionsOf(directory), keepAll);
+    await run(directory, []);
+    writeFileSync(join(directory, file), before.fill(0, 0, 2 * pageBytes));
+    using store = readDamagedStore(optionsOf(directory));
+    expect(store.areCommitsLost).toBe(true);
   });
 
   test("finds the files in its journal wherever its tables are cut off", () => {
