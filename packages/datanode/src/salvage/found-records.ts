@@ -128,8 +128,23 @@ export class FoundRecords {
     }
   }
 
-  /** The newest record of a file. Other stores count only if no current one, and no later spare, has a record. */
+  /** The newest record of a file. A journal that was not replayed may have a later one than the tables. */
   newest(key: Buffer): FoundRecord | undefined {
+    const stored = this.#newestStored(key);
+    const journals = this.#sources.filter(({ kind }) => kind === "unreplayed");
+    const journaled = newestIn(journals, key);
+    if (!journaled || (stored && !isLater(journaled.record, stored.record))) return stored;
+    const { source, record } = journaled;
+    // A store that has been rebuilt since, and has no record, may have deleted the file.
+    const isOwner = ({ directory, storeId }: Source) =>
+      directory === source.directory || (stored !== undefined && storeId !== undefined && storeId === source.storeId);
+    if (record.isTombstone || !this.#holdersOf(key).some(isOwner))
+      return stored && { ...stored, doubt: `${source.directory} has a later change, ${doubts.unreplayed}` };
+    return { record, doubt: `only ${source.directory} has it, ${doubts.unreplayed}`, isFromCurrentStore: false };
+  }
+
+  /** Other stores count only if no current one, and no later spare, has a record. */
+  #newestStored(key: Buffer): FoundRecord | undefined {
     const holders = this.#holdersOf(key);
     const current = newestIn([...holders, ...this.#laterSpares], key);
     if (current) {
@@ -289,6 +304,12 @@ function newestIn(sources: readonly Source[], key: Buffer) {
     return row.kind === "intact" ? [{ source, record: row.record }] : [];
   });
   return found.sort((a, b) => compareBallots(b.record.accepted, a.record.accepted))[0];
+}
+
+/** Ballots alone cannot tell: a store that has lost commits uses theirs again. */
+function isLater(record: StoredRecord, other: StoredRecord): boolean {
+  const timeOf = (one: StoredRecord) => one.decode().value.modifiedAtMs;
+  return compareBallots(record.accepted, other.accepted) > 0 && timeOf(record) >= timeOf(other);
 }
 
 /** Whether a store has the record of a key, or knows that it has none. */

@@ -76,7 +76,7 @@ export interface DamagedStore extends Disposable {
   table(name: string): SalvagedTable;
   /** The newest versions that are left of rows which the table has lost. They may have been replaced or deleted since. */
   unproven(name: string): SalvagedTable;
-  /** The journal's copies of rows that a searched table may have lost. They may be outdated, or another store's. */
+  /** The journal's copies of rows that a searched table may lack. They may be outdated, or another store's. */
   unreplayed(name: string): SalvagedTable;
   /** Whether the journal has frames that were not replayed, and may never have reached the tables. */
   readonly isJournalNeeded: boolean;
@@ -226,13 +226,15 @@ function absentTableOf(commit: SalvagedCommit | undefined): SalvagedTable {
 }
 
 function unreplayedOf(
-  { tables, table, journal }: ReturnType<typeof withJournal>,
+  { tables, table, journal, skipped }: ReturnType<typeof withJournal>,
   { byCheck, byHash }: RowSearch,
 ): Pick<DamagedStore, "unreplayed" | "tableNames"> {
   const searched = Object.keys({ ...byCheck, ...byHash });
   // A row without a check of its own may be damaged unnoticed. Its hash tells salvage which copy is right.
   const isWanted = (name: string, key: Buffer, value: Buffer) =>
-    isLost(table(name), key) || (name in byHash && table(name).get(key)?.equals(value) === false);
+    isLost(table(name), key) ||
+    (skipped.get(name)?.has(key.toString("latin1")) === true && !table(name).get(key)?.equals(value)) ||
+    (name in byHash && table(name).get(key)?.equals(value) === false);
   const unreplayed = new Map<string, SalvagedTable>();
   for (const [name, values] of searched.length > 0 ? allChangesIn(journal) : []) {
     if (!searched.includes(name)) continue;

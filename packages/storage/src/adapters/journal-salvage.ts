@@ -8,7 +8,7 @@
 import { Buffer } from "node:buffer";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { FrameCipher } from "../encryption/frame-cipher.js";
-import { type Frame, frameAlign, frameNumberAt, highestFrameNumber } from "../journal/frame.js";
+import { type Frame, frameAlign, frameNumberAt, highestFrameNumber, saltBytes } from "../journal/frame.js";
 import { lostCommitsKey } from "../journal/lost-commits.js";
 import { framesIn } from "../journal/recovery.js";
 import { unlessDamaged } from "../lmdb/tree-check.js";
@@ -20,11 +20,16 @@ import { appliedIn, areLabelled, firstSaltOf, isOwnSegment, lacksSegment, type M
 /** By table, and by key in Latin-1. Undefined removes the row. */
 type Changes = ReadonlyMap<string, ReadonlyMap<string, Buffer | undefined>>;
 
+interface LastKnownMeta extends Meta {
+  /** False if the tables may have more frames than its `applied` says. */
+  readonly isAppliedProven: boolean;
+}
+
 export interface FoundJournal {
   readonly segments: readonly (Buffer | undefined)[];
   readonly keys: DataKeys | undefined;
   /** See {@link lastKnownMeta}. */
-  readonly lastKnown: Meta;
+  readonly lastKnown: LastKnownMeta;
 }
 
 interface JournalSalvageOptions extends FoundJournal {
@@ -36,6 +41,8 @@ interface JournalSalvageOptions extends FoundJournal {
 interface SalvagedJournal {
   /** The writes that the tables lack, also those after a frame that is lost. */
   readonly changes: Changes;
+  /** The writes before a lost frame that the tables may lack, or may have replaced with that frame's. */
+  readonly skipped: Changes;
   readonly applied: number;
   readonly areCommitsLost: boolean;
   readonly isJournalDamaged: boolean;
@@ -49,15 +56,18 @@ interface SalvagedJournal {
  * @param table the journal's table in the newest commit
  * @param scans tried in turn, while such a row is lost
  */
-export function lastKnownMeta(table: SalvagedTable, scans: readonly (() => Unreached)[]): Meta {
+export function lastKnownMeta(table: SalvagedTable, scans: readonly (() => Unreached)[]): LastKnownMeta {
   const wanted = [rows.id, rows.salt, rows.applied];
   const check = (key: Buffer, row: Buffer) => wanted.some((one) => one.equals(key)) && isSealedRow(key, row);
+  let isAppliedProven = table.get(rows.applied) !== undefined;
   const withScan = (known: SalvagedTable, scan: () => Unreached): SalvagedTable => {
     if (!wanted.some((key) => isLost(known, key))) return known;
     const { current, unproven } = findRows(known, scan().leaves(), check);
+    isAppliedProven ||= current.has(rows.applied.toString("latin1"));
     return withRows(known, new Map([...unproven, ...current]));
   };
-  return metaOf(scans.reduce(withScan, table));
+  const meta = metaOf(scans.reduce(withScan, table));
+  return { ...meta, isAppliedProven };
 }
 
 /** @param table the journal's table in the commit that is being read */
@@ -70,7 +80,9 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
   // Frames before a gap may be left over from an earlier use of their segment, and older than the tables.
   const afterLastGap = found.findLastIndex(({ number }, index) => found[index - 1]?.number !== number - 1);
   const isOutdated = found.length > 0 && found.every(({ number }) => number < reached);
-  const frames = meta.get(rows.applied) ? found : isOutdated ? [] : found.slice(afterLastGap);
+  const isSafe = ({ number }: Frame, index: number) =>
+    !isOutdated && (index >= afterLastGap || (lastKnown.isAppliedProven && number > reached));
+  const frames = meta.get(rows.applied) ? found : found.filter(isSafe);
   const applied = frames.at(-1)?.number ?? inTables;
   const highest = Math.max(0, ...segments.map(highestFrameNumber));
   const id = meta.get(rows.id);
@@ -78,7 +90,13 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
   const mayLackRun = !isNewest && (!id || !areLabelled(options.segments, id) || highest === 0 || highest > applied);
   const hasDoubtfulFrames = doubtful.some((segment) => highestFrameNumber(segment) > 0);
   const isRefused = table.lost.length > 0 && (isOutdated || hasDoubtfulFrames);
-  const isJournalDamaged = isRefused || lacksSegment(meta, options.segments) || hasHole(frames, segments);
+  // A segment is begun again only when the tables have all its frames.
+  const begun = Math.min(...segments.map((segment) => frameNumberAt(segment, frameAlign)));
+  const skipped = found
+    .slice(0, found.length - frames.length)
+    .filter(({ number }) => number > reached && number >= begun);
+  const isJournalDamaged =
+    isRefused || lacksSegment(meta, options.segments) || hasHole([...skipped, ...frames], segments);
   const areCommitsLost = [
     table.lost.length > 0,
     hasUnknownRun,
@@ -88,14 +106,10 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
     isJournalDamaged,
     mayLackRun,
   ].includes(true);
-  // A segment is begun again only when the tables have all its frames.
-  const begun = Math.min(...segments.map((segment) => frameNumberAt(segment, frameAlign)));
-  const skipped = found
-    .slice(0, found.length - frames.length)
-    .filter(({ number }) => number > reached && number >= begun);
   const isJournalNeeded = hasDoubtfulFrames || highest > applied || skipped.length > 0;
   return {
     changes: changesOf(frames),
+    skipped: changesOf(skipped),
     applied: Math.max(applied, reached),
     areCommitsLost,
     isJournalDamaged,
@@ -106,7 +120,10 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
 /** The last write of each row that can still be read, however old. Segments that are known to be foreign are left out. */
 export function allChangesIn({ segments: all, keys, lastKnown }: FoundJournal): Changes {
   const segments = all.filter((segment) => segment !== undefined);
-  const salts = [...saltsOf(segments.filter((segment) => !isForeign(lastKnown, segment))), lastKnown.get(rows.salt)];
+  const salts = [
+    ...segments.filter((segment) => !isForeign(lastKnown, segment)).map(likelySaltOf),
+    lastKnown.get(rows.salt),
+  ];
   const frames = runsOf(salts, segments, keys).flatMap((run) => run.frames);
   return changesOf(frames.sort((a, b) => a.number - b.number));
 }
@@ -164,6 +181,13 @@ function framesOfRun(segments: readonly Buffer[], salt: Uint8Array, keys: DataKe
     if (frames.length > 0) return frames.sort((a, b) => a.number - b.number);
   }
   return [];
+}
+
+/** The salt of the first intact frame. Not for a replay: a value in a damaged frame can pose as that one. */
+function likelySaltOf(segment: Buffer): Buffer | undefined {
+  for (let offset = frameAlign; offset < segment.length; offset += frameAlign)
+    if (frameNumberAt(segment, offset) > 0) return segment.subarray(offset, offset + saltBytes);
+  return undefined;
 }
 
 /** The salts of the segments whose first frame is intact, the newest first. */

@@ -61,6 +61,8 @@ describe.each([
     root = await temporaryDirectory("quorumfs-");
     await run("later", [{ a: "first", b: "first", c: "first" }, { a: "second" }, { c: undefined }], "crashed");
     await run("later", [{ a: "third", b: undefined }]);
+    await run("holed", [{ a: "first", b: "first" }]);
+    await run("holed", [{ a: "second", b: undefined, c: "first" }, { c: "second" }, { d: "first" }], "holed crashed");
     await run("large", [large]);
     await run("foreign", Array<Files>(9).fill({ a: "foreign", b: "foreign" }));
   });
@@ -105,6 +107,40 @@ describe.each([
     await rebuildStore(optionsOf(directory), keepAll);
     using store = readDamagedStore(optionsOf(directory));
     expect(filesIn(store.table("records"))).toEqual(journaled);
+  });
+
+  /** Destroys a frame of one block, and its parity. */
+  function withoutFrame(directory: string, index: number): string {
+    const [path, start] = [join(directory, segments[0]), (1 + 2 * index) * pageBytes];
+    writeFileSync(path, readFileSync(path).fill(0, start, start + 2 * pageBytes));
+    return directory;
+  }
+
+  test("replays the frames before a hole if a scan proves that the tables lack them", () => {
+    using store = readDamagedStore(optionsOf(withoutFrame(zero(copyOf("holed crashed"), lists), 1)));
+    expect(filesIn(store.table("records"))).toEqual({ a: "second", c: "first", d: "first" });
+    expect(store).toMatchObject({ areCommitsLost: true, isJournalDamaged: true });
+  });
+
+  test("serves or offers the files before a hole, whichever page is lost", () => {
+    for (const page of all(readFileSync(join(root.path, "holed crashed", file)))) {
+      using store = readDamagedStore(optionsOf(zero(withoutFrame(copyOf("holed crashed"), 1), () => [page])));
+      const found = { ...filesIn(store.table("records")), ...filesIn(store.unreplayed("records")) };
+      expect({ page, ...found }).toMatchObject({ page, a: "second", c: "first", d: "first" });
+      expect(store.isJournalDamaged).toBe(true);
+    }
+  });
+
+  test("does not undo a write that the tables have from the frame in a hole", () => {
+    using store = readDamagedStore(optionsOf(withoutFrame(zero(copyOf("holed"), lists), 1)));
+    expect(filesIn(store.table("records"))).toEqual({ a: "second", c: "second", d: "first" });
+  });
+
+  test("offers the files behind a hole at the journal's start if no page has the salt", async () => {
+    const directory = withoutFrame(zero(copyOf("crashed"), all), 0);
+    await rebuildStore(optionsOf(directory), keepAll);
+    using aside = readDamagedStore(optionsOf(join(directory, "../set-aside-1")));
+    expect([aside.table("records"), aside.unreplayed("records")].map(filesIn)).toEqual([{}, { a: "second" }]);
   });
 
   testOnVolume("recognizes its journal by pages from before a rebuild in place", async () => {
