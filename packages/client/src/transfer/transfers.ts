@@ -64,7 +64,7 @@ export class Transfers {
       bucketInfo,
       lifetimes: new Lifetimes(deps.abortListeners),
       staging: new Staging({ clock, log, newSpillFile }),
-      buffers: new UploadBuffers(clock),
+      buffers: new UploadBuffers(clock, { hashOnThreads }),
       commitTurns: new CommitTurns(clock),
       openReads: new OpenReads(deps),
       readAhead: new ReadAhead(clock),

@@ -60,7 +60,7 @@ describe("upload buffers", () => {
     expect(buffers.isUnderPressure).toBe(true);
   });
 
-  it("frees buffers held by slow replicas for waiting callers, newest first, down to half of the memory", async () => {
+  it("frees buffers held by slow replicas for waiting callers, newest first, down to three chunks", async () => {
     const clock = new VirtualClock();
     const buffers = new UploadBuffers(clock);
     const lifetime = new Lifetime();

@@ -9,7 +9,7 @@ import { pageBytes } from "./buffer-pool.js";
 import { withinMemoryLimit } from "./memory-limit.js";
 
 /** What one client fills and sends at once, and room for the gaps between. */
-const arenaBytes = withinMemoryLimit(80 * 2 ** 20);
+const arenaBytes = withinMemoryLimit(96 * 2 ** 20);
 /** Longer than the hash threads stay, since they keep alive what they have seen. */
 const idleMs = 12_000;
 

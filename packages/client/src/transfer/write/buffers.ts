@@ -1,16 +1,18 @@
 /**
- * The buffer pool for all uploads of one client, up to six chunks in size. A buffer is taken for a complete chunk, and
+ * The buffer pool for all uploads of one client. A buffer is taken for a complete chunk, and
  * returned when the last replica is done with it. A *straggler* is a chunk that is durable on a quorum but still being
- * sent to a slow replica. Stragglers may hold half of the memory, so that a slow replica gets what it can without
+ * sent to a slow replica. Stragglers may hold three chunks, so that a slow replica gets what it can without
  * slowing the others.
  */
 import { assert, type CancelTimer, chunkBytesMax, type Clock } from "@quorumfs/core";
-import { copyInto, crc32c, sharedBuffers, withinMemoryLimit } from "@quorumfs/platform";
+import { copyInto, crc32c, isMemoryScarce, sharedBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { Lifetime } from "../lifetime.js";
 
 /** Enough to overlap reading, hashing and sending to three replicas; with the transport's buffers, under 64 MiB. */
 export const uploadBytesMax = withinMemoryLimit(6) * chunkBytesMax;
 export const stragglingBytesMax = uploadBytesMax / 2;
+/** More, for the chunks that wait for a hash thread. There are no such threads while memory is scarce. */
+const hashingBytesMax = isMemoryScarce ? 0 : 5 * chunkBytesMax;
 // Small files get small buffers, so that more of them can be in flight.
 const capacities = [16, 8, 4, 2, 1].map((share) => chunkBytesMax / share);
 // A replica counts as slow once it lags by this much.
@@ -32,13 +34,15 @@ interface Waiter {
 
 export class UploadBuffers {
   readonly #clock: Clock;
+  readonly #bytesMax: number;
   #takenBytes = 0;
   readonly #waiters = new Set<Waiter>();
   /** Each straggler with the time at which it became one, oldest first. */
   readonly #stragglers = new Map<Straggler, number>();
   #cancelAbandonTimer: CancelTimer | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, { hashOnThreads }: { readonly hashOnThreads?: boolean | undefined } = {}) {
+    this.#bytesMax = uploadBytesMax + (hashOnThreads ? hashingBytesMax : 0);
     this.#clock = clock;
   }
 
@@ -95,7 +99,7 @@ export class UploadBuffers {
   tryTake(lifetime: Lifetime, expectedBytes: number): ChunkBuffer | undefined {
     lifetime.check();
     const capacity = capacityFor(expectedBytes);
-    return this.#waiters.size === 0 && this.#takenBytes + capacity <= uploadBytesMax ? this.#lend(capacity) : undefined;
+    return this.#waiters.size === 0 && this.#takenBytes + capacity <= this.#bytesMax ? this.#lend(capacity) : undefined;
   }
 
   #lend(capacity: number): ChunkBuffer {
@@ -116,7 +120,7 @@ export class UploadBuffers {
 
   #serveWaiters(): void {
     for (const waiter of this.#waiters) {
-      if (this.#takenBytes + waiter.capacity > uploadBytesMax) return;
+      if (this.#takenBytes + waiter.capacity > this.#bytesMax) return;
       this.#waiters.delete(waiter);
       waiter.take(this.#lend(waiter.capacity));
     }
