@@ -38,7 +38,7 @@ const openFilesMaxDefault = 256;
 const uncachedFilesMax = 16;
 
 /** An fsync holds a thread for milliseconds, and reads and the journal need threads too. */
-const syncsMaxDefault = Math.max(1, Math.floor(threadPool.forChunks / 2));
+const syncsMaxDefault = Math.max(1, Math.floor((2 * threadPool.forChunks) / 3));
 
 const namePattern = /^[0-9a-f]{1,64}$/;
 const placePattern = /^(\d{6,12})\/[0-9a-f]{1,64}$/;
@@ -50,7 +50,7 @@ export interface ContentFilesOptions {
   readonly shelfFilesMax?: number;
   /** How many files stay open after a read. Default: 256. */
   readonly openFilesMax?: number;
-  /** Maximum number of concurrent file syncs. Default: half of the thread pool. */
+  /** Maximum number of concurrent file syncs. Default: two thirds of the threads for chunks. */
   readonly syncsMax?: number;
   /** Disk space for damaged files. Default: 256 MiB. */
   readonly quarantineBytesMax?: number;
