@@ -6,6 +6,7 @@
  * tables of which nothing is left. What is not replayed may still be the last copy of a row, and is kept for salvage.
  */
 import { Buffer } from "node:buffer";
+import { QuorumError } from "@quorumfs/core";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { FrameCipher } from "../encryption/frame-cipher.js";
 import { type Frame, frameAlign, frameNumberAt, highestFrameNumber, saltBytes } from "../journal/frame.js";
@@ -121,7 +122,7 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
 export function allChangesIn({ segments: all, keys, lastKnown }: FoundJournal): Changes {
   const segments = all.filter((segment) => segment !== undefined);
   const salts = [
-    ...segments.filter((segment) => !isForeign(lastKnown, segment)).map(likelySaltOf),
+    ...segments.filter((segment) => !isForeign(lastKnown, segment)).flatMap(likelySaltsOf),
     lastKnown.get(rows.salt),
   ];
   const frames = runsOf(salts, segments, keys).flatMap((run) => run.frames);
@@ -168,8 +169,17 @@ function changesOf(frames: readonly Frame[]): Changes {
 /** The runs with these salts, the newest first. */
 function runsOf(salts: readonly (Uint8Array | undefined)[], segments: readonly Buffer[], keys: DataKeys | undefined) {
   const distinct = new Map(salts.filter((salt) => salt !== undefined).map((salt) => [salt.join(), salt]));
+  const framesOf = (salt: Uint8Array): readonly Frame[] => {
+    try {
+      return framesOfRun(segments, salt, keys);
+    } catch (thrown) {
+      // With a damaged salt, or from another store, an encrypted frame has a good checksum but cannot be read.
+      if (thrown instanceof QuorumError && thrown.code === "corrupt") return [];
+      throw thrown;
+    }
+  };
   return [...distinct.values()]
-    .map((salt) => ({ salt, frames: framesOfRun(segments, salt, keys) }))
+    .map((salt) => ({ salt, frames: framesOf(salt) }))
     .sort((a, b) => (b.frames.at(-1)?.number ?? 0) - (a.frames.at(-1)?.number ?? 0));
 }
 
@@ -183,11 +193,15 @@ function framesOfRun(segments: readonly Buffer[], salt: Uint8Array, keys: DataKe
   return [];
 }
 
-/** The salt of the first intact frame. Not for a replay: a value in a damaged frame can pose as that one. */
-function likelySaltOf(segment: Buffer): Buffer | undefined {
-  for (let offset = frameAlign; offset < segment.length; offset += frameAlign)
-    if (frameNumberAt(segment, offset) > 0) return segment.subarray(offset, offset + saltBytes);
-  return undefined;
+/**
+ * The salts of the first two intact frames, since a frame's checksum does not cover its salt. Not for a replay: a value
+ * in a damaged frame can pose as a frame.
+ */
+function likelySaltsOf(segment: Buffer): readonly Buffer[] {
+  const salts: Buffer[] = [];
+  for (let offset = frameAlign; offset < segment.length && salts.length < 2; offset += frameAlign)
+    if (frameNumberAt(segment, offset) > 0) salts.push(segment.subarray(offset, offset + saltBytes));
+  return salts;
 }
 
 /** The salts of the segments whose first frame is intact, the newest first. */

@@ -143,6 +143,14 @@ describe.each([
     expect([aside.table("records"), aside.unreplayed("records")].map(filesIn)).toEqual([{}, { a: "second" }]);
   });
 
+  test("offers the files behind a first frame whose salt is damaged, if no page has the salt", () => {
+    const directory = zero(copyOf("crashed"), all);
+    const path = join(directory, segments[0]);
+    writeFileSync(path, readFileSync(path).fill(1, pageBytes, pageBytes + 8));
+    using store = readDamagedStore(optionsOf(directory));
+    expect(filesIn(store.unreplayed("records"))).toMatchObject({ a: "second" });
+  });
+
   testOnVolume("recognizes its journal by pages from before a rebuild in place", async () => {
     const rebuilt = zero(copyOf("later"), lists);
     const before = readFileSync(join(rebuilt, file));
