@@ -22,6 +22,7 @@ test(
   timeoutMs,
 );
 
+// The model needs root, a C compiler, libfuse and a loop device.
 (canModelHardDisk() ? test : test.skip)(
   "s3: on the modelled hard disk, every upload, read and delete waits for the disk",
   async () => {

@@ -31,6 +31,7 @@ async function besideServer({ args, until = "^ready ", script = "", variables = 
   }
 }
 
+// The servers take their default ports, which is safe only in a namespace of their own.
 (canIsolate ? describe : describe.skip)("with the right to make a network namespace", () => {
   test("in the image, commands work with the default password, and say how to get an address for others", async () => {
     const script = `

@@ -374,6 +374,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
 
   // The second flush is the last before the switch to the new trees. CI runs `killed-rebuild.test.ts` instead.
   if (isSoak && isKilled) {
+    // Only strace can kill the server at an exact system call.
     (isInstalled("strace") ? test : test.skip).each([2, 3])(
       "loses nothing if it is killed at flush %i of a rebuild in place",
       async (flush) => {

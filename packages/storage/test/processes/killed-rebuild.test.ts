@@ -42,6 +42,7 @@ const cases = [
   ...(isSoak ? [{ fate: "replayed", isEncrypted: false }] : []),
 ];
 
+// A rebuild is in place only on a volume without room, which needs the right to mount.
 (volume ? test : test.skip).each(cases)(
   "no kill loses the writes in a journal that is to be $fate (encrypted: $isEncrypted)",
   async ({ fate, isEncrypted }) => {
