@@ -326,8 +326,12 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     if (this.#closing) throw new QuorumError({ code: "unavailable", message: "the content files are closed" });
   }
 
-  #syncAndClose(handle: OpenFile | OpenDirectory): Promise<void> {
-    return this.#trust.sync(() => handle.sync()).finally(() => handle.close());
+  async #syncAndClose(handle: OpenFile | OpenDirectory): Promise<void> {
+    try {
+      await this.#trust.sync(() => handle.sync());
+    } finally {
+      await handle.close();
+    }
   }
 
   async #closeCached(path: string): Promise<void> {
