@@ -30,6 +30,7 @@ const keepAll = (store: DamagedStore) => ({
 
 const volume = smallVolume({ bytes: 12 * 2 ** 20 });
 if (!volume) console.warn("SKIPPED: a rebuild on a full volume. This needs the right to mount a tmpfs.");
+// A rebuild is in place only on a volume without room, which needs the right to mount.
 const testOnVolume = volume ? test : test.skip;
 afterAll(() => volume?.remove());
 
