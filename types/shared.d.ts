@@ -519,6 +519,8 @@ declare class Pace {
   /** Whether anybody depends on the usual intervals is for the process's role to say. */
   mayRest: () => boolean;
   constructor(clock: Timers);
+  /** True also if the process may not rest. */
+  get isUnused(): boolean;
   get isResting(): boolean;
   /** Ends a rest, and puts off the next. Work that is overdue runs within moments. */
   use(): void;
@@ -989,6 +991,8 @@ interface CallContext {
   readonly principal?: Principal | undefined;
   /** Aborted when the caller has disconnected or cancelled, or its deadline has passed. */
   readonly signal: CancelSignal;
+  /** For a repeated call that has a stream of its own: aborted when that stream ends, also between two calls. */
+  readonly streamEnded?: CancelSignal | undefined;
 }
 /** One procedure that a server offers. Create it with `unaryRoute`, `serverStreamRoute` or `duplexRoute`. */
 type Route =

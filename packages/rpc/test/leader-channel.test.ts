@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { QuorumError } from "@quorumfs/core";
+import { pause, QuorumError } from "@quorumfs/core";
 import { AdminServiceService, ControlServiceService } from "@quorumfs/proto";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { LeaderChannel } from "../src/leader/leader-channel.js";
@@ -28,5 +28,30 @@ test("a SuperNode that does not know its own address yet is still reached afterw
   const channel = new LeaderChannel({ addresses: ["first", "second"], connection: {}, network, clock });
   await clock.settle(channel.unary(AdminServiceService.getStatus, {}, { timeoutMs: 1000 }));
   expect(channel.addresses).toEqual(["first", "second"]);
+  channel.close();
+});
+
+test("the leader is checked once a second during a watch, and twice while a call waits for it", async () => {
+  const clock = new VirtualClock();
+  const never = new Promise(() => undefined);
+  let checks = 0;
+  const server = {
+    unary: async (method) => (method === ControlServiceService.findLeader ? { leads: ++checks > 0 } : never),
+    serverStream: async function* () {
+      yield await never;
+    },
+    close: () => undefined,
+  };
+  const network = { connect: () => server };
+  const channel = new LeaderChannel({ addresses: ["first", "second"], connection: {}, network, clock });
+  const checksIn = async (durationMs: number) => {
+    checks = 0;
+    await clock.settle(pause(clock, durationMs));
+    return checks;
+  };
+  void channel.serverStream(AdminServiceService.watchEvents, {}, {}).next();
+  expect(await checksIn(10_100)).toBe(10);
+  void channel.unary(AdminServiceService.getStatus, {}, {});
+  expect(await checksIn(10_100)).toBe(20);
   channel.close();
 });

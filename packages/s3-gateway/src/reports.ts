@@ -1,7 +1,16 @@
 /** Periodically reports to the SuperNode that this gateway is running, its URL, its health, and the access keys used. */
 import { hostname } from "node:os";
 import type { GatewayReport, HeldKeys, QuorumFs } from "@quorumfs/client";
-import { addressOf, type Clock, type KeyService, type Log, pause, QuorumError, routineOf } from "@quorumfs/core";
+import {
+  addressOf,
+  alignedMs,
+  type Clock,
+  type KeyService,
+  type Log,
+  pause,
+  QuorumError,
+  routineOf,
+} from "@quorumfs/core";
 import { installedVersion } from "@quorumfs/platform";
 import type { S3GatewayConfig } from "./config.js";
 import type { KeyWatch } from "./encryption/key-watch.js";
@@ -52,6 +61,7 @@ export class Reports {
   }
 
   async #repeat(identity: Identity): Promise<void> {
+    const { clock } = this.#options;
     const { signal } = this.#closing;
     // Closing cuts the pause short, and one last report tells the SuperNode that this gateway is stopping.
     for (let stopping = false; !stopping;) {
@@ -60,7 +70,7 @@ export class Reports {
         await this.#lookAtKeys();
         await this.#send(identity);
       }
-      await pause(routineOf(this.#options.clock), reportEveryMs, signal);
+      await pause(routineOf(clock), alignedMs(clock, reportEveryMs), signal);
       if (!signal.aborted) await Promise.all([this.#options.health.check({ isRoutine: true }), this.#lookAtKeys()]);
       stopping = signal.aborted;
       await this.#send(identity, stopping);

@@ -35,8 +35,13 @@ export class Pace {
     this.#usedAtMs = clock.nowMs();
   }
 
+  /** True also if the process may not rest. */
+  get isUnused(): boolean {
+    return this.#clock.nowMs() - this.#usedAtMs >= restAfterMs;
+  }
+
   get isResting(): boolean {
-    return this.#clock.nowMs() - this.#usedAtMs >= restAfterMs && this.mayRest();
+    return this.isUnused && this.mayRest();
   }
 
   /** Ends a rest, and puts off the next. Work that is overdue runs within moments. */

@@ -100,6 +100,8 @@ export interface CallContext {
   readonly principal?: Principal | undefined;
   /** Aborted when the caller has disconnected or cancelled, or its deadline has passed. */
   readonly signal: CancelSignal;
+  /** For a repeated call that has a stream of its own: aborted when that stream ends, also between two calls. */
+  readonly streamEnded?: CancelSignal | undefined;
 }
 
 /** One procedure that a server offers. Create it with `unaryRoute`, `serverStreamRoute` or `duplexRoute`. */

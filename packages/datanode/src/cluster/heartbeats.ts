@@ -1,4 +1,4 @@
-import { type CancelTimer, type Clock, type Disk, noop, restTickMs } from "@quorumfs/core";
+import { alignedMs, type CancelTimer, type Clock, type Disk, noop, restTickMs } from "@quorumfs/core";
 import type { Load, PartitionSync } from "@quorumfs/proto";
 import type { ActivityReport } from "../observe/activity-report.js";
 import type { EventOutbox } from "../observe/event-outbox.js";
@@ -95,7 +95,7 @@ export class Heartbeats {
             unreached: ranges.length > 0 ? { ranges } : undefined,
           });
         }
-        cancelNext = (pace ?? clock).after(heartbeatMs, send);
+        cancelNext = (pace ?? clock).after(alignedMs(clock, heartbeatMs), send);
       };
       this.#sendNow = () => {
         cancelNext?.();

@@ -1,3 +1,5 @@
+import { alignedMs } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
 import { keepAliveMs } from "./limits.js";
 
 /** The parts of an HTTP/2 session that keepalive needs. */
@@ -32,14 +34,16 @@ export function keepAlive(
     clearTimeout(pingTimer);
     pingTimer = undefined;
   };
-  const pingInterval = setInterval(() => {
+  const clock = systemClock();
+  const ping = (): void => {
+    cancelPing = clock.after(alignedMs(clock, everyMs), ping);
     if (session.connecting || session.destroyed || pingTimer !== undefined) return;
     startPingTimer(session.socket.bytesRead);
     session.ping(stopPingTimer);
-  }, everyMs);
-  pingInterval.unref();
+  };
+  let cancelPing = clock.after(everyMs, ping);
   return () => {
-    clearInterval(pingInterval);
+    cancelPing();
     stopPingTimer();
   };
 }

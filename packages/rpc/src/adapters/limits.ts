@@ -106,7 +106,8 @@ export function channelOptionsFor(
 
 export const serverOptions: ChannelOptions = {
   ...messageOptions,
-  "grpc.keepalive_time_ms": keepAliveMs,
+  // These pings only free what a vanished client holds, and an unused server has dozens of connections.
+  "grpc.keepalive_time_ms": 3 * keepAliveMs,
   // A server does not know the `purpose` of a gRPC connection, so it uses the long timeout for all. Vote connections
   // get a shorter one from the client's side.
   "grpc.keepalive_timeout_ms": bulkKeepAliveTimeoutMs,

@@ -155,7 +155,7 @@ export class PollServer {
   }
 
   #serve(handle: UnaryRoute["handle"], stream: ServedDuplex<unknown, unknown>, context: CallContext): void {
-    const { peer, proved, identity } = context;
+    const { peer, proved, identity, signal: streamEnded } = context;
     let running: CancelSource | undefined;
     let isDraining = false;
     const drain = (): void => {
@@ -167,14 +167,15 @@ export class PollServer {
       // Each call has its own signal, since handlers leave their listeners on it.
       running = new CancelSource();
       // The answers to a caller that does not read them must not pile up.
-      if (!stream.write(await handle(request, { peer, proved, identity, signal: running }))) stream.pause();
+      if (!stream.write(await handle(request, { peer, proved, identity, signal: running, streamEnded })))
+        stream.pause();
       running = undefined;
       if (isDraining) stream.end();
     };
     this.#drains.add(drain);
-    context.signal.addEventListener("abort", () => {
+    streamEnded.addEventListener("abort", () => {
       this.#drains.delete(drain);
-      running?.abort(context.signal.reason);
+      running?.abort(streamEnded.reason);
     });
     stream.onMessage((request) => void answer(request).catch((error: unknown) => stream.fail(error)));
     stream.onDrain(() => stream.resume());

@@ -23,7 +23,9 @@ import { AdminServiceService, type Cluster, ControlServiceService, type FindLead
 import { type FoundLeader, searchLeader } from "./leader-search.js";
 
 /** About as long as the SuperNodes take to detect that their leader has failed. */
-const checkEveryMs = 600;
+const checkEveryMs = 500;
+/** In a process that is unused, or that only watches the leader, as every client does day and night. */
+const idleCheckEveryMs = 1000;
 /** A few redirects are enough, since each one means that the leader changed during the call. */
 const redirectsMax = 5;
 const learnedAddressesMax = 20;
@@ -47,7 +49,7 @@ interface OpenCall {
 export class LeaderChannel implements Channel {
   readonly #options: LeaderChannelOptions;
   readonly #channels = new Map<string, Channel>();
-  readonly #calls = new Set<AbortController>();
+  readonly #calls = new Map<AbortController, { readonly isWatch: boolean }>();
   readonly #closed = new AbortController();
   #learnedAddresses: readonly string[] = [];
   #clusterId = "";
@@ -55,7 +57,7 @@ export class LeaderChannel implements Channel {
   #generation = 0;
   #leader: FoundLeader;
   #searching: Promise<void> | undefined;
-  #cancelCheck: CancelTimer | undefined;
+  #check: { readonly everyMs: number; readonly cancel: CancelTimer } | undefined;
 
   constructor(options: LeaderChannelOptions) {
     this.#options = options;
@@ -122,6 +124,7 @@ export class LeaderChannel implements Channel {
     for (let redirects = 0; ; redirects += 1) {
       const call = this.#trackCall(
         this.#mustSearch(redirects) ? await this.#awaitLeader(options, startedAtMs) : options,
+        { isWatch: true },
       );
       try {
         for await (const message of this.#channelTo(this.address).serverStream(method, request, call.options)) {
@@ -161,7 +164,7 @@ export class LeaderChannel implements Channel {
 
   close(): void {
     this.#closed.abort();
-    this.#cancelCheck?.();
+    this.#check?.cancel();
     for (const channel of this.#channels.values()) channel.close();
   }
 
@@ -226,7 +229,7 @@ export class LeaderChannel implements Channel {
     const isNewLeader = leader.address !== this.address && leader.term !== this.#leader.term;
     this.#leader = leader;
     if (!isNewLeader) return;
-    for (const call of [...this.#calls]) call.abort();
+    for (const call of [...this.#calls.keys()]) call.abort();
     for (const [address, channel] of this.#channels) {
       if (address === leader.address) continue;
       // Close the channel, so that the next search connects afresh instead of waiting for a back-off or on a dead
@@ -236,14 +239,14 @@ export class LeaderChannel implements Channel {
     }
   }
 
-  #trackCall(options: CallOptions): OpenCall {
+  #trackCall(options: CallOptions, kind = { isWatch: false }): OpenCall {
     const { signal } = options;
     const { address } = this;
     const call = new AbortController();
     const cancel = (): void => call.abort();
     signal?.addEventListener("abort", cancel, { once: true });
     if (signal?.aborted) cancel();
-    this.#calls.add(call);
+    this.#calls.set(call, kind);
     this.#scheduleLeaderCheck();
     return {
       options: { ...options, signal: call.signal },
@@ -261,16 +264,18 @@ export class LeaderChannel implements Channel {
   }
 
   #scheduleLeaderCheck(): void {
-    if (this.#cancelCheck || this.#calls.size === 0 || !this.#mustSearch() || this.#closed.signal.aborted) return;
+    if (this.#calls.size === 0 || !this.#mustSearch() || this.#closed.signal.aborted) return;
+    const { clock } = this.#options;
+    const isIdle = clock.pace?.isUnused === true || [...this.#calls.values()].every(({ isWatch }) => isWatch);
+    const everyMs = isIdle ? idleCheckEveryMs : checkEveryMs;
+    if (this.#check && this.#check.everyMs <= everyMs) return;
     const reschedule = (): void => {
-      this.#cancelCheck = undefined;
+      if (this.#check?.cancel === cancel) this.#check = undefined;
       this.#scheduleLeaderCheck();
     };
-    const { clock } = this.#options;
-    this.#cancelCheck = clock.after(
-      alignedMs(clock, checkEveryMs),
-      () => void this.#search().then(reschedule, reschedule),
-    );
+    const cancel = clock.after(alignedMs(clock, everyMs), () => void this.#search().then(reschedule, reschedule));
+    this.#check?.cancel();
+    this.#check = { everyMs, cancel };
   }
 
   #channelTo(address: string): Channel {

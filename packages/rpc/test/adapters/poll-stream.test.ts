@@ -54,6 +54,15 @@ test("further polls share the headers of one stream", async () => {
   expect(new Set(calls.map(({ identity }) => identity)).size).toBe(1);
 });
 
+test("the server learns between two polls that their caller has gone", async () => {
+  const { streamEnded } = calls.at(-1);
+  expect(streamEnded.aborted).toBe(false);
+  await new Promise<void>((resolve) => {
+    streamEnded.addEventListener("abort", resolve);
+    channel.close();
+  });
+});
+
 test("a poll does not wait behind another", async () => {
   answer = async () => {
     answer = async () => "second";

@@ -1,4 +1,5 @@
 import {
+  alignedMs,
   type AccessRequest,
   actionNeeds,
   type ActionRequest,
@@ -206,7 +207,7 @@ export class Guard {
     this.onKeyUsed?.(principal.name);
     if (this.#isKeyCheckScheduled) return;
     this.#isKeyCheckScheduled = true;
-    this.#clock.after(keyCheckEveryMs, () => {
+    this.#clock.after(alignedMs(this.#clock, keyCheckEveryMs), () => {
       this.#isKeyCheckScheduled = false;
       for (const call of this.#openCalls.keys())
         if (call.principal.kind === "key" && call.recheck()) this.#watchKey(call);

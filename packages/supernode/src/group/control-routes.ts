@@ -57,7 +57,7 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
     unaryRoute(ControlServiceService.controlVote, async (request, call) => {
       const principal = identify(call);
       if (tlsMode !== undefined && principal.kind !== "supernode") throw notAllowed(principal, "to do what nodes do");
-      return { ...(await participant.vote(request)), storeFormat };
+      return { ...(await participant.vote(request, call.streamEnded)), storeFormat };
     }),
   ];
 }

@@ -1,5 +1,4 @@
 import {
-  alignedMs,
   type Ballot,
   CancelSource,
   type Clock,
@@ -13,7 +12,7 @@ import type { GroupMember } from "@quorumfs/proto";
 import { withHeld } from "./group.js";
 import type { Peers } from "./peers.js";
 import { pagesOf } from "./rows.js";
-import { beatMs, silenceMs, voteTimeoutMs } from "./timing.js";
+import { nextBeatMs, silenceMs, voteTimeoutMs } from "./timing.js";
 import type { Voter } from "./voter.js";
 
 export interface FollowerOptions {
@@ -74,7 +73,7 @@ export class Follower {
       const isBehind = !sameBallot(this.#held, voter.state.accepted) || this.#confirmedRound < round();
       if (this.#isClosed || (maySendNext && isBehind)) continue;
       this.#idle = new CancelSource();
-      await pause(clock, alignedMs(clock, beatMs), this.#idle);
+      await pause(clock, nextBeatMs(clock), this.#idle);
     }
   }
 

@@ -1,4 +1,5 @@
-import { type Clock, pause, zeroBallot } from "@quorumfs/core";
+import { type CancelSignal, type CancelTimer, type Clock, noop, zeroBallot } from "@quorumfs/core";
+import { Notifier } from "../notifier.js";
 import type { ElectionBackOff } from "./election-back-off.js";
 import { memberOf, votersOf } from "./group.js";
 import type { Peers } from "./peers.js";
@@ -16,17 +17,20 @@ interface Silence {
   readonly sinceMs: number;
   /** When this SuperNode gives up on the leader. */
   endsAtMs: number;
-  /** Whether the leader has been called during this silence, which is done only once. */
+  /** Whether the leader has been called for its overdue heartbeat, which is done only once. */
   isProbed: boolean;
 }
 
 /**
- * A follower's failure detector. When a heartbeat is overdue, it calls the leader. If the leader's process has died,
- * that call fails at once, so the follower need not wait out the timeout.
+ * A follower's failure detector. When a heartbeat is overdue, or the stream of heartbeats ends, it calls the leader. If
+ * the leader's process has died, that call fails at once, so the follower need not wait out the timeout.
  */
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;
+  readonly #alarm = new Notifier();
+  #cancelAlarm: CancelTimer | undefined;
   #silence: Silence;
+  #streamEnded: CancelSignal | undefined;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
@@ -40,8 +44,14 @@ export class LeaderWatch {
   }
 
   /** Call when a leader has been heard from, or a candidate has been given a promise. */
-  resetTimeout(): void {
+  resetTimeout(streamEnded: CancelSignal | undefined): void {
     this.#silence = newSilence(this.#options);
+    // While heartbeats come in time, the alarm never wakes the process.
+    this.#setAlarm(overdueMs);
+    if (streamEnded === this.#streamEnded) return;
+    this.#streamEnded?.removeEventListener("abort", this.#onStreamEnd);
+    this.#streamEnded = streamEnded;
+    streamEnded?.addEventListener("abort", this.#onStreamEnd);
   }
 
   /** Waits until it is this SuperNode's turn to take over. @returns false if aborted */
@@ -52,11 +62,27 @@ export class LeaderWatch {
       const turnInMs = this.#turnAtMs() - clock.nowMs();
       if (turnInMs <= 0) return true;
       const probeInMs = silence.isProbed ? Infinity : silence.sinceMs + overdueMs - clock.nowMs();
-      if (probeInMs <= 0) await this.#probe(silence);
-      else await pause(clock, Math.ceil(Math.min(turnInMs, probeInMs, overdueMs)), signal);
+      if (probeInMs <= 0) {
+        silence.isProbed = true;
+        await this.#probe(silence);
+      } else {
+        this.#setAlarm(Math.ceil(Math.min(turnInMs, probeInMs)));
+        await this.#alarm.next(signal);
+      }
     }
+    this.#cancelAlarm?.();
     return false;
   }
+
+  #setAlarm(delayMs: number): void {
+    this.#cancelAlarm?.();
+    this.#cancelAlarm = this.#options.clock.after(delayMs, () => this.#alarm.announce());
+  }
+
+  /** Only an early look: if it finds the leader running, or throws, the overdue heartbeat brings another. */
+  readonly #onStreamEnd = (): void => {
+    this.#probe(this.#silence).then(() => this.#alarm.announce(), noop);
+  };
 
   #turnAtMs(): number {
     const { id, promised, group } = this.#options.voter.state;
@@ -72,7 +98,6 @@ export class LeaderWatch {
     const { id, promised, group } = voter.state;
     const leader = memberOf(group, promised.node);
     const timeoutMs = Math.floor(silence.endsAtMs - clock.nowMs());
-    silence.isProbed = true;
     if (!leader || leader.id === id || timeoutMs <= 0) return;
     // A request without a step only asks whether the receiver is running.
     const reply = await peers.ask(leader, { ballot: { ...zeroBallot, node: id }, group, step: undefined }, timeoutMs);

@@ -1,4 +1,13 @@
-import { type Clock, type Disk, isZeroBallot, type Log, pause, QuorumError, type Random } from "@quorumfs/core";
+import {
+  type CancelSignal,
+  type Clock,
+  type Disk,
+  isZeroBallot,
+  type Log,
+  pause,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import type { ControlVoteRequest, ControlVoteResponse, Group } from "@quorumfs/proto";
 import { ElectionBackOff } from "./election-back-off.js";
 import { campaign } from "./election.js";
@@ -63,14 +72,14 @@ export class Participant {
   }
 
   /** Answers another SuperNode. */
-  async vote(request: ControlVoteRequest): Promise<ControlVoteResponse> {
+  async vote(request: ControlVoteRequest, streamEnded?: CancelSignal): Promise<ControlVoteResponse> {
     const { voter } = this.#options;
     // A dry run only asks whether the promise would be given. It is refused while there is a live leader.
     const isDryRun = request.step?.$case === "prepare" && request.step.value.dryRun;
     const isGranted = await voter.vote(request);
     if (isGranted && !isDryRun) {
       this.#backOff.observe(voter.state.promised.counter);
-      this.#watch.resetTimeout();
+      this.#watch.resetTimeout(streamEnded);
       this.#attempts = 0;
     }
     this.#term?.checkVoter();

@@ -1,20 +1,11 @@
 /** The leader's management of the group: it lets SuperNodes in, removes them, and reports which of them are up. */
-import {
-  alignedMs,
-  type Clock,
-  type EventKind,
-  type Log,
-  pause,
-  QuorumError,
-  type Random,
-  type Semaphore,
-} from "@quorumfs/core";
+import { type Clock, type EventKind, type Log, pause, QuorumError, type Random, type Semaphore } from "@quorumfs/core";
 import type { ChangeSuperNodesRequest, Group, SuperNodeStatus } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { EventLog } from "../events/event-log.js";
 import { addressesOf, changedGroup, groupOfOne, memberOf, type Newcomer, nextGroup, withMember } from "./group.js";
 import type { Term } from "./term.js";
-import { beatMs, isolationMs } from "./timing.js";
+import { nextBeatMs, isolationMs } from "./timing.js";
 import { newMemberId } from "./voter-record.js";
 
 /** How long a join waits for the newcomer's copy of the state. If that takes longer, the newcomer asks again. */
@@ -153,7 +144,7 @@ export class Roster {
       await changes
         .run(() => this.#applyAutomaticChanges())
         .catch((thrown: unknown) => log.warn("supernode.change-failed", { reason: QuorumError.from(thrown).message }));
-      await pause(clock, alignedMs(clock, 2 * beatMs), stopping);
+      await pause(clock, nextBeatMs(clock), stopping);
     }
   }
 

@@ -1,9 +1,12 @@
 /** The timeouts between SuperNodes. They decide how fast a takeover is; safety does not depend on them. */
+import { alignedMs, type Clock } from "@quorumfs/core";
 
 /** The interval between the leader's heartbeats. */
 export const beatMs = 150;
+/** The same in an unused cluster, where they are most of the work, and no load makes them late. */
+const unusedBeatMs = 250;
 /** After this much silence, a follower checks whether its leader is still running. */
-export const overdueMs = 200;
+export const overdueMs = 300;
 /** A SuperNode that has heard from its leader this recently supports no candidate. */
 export const leaderStickinessMs = 450;
 /** After this much silence, the first SuperNode in line tries to take over. */
@@ -18,3 +21,8 @@ export const voteTimeoutMs = 1500;
 export const isolationMs = 2000;
 /** A leader whose write takes this long steps down too, because its own disk may be hanging. */
 export const writeTimeoutMs = 10_000;
+
+/** The delay until the leader's next heartbeat. */
+export function nextBeatMs(clock: Clock): number {
+  return alignedMs(clock, clock.pace?.isUnused ? unusedBeatMs : beatMs);
+}

@@ -115,7 +115,7 @@ async function addTwoSuperNodes({ cluster }): Promise<void> {
 test("three idle machines keep to their budget of messages and writes, also after a load", () =>
   play(three, async (story) => {
     // For each second, with requests and answers counted apart. The client polls for the leader too.
-    const budget = { ControlVote: 28, FindLeader: 14, Heartbeat: 6.5, WatchLayout: 2.5, others: 2 };
+    const budget = { ControlVote: 18, FindLeader: 12, Heartbeat: 6.5, WatchLayout: 2.5, others: 2 };
     await addTwoSuperNodes(story);
     await story.fs.buckets.create("box");
     for (const files of [0, 20]) {
@@ -134,6 +134,17 @@ test("three idle machines keep to their budget of messages and writes, also afte
       expect(Object.keys(rates).sort()).toEqual(Object.keys(budget).sort());
       expect(Object.entries(rates).filter(([cause, rate]) => rate > budget[cause])).toEqual([]);
     }
+  }));
+
+test("a leader in use sends its heartbeats more often, so that load does not get it replaced", () =>
+  play(three, async (story) => {
+    await addTwoSuperNodes(story);
+    await story.world.sleep(30_000);
+    await story.fs.status();
+    let beats = 0;
+    story.cluster.network.observe = (_path, message) => (beats += Number(message.step?.$case === "accept"));
+    await story.world.sleep(3000);
+    expect(beats).toBeGreaterThanOrEqual(2 * 19);
   }));
 
 test("an idle leader that hangs is replaced within a second, and no DataNode is suspected", () =>

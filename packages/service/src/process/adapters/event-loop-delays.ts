@@ -29,8 +29,8 @@ let ownLoop: EventLoop | undefined;
 
 /** One reader's view of the delays. The readers of a loop share its timer. */
 export class EventLoopDelays {
-  /** Each is one too high, since a histogram cannot record 0. */
-  readonly #microseconds: RecordableHistogram = createHistogram();
+  /** Each is one too high, since a histogram cannot record 0. With a third figure, each reset would clear 350 KiB. */
+  readonly #microseconds: RecordableHistogram = createHistogram({ figures: 2 });
   readonly #sampler: Sampler;
 
   constructor(

@@ -1,4 +1,5 @@
 import {
+  alignedMs,
   type CancelTimer,
   type Clock,
   type Disk,
@@ -161,7 +162,8 @@ export class CopiedDisk implements Disk {
 
   #scheduleCheck(): void {
     if (this.#closing) return;
-    this.#cancelCheck = this.#options.clock.after(checkEveryMs, () => {
+    const { clock } = this.#options;
+    this.#cancelCheck = clock.after(alignedMs(clock, checkEveryMs), () => {
       this.#turns
         .run(async () => this.#seal && this.#renewCopy())
         // Damage has been reported, and any other failure is tried again.
