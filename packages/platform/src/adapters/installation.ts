@@ -42,11 +42,12 @@ export function commandScript(command: CommandName): string {
  */
 export const serverRuntime = {
   // V8 counts I/O buffers as heap growth, and would run a full collection of a 20 MiB heap for every 15 MiB received.
-  // This option raises that threshold without allocating anything up front. The young generation keeps its default
-  // size: at half of that, requests outlive it when 256 are in flight, which costs a DataNode 15 % more CPU time.
+  // This option raises that threshold without allocating anything up front.
+  // The young generation has the size of Node.js 20. Later ones let it grow further, which takes memory and saves no time.
+  // At half of this size, requests outlive it when 256 are in flight, which costs a DataNode 15 % more CPU time.
   // With the trap handler, each WebAssembly memory reserves 10 GiB of address space. Erasure coding has one, and so has
   // each S3 upload with certain checksums, which is too much for `ulimit -v` and for kernels with 39 bits.
-  nodeOptions: ["--initial-old-space-size=64", "--disable-wasm-trap-handler"],
+  nodeOptions: ["--initial-old-space-size=64", "--max-semi-space-size=16", "--disable-wasm-trap-handler"],
   environment: {
     // fsync runs on the libuv thread pool, and a DataNode has many in flight.
     UV_THREADPOOL_SIZE: "8",

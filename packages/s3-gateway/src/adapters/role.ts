@@ -15,7 +15,7 @@ import {
 } from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics, metricsText, processMetrics } from "@quorumfs/service/metrics";
-import { type Binary, type Host, type Running } from "@quorumfs/service/process";
+import { type Binary, type Host, keepHeapHeadroom, type Running } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import { answerMetricsRequests, isWorker, startWorkers, type WorkerProcesses } from "./worker-processes.js";
 import { actsFor } from "../auth/acting-for.js";
@@ -152,6 +152,8 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   status = "serving";
   cleanup.defer(() => (status = "closing"));
   started.port = Number(gateway.address.slice(gateway.address.lastIndexOf(":") + 1));
+  // The setting is for the whole process, so a DataNode beside the gateway makes it.
+  if (!host.isShared) keepHeapHeadroom();
   return { ready: gateway.address, close: cleanup.run };
 }
 

@@ -1,9 +1,9 @@
 /** The thread or the process behind `sharedStorage`: it runs the roles that the server asks for, and reports on each. */
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { invalidArgument, noop } from "@quorumfs/core";
-import { installedVersion, processClock } from "@quorumfs/platform";
+import { installedVersion } from "@quorumfs/platform";
 import { serveOtherThread } from "@quorumfs/rpc";
-import { runBinary, shrinkWhenIdle, type Supervised } from "@quorumfs/service/process";
+import { conserveMemory, runBinary, type Supervised } from "@quorumfs/service/process";
 import { startRole, thisProcess } from "../adapters/role-process.js";
 import type { Role } from "../flags.js";
 import type { Command, Report } from "./messages.js";
@@ -12,7 +12,7 @@ const roles = new Map<Role, Supervised & { readonly setJoin: (join: string) => v
 
 if (parentPort) {
   serveOtherThread(workerData as MessagePort);
-  shrinkWhenIdle(processClock());
+  conserveMemory();
   parentPort.on("message", obey);
 } else {
   await runBinary({

@@ -2,31 +2,33 @@
  * V8 counts receive buffers as heap growth, and frees them in batches of 32 MiB. A heap with less headroom than that
  * gets a full collection for nearly every batch. `--initial-old-space-size` helps only until the first full collection;
  * after that the headroom is a multiple of the heap's size, which is too little for a heap of 20 MiB.
+ *
+ * For a larger heap it is too much: V8 lets it grow fourfold, and its garbage holds on to as many bytes of buffers.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { alignedMs, routineOf } from "@quorumfs/core";
 import { isMemoryScarce, processClock } from "@quorumfs/platform";
 
-/** Above this heap size, V8's default growth leaves enough headroom. */
-const smallHeapBytes = 64 * 1024 * 1024;
-
-/** The highest growth that V8 would choose by itself. */
-const growthPercent = 300;
+const headroomBytes = 64 * 2 ** 20;
 
 const checkEveryMs = 1000;
 
-/** Lets a small heap grow generously between full collections, for the rest of the process's life. */
+/** From 100, at which collections take a small share of the time, to 300, the most that V8 would choose by itself. */
+function growthPercentFor(usedBytes: number): number {
+  return 100 * Math.min(3, Math.max(1, Math.round(headroomBytes / usedBytes)));
+}
+
+/** Fits the growth between full collections to the size of the heap, for the rest of the process's life. */
 export function keepHeapHeadroom(): void {
   if (isMemoryScarce) return;
-  let wasSmall = false;
+  let lastPercent: number | undefined;
   const clock = processClock();
   const routine = routineOf(clock);
   const check = (): void => {
     const old = getHeapSpaceStatistics().find((space) => space.space_name === "old_space");
-    const isSmall = old !== undefined && old.space_used_size < smallHeapBytes;
-    // 0 restores V8's default.
-    if (isSmall !== wasSmall) setFlagsFromString(`--heap-growing-percent=${isSmall ? growthPercent : 0}`);
-    wasSmall = isSmall;
+    const percent = growthPercentFor(old?.space_used_size ?? 0);
+    if (percent !== lastPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
+    lastPercent = percent;
     routine.after(alignedMs(clock, checkEveryMs), check);
   };
   routine.after(checkEveryMs, check);

@@ -35,5 +35,7 @@ export function collectPromptly(): void {
   // Otherwise another thread frees the buffers, some time after the collection.
   setFlagsFromString("--no-concurrent-array-buffer-sweeping");
   setFlagsFromString("--heap-growing-percent=25");
+  // The maximum in `serverRuntime` replaces the one that V8 would derive from the limit.
+  setFlagsFromString("--semi-space-growth-factor=1");
   check();
 }

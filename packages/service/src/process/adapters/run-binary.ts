@@ -1,13 +1,12 @@
 import { type Clock, exitCodeOf, QuorumError } from "@quorumfs/core";
-import { isMemoryScarce, processClock } from "@quorumfs/platform";
+import { processClock } from "@quorumfs/platform";
 import type { InferredOptionTypes } from "yargs";
 import { withSourceLines } from "../../log/adapters/source-lines.js";
 import { type ParseOptions, parseSettings } from "../../settings/adapters/parse-settings.js";
 import { type Settings, settingsFromEnvironment } from "../../settings/settings.js";
 import { Cleanup } from "../cleanup.js";
-import { shrinkWhenIdle } from "./idle-memory.js";
 import { followParent, hasParent } from "./parent.js";
-import { collectPromptly } from "./prompt-collection.js";
+import { conserveMemory } from "./thread-memory.js";
 
 /** A handle to the service that a binary has started. */
 export interface Running {
@@ -61,8 +60,7 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
   process.on("uncaughtExceptionMonitor", (error: unknown) => {
     if (error instanceof Error && error.stack) Reflect.set(error, "stack", withSourceLines(error.stack));
   });
-  if (isMemoryScarce) collectPromptly();
-  shrinkWhenIdle(processClock());
+  conserveMemory();
   try {
     const parent = followParent();
     const given = { args: process.argv.slice(2), environment: process.env };
