@@ -8,4 +8,5 @@ export { keepBallast, releaseBallastIfFull } from "./adapters/ballast.js";
 export { measureVolumes, volumeIdOf, type VolumeMeasurement } from "./adapters/measure-volumes.js";
 export { hasParent } from "./adapters/parent.js";
 export { type SharedStart, startInProcess } from "./adapters/shared-process.js";
+export { shrinkWhenIdle } from "./adapters/idle-memory.js";
 export { conserveMemory } from "./adapters/thread-memory.js";
