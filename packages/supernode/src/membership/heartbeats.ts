@@ -76,6 +76,7 @@ export class Heartbeats {
     for (const { id, role } of state.members) {
       if (role === "lost" || events.reportedHealth(id) !== "up") continue;
       this.joined(id, "again");
+      this.#membership.allowForTakeover(id);
       this.#presumedUp.add(id);
     }
   }

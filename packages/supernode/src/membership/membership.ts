@@ -19,10 +19,15 @@ export interface MembershipTimes {
   readonly downAfterMs: number;
 }
 
+/** An unused node checks its leader only once a second, so it may be late to notice that a hung one was replaced. */
+const takeoverGraceMs = 500;
+
 interface NodeStatus {
   health: Health;
   /** The time of its last heartbeat; if there was none, the time at which the wait for it began. */
   heardAtMs: number;
+  /** It is not suspected before this time. */
+  graceEndsAtMs?: number;
 }
 
 export class Membership {
@@ -47,6 +52,13 @@ export class Membership {
     }
     status.heardAtMs = nowMs;
     return change(node, status, "up");
+  }
+
+  /** Gives a node time to find this new leader before it is suspected. It is down after the usual timeout. */
+  allowForTakeover(node: NodeId): void {
+    const status = this.#nodes.get(node);
+    const { suspectAfterMs, downAfterMs } = this.#times;
+    if (status) status.graceEndsAtMs = status.heardAtMs + Math.min(suspectAfterMs + takeoverGraceMs, downAfterMs);
   }
 
   /** Counts the silence of a node that has announced a rest from now on. */
@@ -78,7 +90,7 @@ export class Membership {
     for (const [node, status] of this.#nodes) {
       const silentMs = nowMs - status.heardAtMs;
       if (silentMs >= this.#times.downAfterMs) changes.push(...change(node, status, "down"));
-      else if (silentMs >= this.#times.suspectAfterMs && status.health === "up") {
+      else if (nowMs >= this.#suspectAtMs(status) && status.health === "up") {
         changes.push(...change(node, status, "suspect"));
       }
     }
@@ -88,9 +100,9 @@ export class Membership {
   /** When `tick` may next change something; undefined if all nodes are down. */
   nextTickMs(): number | undefined {
     let next: number | undefined;
-    for (const { health, heardAtMs } of this.#nodes.values()) {
-      if (health === "down") continue;
-      const dueMs = heardAtMs + (health === "up" ? this.#times.suspectAfterMs : this.#times.downAfterMs);
+    for (const status of this.#nodes.values()) {
+      if (status.health === "down") continue;
+      const dueMs = status.health === "up" ? this.#suspectAtMs(status) : status.heardAtMs + this.#times.downAfterMs;
       next = next === undefined ? dueMs : Math.min(next, dueMs);
     }
     return next;
@@ -108,6 +120,10 @@ export class Membership {
 
   healthOf(node: NodeId): Health {
     return this.#nodes.get(node)?.health ?? "down";
+  }
+
+  #suspectAtMs({ heardAtMs, graceEndsAtMs = -Infinity }: NodeStatus): number {
+    return Math.max(heardAtMs + this.#times.suspectAfterMs, graceEndsAtMs);
   }
 }
 

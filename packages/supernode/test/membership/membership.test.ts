@@ -23,6 +23,16 @@ describe("membership", () => {
     expect(membership.heard(a, 9000)).toEqual([{ node: a, from: "down", to: "up" }]);
   });
 
+  test("after a takeover, a silent node is suspect after 1.5 s, and still down after 2.5 s", () => {
+    const membership = new Membership(times);
+    membership.heard(a, 0);
+    membership.allowForTakeover(a);
+    expect(membership.tick(1499)).toEqual([]);
+    expect(membership.nextTickMs()).toBe(1500);
+    expect(membership.tick(1500)).toEqual([{ node: a, from: "up", to: "suspect" }]);
+    expect(membership.nextTickMs()).toBe(2500);
+  });
+
   test("a node whose stream breaks is suspect at once, and down after the usual timeout", () => {
     const membership = new Membership(times);
     membership.heard(a, 0);

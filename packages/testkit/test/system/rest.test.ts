@@ -158,3 +158,14 @@ test("an idle leader that hangs is replaced within a second, and no DataNode is 
     await story.world.sleep(5000);
     expect(await healthEvents(story)).toEqual([]);
   }));
+
+test.each([120, 360, 600, 860])("slow DataNodes have time to find the successor of a hung leader (at %d ms)", (atMs) =>
+  play(three, async (story) => {
+    await addTwoSuperNodes(story);
+    for (const id of [1, 2, 3]) story.node(id).machine.slowMs = 100;
+    await story.world.sleep(15_000 + atMs);
+    story.cluster.superNodes[0].pause();
+    await story.world.sleep(6000);
+    expect(await healthEvents(story)).toEqual([]);
+  }),
+);
