@@ -89,8 +89,7 @@ async function* updates(options: WatchOptions, over: CancelSignal): AsyncGenerat
 function sleepUntilChange({ state, clock }: WatchOptions, untilMs: number, over: CancelSignal): Promise<void> {
   const wake = new CancelSource();
   const end = (): void => wake.abort(undefined);
-  // A timer can be a millisecond early, and each watcher would then need a second one.
-  const cancel = routineOf(clock).after(Math.ceil(untilMs - clock.nowMs()) + 1, end);
+  const cancel = routineOf(clock).after(Math.max(1, untilMs - clock.nowMs()), end);
   over.addEventListener("abort", end);
   return state.changed.next(wake).finally(() => {
     cancel();
