@@ -14,6 +14,7 @@ import { type Buffer, isUtf8 } from "node:buffer";
 import { isUnreadable } from "../content/system-error.js";
 import { checkKeysAcrossSectors } from "./garbled-keys.js";
 import type { RowCheck } from "./page-cache.js";
+import { PageSet } from "./page-set.js";
 import {
   type Bounds,
   compareBytes,
@@ -57,8 +58,7 @@ export interface Commit {
 /** The pages that belonged to no table at one commit. */
 export interface FreePages {
   readonly txn: number;
-  /** Indexed by page number: 1 if the page is free. */
-  readonly pages: Uint8Array;
+  readonly pages: PageSet;
   readonly count: number;
 }
 
@@ -170,8 +170,8 @@ class TreeCheck {
   readonly #file: PageFile;
   readonly #lastPage: number;
   readonly #txn: number;
-  /** Indexed by page number: 1 once the page has been found in a tree or on the free list. */
-  readonly seen: Uint8Array;
+  /** The pages that have been found in a tree or on the free list. */
+  readonly seen = new PageSet();
   seenCount = 0;
 
   constructor(file: PageFile, { lastPage, txn }: { readonly lastPage: number; readonly txn: number }) {
@@ -179,8 +179,7 @@ class TreeCheck {
     this.#file = file;
     this.#lastPage = lastPage;
     this.#txn = txn;
-    this.seen = new Uint8Array(lastPage + 1);
-    this.seen.fill(1, 0, metaPages);
+    for (let page = 0; page < metaPages; page += 1) this.seen.add(page);
   }
 
   tables(main: Tree): ReadonlyMap<string, Tree> {
@@ -299,8 +298,8 @@ class TreeCheck {
     }
     this.seenCount += count;
     for (let pageNumber = page; pageNumber < page + count; pageNumber += 1) {
-      if (this.seen[pageNumber] === 1) throw new TreeDamage(`page ${pageNumber} is in use twice, or free and in use`);
-      this.seen[pageNumber] = 1;
+      if (this.seen.has(pageNumber)) throw new TreeDamage(`page ${pageNumber} is in use twice, or free and in use`);
+      this.seen.add(pageNumber);
     }
   }
 }

@@ -236,7 +236,7 @@ export class TreeReader {
       sound.areKeysChecked = true;
     }
     // The free list may be from an earlier commit. A page written since then may rightly reuse a free one.
-    if (page.txn <= free.txn && free.pages[number] === 1) throw new TreeDamage(`page ${number} is free and in use`);
+    if (page.txn <= free.txn && free.pages.has(number)) throw new TreeDamage(`page ${number} is free and in use`);
     if (!isLeaf) this.#cachedBranches += 1;
     return { page, passed, bounds, parent, index, level, children: isLeaf ? undefined : new Map() };
   }

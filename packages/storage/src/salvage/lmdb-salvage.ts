@@ -10,6 +10,7 @@ import { Buffer } from "node:buffer";
 import { keysOneBitAway } from "../journal/flipped-bit.js";
 import { certainKeyBytes } from "../lmdb/garbled-keys.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
+import type { PageSet } from "../lmdb/page-set.js";
 import { type Commit, freePagesOf, metaPages, type PageFile, tablesOf, unlessDamaged } from "../lmdb/tree-check.js";
 import { compareBytes, numberAt, pageHeaderBytes, type Tree, TreePage } from "../lmdb/tree-page.js";
 import { byKey, chainedNodes, type LeafNode, listedNodes, rowOfNode } from "./damaged-leaf.js";
@@ -67,7 +68,7 @@ class LmdbSalvage {
   readonly #file: PageFile;
   readonly #commit: FoundCommit;
   readonly #trees: ReadonlyMap<string, Tree> | undefined;
-  readonly #free: Uint8Array | undefined;
+  readonly #free: PageSet | undefined;
   /** By page number: 1 if a tree has reached the page. */
   readonly #reached: Uint8Array;
   readonly #damage: string[] = [];
@@ -108,7 +109,7 @@ class LmdbSalvage {
   }
 
   #visit(search: TableSearch, number: number, level: number, range: LostRange): void {
-    const isOurs = number < this.#file.pages && this.#reached[number] === 0 && this.#free?.[number] !== 1;
+    const isOurs = number < this.#file.pages && this.#reached[number] === 0 && !this.#free?.has(number);
     const page = isOurs ? this.#soundPage(number, level === 1, range) : undefined;
     if (isOurs) this.#reached[number] = 1;
     if (!page) this.#damage.push(`table ${search.name}: page ${number} is damaged`);
@@ -198,7 +199,8 @@ class LmdbSalvage {
 
   /** As of now, since the search for orphans also marks the values of leaves that it then rejects. */
   #unreached(): Unreached {
-    return unreachedPages(this.#file, { txn: this.#commit.txn, free: this.#free, reached: this.#reached.slice() });
+    const { txn, lastPage } = this.#commit;
+    return unreachedPages(this.#file, { txn, lastPage, free: this.#free, reached: this.#reached.slice() });
   }
 
   #adoptOrphans(searches: readonly TableSearch[]): void {
@@ -222,7 +224,7 @@ class LmdbSalvage {
     const orphans: Orphan[] = [];
     const lastPage = Math.min(this.#commit.lastPage, this.#file.pages - 1);
     for (let number = metaPages; this.#free && number <= lastPage; number += 1) {
-      if (this.#reached[number] === 1 || this.#free[number] === 1 || !this.#soundPage(number, true, allKeys)) continue;
+      if (this.#reached[number] === 1 || this.#free.has(number) || !this.#soundPage(number, true, allKeys)) continue;
       const nodes = listedNodes(this.#file.read(number, 1), allKeys) ?? [];
       const rows = nodes.flatMap((node) => (node ? [this.#rowOf(node)] : []));
       const leaf = leafOf(rows, () => []);

@@ -1,5 +1,6 @@
 /** Reads an LMDB file page by page, without any root. A page that is not part of a value begins with its own number. */
 import type { Buffer } from "node:buffer";
+import type { PageSet } from "../lmdb/page-set.js";
 import { metaPages, type PageFile, unlessDamaged } from "../lmdb/tree-check.js";
 import { pageFlags, pageHeaderBytes } from "../lmdb/tree-page.js";
 import { listedNodes, rowOfNode } from "./damaged-leaf.js";
@@ -12,10 +13,11 @@ const txnMax = 2n ** 40n;
 /** Far above any real value. It keeps a garbled header from exhausting the memory. */
 const valueBytesMax = 64 * 2 ** 20;
 
-/** What is known of the commit that is being read. The arrays hold 1 at the numbers of their pages. */
+/** What is known of the commit that is being read. `reached` holds 1 at the numbers of its pages. */
 interface KnownPages {
   readonly txn: number;
-  readonly free: Uint8Array | undefined;
+  readonly lastPage: number;
+  readonly free: PageSet | undefined;
   readonly reached: Uint8Array;
 }
 
@@ -55,7 +57,7 @@ export function unreachedPages(file: PageFile, known?: KnownPages): Unreached {
 /** Leaves out the pages that are known to be reached, free, or of a later commit. */
 function* headersIn(file: PageFile, known?: KnownPages) {
   for (let number = metaPages; number < file.pages; number += 1) {
-    if (known?.reached[number] === 1 || (known?.free && known.free[number] !== 0)) continue;
+    if (known?.reached[number] === 1 || (known?.free && (number > known.lastPage || known.free.has(number)))) continue;
     const header = headerOf(file.read(number, 1), number);
     if (!header || (known?.free && header.txn > known.txn)) continue;
     const isCurrent = known?.free !== undefined;
