@@ -57,6 +57,12 @@ export function errnoOf(thrown: unknown): Errno {
   return isNodeError(thrown) && (thrown.code === "ENOSPC" || thrown.code === "EDQUOT") ? "ENOSPC" : "EIO";
 }
 
+/** The error number, if the cluster has refused a write for lack of rights or of room. */
+export function refusalOf(thrown: unknown): Errno | undefined {
+  const errno = errnoOf(thrown);
+  return errno === "EACCES" || errno === "EDQUOT" || errno === "ENOSPC" ? errno : undefined;
+}
+
 /** For `catch`: turns one kind of error into `undefined`. */
 export function ignore(code: ErrorCode): (thrown: unknown) => undefined {
   return (thrown) => {

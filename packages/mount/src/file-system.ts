@@ -178,6 +178,8 @@ export class FileSystem {
     const edits = this.#editsForNew(place, "file", openMode.mode, caller);
     const { isExclusive } = openMode;
     if (!openMode.appends && (!isExclusive || copyingPrograms.has(this.#options.processes.nameOf(caller.pid)))) {
+      const refusal = isExclusive ? undefined : await this.#remote.refusalOfPut(path, edited({}, edits), caller);
+      if (refusal) throw new SystemError(refusal);
       const inode = this.inodes.add(path, "file");
       inode.create(edits, { pid: caller.pid, isExclusive });
       this.inodes.noteOwnEntry(path);

@@ -136,7 +136,7 @@ export class InodeTable {
 
   /**
    * Counts one lookup by the kernel. Also registers the id again, because a lookup can find an inode that the kernel
-   * has forgotten: `forget` leaves one with unsaved changes at its path.
+   * has forgotten: `forget` leaves one with unsaved changes, or a failed save, at its path.
    */
   countLookup(inode: Inode): void {
     inode.lookups += 1;
@@ -147,7 +147,7 @@ export class InodeTable {
     const inode = this.#byId.get(id);
     if (!inode || (inode.lookups -= count) > 0) return;
     this.#byId.delete(id);
-    if (!inode.isDirty) this.detach(inode);
+    if (!inode.isDirty && !inode.saveError) this.detach(inode);
   }
 
   noteChange(path: string): void {

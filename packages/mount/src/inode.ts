@@ -18,7 +18,7 @@ import {
 } from "@quorumfs/core";
 import type { DirectoryTimes } from "./directory-times.js";
 import { Draft, type ReadBase, type Scratch } from "./draft.js";
-import { errnoOf, ignore, SystemError } from "./errno.js";
+import { type Errno, errnoOf, ignore, SystemError } from "./errno.js";
 import {
   type Attributes,
   edited,
@@ -63,6 +63,20 @@ export interface Stat extends Metadata {
 interface Creation {
   readonly pid: number;
   readonly isExclusive: boolean;
+}
+
+/**
+ * Why the stored file is not what a program meant it to be. Shells ignore the result of `close`, so the next calls have
+ * to report it, above all the rename that would put the file in the place of a good one.
+ */
+interface Failure {
+  readonly errno: Errno;
+  /**
+   * - `open`: a save has failed, and the file is still open for writing. It takes no more changes.
+   * - `closed`: those changes are given up. This lasts until new ones are saved.
+   * - `empty`: an empty file, such as that of `mktemp`, was refused its first content. This lasts while it is empty.
+   */
+  readonly state: "open" | "closed" | "empty";
 }
 
 type Reader = Pick<FileHandle, "read" | "close">;
@@ -126,6 +140,7 @@ export class Inode {
   #saved: { readonly versionId: string | undefined; readonly atMs: number } | undefined;
   /** The draft that the cluster has said it would accept. */
   #checkedDraft: Draft | undefined;
+  #failure: Failure | undefined;
 
   constructor(context: InodeContext, { id, kind, path }: Pick<Inode, "id" | "kind" | "path">) {
     this.#context = context;
@@ -151,6 +166,38 @@ export class Inode {
   /** Whether it has kept its version for its open handles, although an append has stored a later one. */
   get isBehind(): boolean {
     return (this.#appended?.version ?? 0) > (this.file?.version ?? 0);
+  }
+
+  /** The error of the last save, unless a later one has made up for it. */
+  get saveError(): Errno | undefined {
+    return this.#failure?.state === "empty" && this.file?.size ? undefined : this.#failure?.errno;
+  }
+
+  /** The error for those who have had the file open for writing since its save or its upload failed. */
+  get writeError(): Errno | undefined {
+    return this.#failure?.state === "open" ? this.#failure.errno : this.#streaming?.refusal;
+  }
+
+  /** @throws SystemError {@link saveError} */
+  checkSaved(): void {
+    if (this.saveError) throw new SystemError(this.saveError);
+  }
+
+  /** Records that an open or an append was refused. A file that has content is as good as before. */
+  noteRefusal(errno: Errno): void {
+    if (this.file?.size === 0) this.#failure ??= { errno, state: "empty" };
+  }
+
+  /** Call when the last editor has gone. The next one starts from the stored version. */
+  endEditing(): void {
+    if (this.#failure?.state === "open") this.#failure = { ...this.#failure, state: "closed" };
+  }
+
+  /** Gives the unsaved changes up, because they lack a write and so must not replace the stored version. */
+  async abandon(errno: Errno, call: Call): Promise<void> {
+    if (this.isRemoved || this.hasConflict) return;
+    this.#failure = { errno, state: "open" };
+    await this.keepLocally(`a write has failed with ${errno}`, call);
   }
 
   get isBusy(): boolean {
@@ -226,6 +273,7 @@ export class Inode {
     if (file && this.file && file.version <= this.file.version) return true;
     if (kind !== "directory" && file?.etag !== this.file?.etag) {
       if (this.isPinned) return false;
+      this.#failure = undefined;
       this.closeReader();
       this.cachedEtag = undefined;
     }
@@ -239,6 +287,7 @@ export class Inode {
     this.#appended = undefined;
     this.#creation = undefined;
     this.#claim = undefined;
+    if (!this.isPinned) this.#failure = undefined;
     this.#noteSaved(copy);
     if (copy.etag === this.file?.etag || !this.isPinned) {
       if (copy.etag !== this.file?.etag) this.closeReader();
@@ -315,8 +364,9 @@ export class Inode {
 
   async truncate(size: number, call: Call): Promise<void> {
     if (size > 0) await this.#openReader(call);
-    if (size !== this.size) this.#stopStreaming();
-    this.#beginChange().truncate(size);
+    const draft = this.#beginChange();
+    if (size !== draft.size) this.#stopStreaming();
+    draft.truncate(size);
   }
 
   /** Starts a new, empty file, which is not stored yet. */
@@ -467,12 +517,23 @@ export class Inode {
   /**
    * Stores the unsaved changes as one version, unless another machine has changed the content.
    *
-   * @throws SystemError `ESTALE` on such a conflict; the changes are then kept in a local file
+   * @throws SystemError `ESTALE` on such a conflict; the changes are then kept in a local file. If there is nothing to
+   *   store, {@link saveError}.
    */
   async store(call: Call): Promise<void> {
     if (this.hasConflict) throw new SystemError("ESTALE");
     const draft = this.#draft;
-    if (!draft || this.isRemoved) return;
+    if (this.isRemoved) return;
+    if (!draft) return this.checkSaved();
+    try {
+      await this.#storeDraft(draft, call);
+    } catch (thrown) {
+      this.#failure = { errno: errnoOf(thrown), state: "open" };
+      throw thrown;
+    }
+  }
+
+  async #storeDraft(draft: Draft, call: Call): Promise<void> {
     const { remote } = this.#context;
     const small =
       draft.size <= inlineBytesMax ? await draft.read(0, Buffer.alloc(draft.size), this.#readBase(call)) : undefined;
@@ -520,6 +581,7 @@ export class Inode {
   async #afterStore(file: FileInfo, small: Uint8Array | undefined, call: Call): Promise<void> {
     const base = this.file;
     this.#noteSaved(file);
+    this.#failure = undefined;
     this.discard();
     this.closeReader();
     this.file = file;
@@ -564,6 +626,7 @@ export class Inode {
   #beginChange(): Draft {
     const { scratch, clock, dirty } = this.#context;
     if (this.hasConflict) throw new SystemError("ESTALE");
+    if (this.writeError) throw new SystemError(this.writeError);
     const time = editsOf("file", { mtimeNs: nanoseconds(clock.wallMs()) });
     this.#edits = { ...this.#edits, ...time, ...this.withoutPrivileges() };
     dirty.add(this);

@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import { fileBytesMax, noop } from "@quorumfs/core";
 import { EarlyOpens } from "./early-opens.js";
-import { errnoOf, SystemError } from "./errno.js";
+import { errnoOf, refusalOf, SystemError } from "./errno.js";
 import type { InodeTable, KernelCache } from "./inode-table.js";
 import type { Inode, InodeContext } from "./inode.js";
 import { LocalLocks } from "./local-locks.js";
@@ -84,15 +84,38 @@ export class OpenFiles {
   open(inode: Inode, mode: OpenMode, caller: Caller): Promise<OpenFile> {
     return inode.exclusive(caller, async () => {
       if (!inode.isRemoved) await this.#validate(inode, caller);
+      if (mode.writes && !inode.isRemoved) await this.#checkWritable(inode, mode, caller);
       if (inode.writers === 0) inode.expireClaim();
       if (mode.truncates) await inode.truncate(0, caller);
       // Store the truncation now: other machines cannot append to a local draft.
-      if (mode.truncates && mode.appends) await inode.store(caller);
+      if (mode.truncates && mode.appends) await this.#storeTruncation(inode, caller);
       // Filling the page cache saves a READ. It cannot block, since the inode has never been open for reading.
       const content = mode.reads && !mode.appends && !inode.usesPageCache ? await inode.inlineContent() : undefined;
       if (content) this.#options.kernel.storePages(inode.id, content);
       return this.attach(inode, mode, caller);
     });
+  }
+
+  /** Refuses now what the cluster would refuse at the close, whose result a shell ignores. */
+  async #checkWritable(inode: Inode, { reads, truncates }: OpenMode, call: Call): Promise<void> {
+    const errno = await this.#context.remote.refusalOfPut(inode.path, inode.attributes, call);
+    // A database is opened for writing even to be read, which must work on a full disk.
+    if (!errno || (errno !== "EACCES" && reads && !truncates)) return;
+    inode.noteRefusal(errno);
+    throw new SystemError(errno);
+  }
+
+  async #storeTruncation(inode: Inode, call: Call): Promise<void> {
+    try {
+      await inode.store(call);
+    } catch (thrown) {
+      // The open fails, so its truncation must not take effect later.
+      if (inode.editors === 0) {
+        inode.discard();
+        inode.endEditing();
+      }
+      throw thrown;
+    }
   }
 
   /** Checks by a vote that the inode is the current version of its path, unless it has unsaved changes. */
@@ -144,7 +167,24 @@ export class OpenFiles {
   }
 
   /** @param offset undefined to append */
-  async write({ inode, isDirect }: OpenFile, offset: number | undefined, bytes: Uint8Array, call: Call): Promise<void> {
+  async write(file: OpenFile, offset: number | undefined, bytes: Uint8Array, call: Call): Promise<void> {
+    const { inode } = file;
+    try {
+      await this.#write(file, offset, bytes, call);
+    } catch (thrown) {
+      const errno = inode.writeError ?? refusalOf(thrown);
+      if (errno && offset === undefined) inode.noteRefusal(errno);
+      else if (errno) await inode.exclusive(neverInterrupted, () => inode.abandon(errno, this.#backgroundCall(noop)));
+      throw thrown;
+    }
+  }
+
+  async #write(
+    { inode, isDirect }: OpenFile,
+    offset: number | undefined,
+    bytes: Uint8Array,
+    call: Call,
+  ): Promise<void> {
     const start = offset ?? inode.size;
     checkSize(start + bytes.length);
     await this.#freeScratchSpace(inode, call);
@@ -198,7 +238,7 @@ export class OpenFiles {
   /** Called for each `close` of a descriptor, of which one open file can have many. */
   async flush(file: OpenFile, caller: Caller): Promise<void> {
     const { inode, writes } = file;
-    if (!writes || !(inode.isDirty || inode.hasConflict)) return;
+    if (!writes || !(inode.isDirty || inode.hasConflict || inode.writeError)) return;
     if (!(await this.#mayAwaitLastClose(file, caller))) await this.sync(inode, caller);
   }
 
@@ -208,6 +248,7 @@ export class OpenFiles {
    */
   async #mayAwaitLastClose(file: OpenFile, caller: Caller): Promise<boolean> {
     const { inode } = file;
+    if (inode.writeError) return false;
     // With several opens, the remaining descriptor may belong to another one, and this close may be the last of its own.
     if (inode.hasConflict || inode.isRemoved || (inode.writers > 1 && inode.size > 0)) return false;
     if (!this.#options.processes.staysOpen(file, caller.pid)) return false;
@@ -259,6 +300,11 @@ export class OpenFiles {
     await inode.exclusive(neverInterrupted, async () => {
       if (inode.editors > 0) return;
       await this.#storeOrKeep(inode);
+      if (inode.writeError) {
+        inode.endEditing();
+        if (!inode.file) this.#inodes.detach(inode);
+        this.#inodes.expire(inode);
+      }
       if (inode.handles === 0) inode.closeReader();
     });
   }
@@ -288,11 +334,9 @@ export class OpenFiles {
     if (inode.isRemoved && inode.handles === 0) inode.discard();
     if (inode.isRemoved || !inode.isDirty) return;
     const call = this.#backgroundCall(noop);
-    await this.#store(inode, call).catch(async (thrown: unknown) => {
-      await inode.keepLocally(thrown instanceof Error ? thrown.message : errnoOf(thrown), call);
-      if (!inode.file) this.#inodes.detach(inode);
-      this.#inodes.expire(inode);
-    });
+    await this.#store(inode, call).catch((thrown: unknown) =>
+      inode.keepLocally(thrown instanceof Error ? thrown.message : errnoOf(thrown), call),
+    );
   }
 
   /** Saves the files that are still open. */

@@ -4,7 +4,7 @@
  */
 import type { FileHandle, FileInfo, QuorumFs } from "@quorumfs/client";
 import { backOffMs, type Clock, pathBytesMax, pause, QuorumError, type Random } from "@quorumfs/core";
-import { ignore, SystemError } from "./errno.js";
+import { type Errno, ignore, refusalOf, SystemError } from "./errno.js";
 import { type Attributes, edited, type Edits, editsOf, kindOfFile, nanoseconds } from "./metadata.js";
 
 /** One system call. */
@@ -177,15 +177,24 @@ export class Remote {
     return (await putting).file;
   }
 
-  /**
-   * Whether the key's rights, the quota and the current version would let a put replace `base` now. It finds out with a
-   * put whose condition cannot hold.
-   */
+  /** Why the key's rights, the quota or the disks would refuse a put now, if they would. */
+  async refusalOfPut(path: string, attributes: Attributes, call: Call): Promise<Errno | undefined> {
+    const error = await this.#probe(path, attributes, call);
+    if (call.signal.aborted) throw new SystemError("EINTR");
+    return refusalOf(error);
+  }
+
+  /** Whether a put could replace `base` now. */
   async wouldAccept(path: string, base: FileInfo | undefined, call: Call): Promise<boolean> {
-    const refusal: unknown = await this.#retry(call, (attemptOptions) =>
-      this.#cluster.put(this.nameOf(path), "", { ...attemptOptions, ifMatch: "f".repeat(64) }),
+    const error = await this.#probe(path, {}, call);
+    return error instanceof QuorumError && error.details.currentVersion === (base?.version ?? 0);
+  }
+
+  /** The error of a put whose condition cannot hold. */
+  #probe(path: string, attributes: Attributes, call: Call): Promise<unknown> {
+    return this.#retry(call, (attemptOptions) =>
+      this.#cluster.put(this.nameOf(path), "", { ...attemptOptions, attributes, ifMatch: "f".repeat(64) }),
     ).catch((thrown: unknown) => thrown);
-    return refusal instanceof QuorumError && refusal.details.currentVersion === (base?.version ?? 0);
   }
 
   /** Appends to `base`. @throws QuorumError `precondition_failed` */

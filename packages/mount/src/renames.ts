@@ -64,6 +64,8 @@ export class Renames {
     if (inode.isDirty) await this.#files.sync(inode, caller);
     await inode.exclusive(caller, async () => {
       const file = await remote.stat(from, caller);
+      // A failed save no longer matters if another machine has written the file since.
+      if (file?.etag === inode.file?.etag) inode.checkSaved();
       if (!file || inode.path !== from) throw new SystemError("ENOENT");
       const isNewName = inode.kind === "file" && splitPath(from).name !== splitPath(to).name;
       const edits = isNewName ? contentTypeAfterRename(file.attributes, { from, to }) : {};
@@ -99,6 +101,9 @@ export class Renames {
     if (!(await isEmptyDirectory(this.#context, target.path, caller)))
       throw new SystemError(target.ifAbsent ? "EEXIST" : "ENOTEMPTY");
     for (const inode of [...dirty]) if (isWithin(inode.path, source)) await this.#files.sync(inode, caller);
+    for (const inode of this.#inodes.within(source)) {
+      if (inode.saveError && (await remote.stat(inode.path, caller))?.etag === inode.file?.etag) inode.checkSaved();
+    }
     await this.#checkPaths(prefix, renamed, caller);
 
     const known = this.#inodes.within(source).map((inode) => ({ inode, path: inode.path }));

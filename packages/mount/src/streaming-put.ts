@@ -4,8 +4,9 @@
  * can be repeated from it.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { chunkBytesMax, noop, QuorumError } from "@quorumfs/core";
+import { chunkBytesMax, QuorumError } from "@quorumfs/core";
 import { type Draft, pieceBytes, type ReadBase } from "./draft.js";
+import { type Errno, refusalOf } from "./errno.js";
 import type { Call, Content } from "./remote.js";
 
 const noBase: ReadBase = () => Promise.reject(new Error("a sequential draft has no stored version to read"));
@@ -20,12 +21,14 @@ export class StreamingPut {
    * Resumes the readers that wait for more content. There can be several, since each attempt of the put has its own.
    */
   readonly #waiting: (() => void)[] = [];
+  /** Set once the cluster has refused the put. */
+  refusal: Errno | undefined;
 
   constructor(draft: Draft, put: (content: Content, call: Call) => Promise<FileInfo>) {
     this.#draft = draft;
     const call = { signal: this.#cancelled.signal, onProgress: () => this.#closing?.onProgress() };
     this.#result = put(() => this.#content(), call);
-    this.#result.catch(noop);
+    this.#result.catch((thrown: unknown) => (this.refusal = refusalOf(thrown)));
   }
 
   /** Call this when the draft has grown. */

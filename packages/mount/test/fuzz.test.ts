@@ -58,7 +58,7 @@ function request(kind: string, unique: bigint): Buffer {
   return Buffer.concat([struct(40 + body.length, opcodes[kind], unique, target, 7, 8, 9, 0), body]);
 }
 
-/** A mount of a cluster that has one huge file, `f`, and refuses every change. */
+/** A mount of a cluster that has one huge file, `f`, and refuses every change once it is made. */
 function start() {
   const file = { name: "files/f", path: "f", version: 1, size: 2 ** 40, modifiedAt: new Date(0), attributes: {} };
   const refusal = (code) => Promise.reject(new QuorumError({ code, message: code }));
@@ -70,6 +70,7 @@ function start() {
   const find = (name) =>
     name === "files/f" ? Promise.resolve({ file, read, close, [Symbol.dispose]: close }) : refusal("not_found");
   const cluster = { watch: () => ({ batches: () => new PassThrough() }), stat: find, open: find, list: () => [] };
+  cluster.put = (_name, _content, { ifMatch }) => refusal(ifMatch ? "precondition_failed" : "permission_denied");
   const replies: Buffer[] = [];
   /** Failures that neither the request nor the cluster explains. */
   const bugs: unknown[] = [];

@@ -49,7 +49,7 @@ function recording() {
   const calls = [];
   const get =
     (target, name) =>
-    (...args) => (name !== "watch" && calls.push(name), target[name](...args));
+    (...args) => (name !== "watch" && calls.push(args[2]?.ifMatch ? "check" : name), target[name](...args));
   return { calls, cluster: new Proxy(client, { get }) };
 }
 
@@ -63,7 +63,7 @@ describe("two mounts of one folder", () => {
     expect(String(await b.read(file))).toBe("second");
   });
 
-  test("when files are handled one after another, a create costs one listing and one put, and a read costs one quorum read", async () => {
+  test("when files are handled one after another, a create costs one listing, one check and one put, and a read costs one quorum read", async () => {
     const { calls, cluster } = recording();
     const { a, b } = share({ cluster });
     for (const name of ["f", "g"]) {
@@ -71,7 +71,7 @@ describe("two mounts of one folder", () => {
       await a.writeFile(name, name);
       expect(await b.text(name)).toBe(name);
     }
-    expect(calls).toEqual(["list", "put", "open"]);
+    expect(calls).toEqual(["list", "check", "put", "open"]);
   });
 
   test("an open does not reuse the result of an earlier stat", async () => {
@@ -297,6 +297,88 @@ describe("two mounts of one folder", () => {
 /** A client whose method `name` is replaced. */
 const intercepting = (name, method) =>
   new Proxy(client, { get: (target, key) => (key === name ? method : target[key].bind(target)) });
+
+describe("when the cluster refuses writes", () => {
+  /** A folder with the file `latest`. Puts fail while `disk.isFull`, but copies do not, as those of empty files may not. */
+  async function begin() {
+    const disk = { isFull: false };
+    const full = new QuorumError({ code: "resource_exhausted", message: "full", details: { storageFull: true } });
+    const put = (...args) => (disk.isFull ? Promise.reject(full) : client.put(...args));
+    const { a, b } = share({ cluster: intercepting("put", put) });
+    await a.writeFile("latest", "good");
+    return { a, b, disk };
+  }
+
+  /** As `t=$(mktemp); dump >$t` on a disk that fills meanwhile, and has room again afterwards. */
+  async function failSave({ a, disk }, path) {
+    await a.close(await a.open(path, "wx"));
+    const file = await a.open(path, "w");
+    await a.write(file, 0, "dump");
+    disk.isFull = true;
+    expect(await outcome(a.close(file))).toBe("ENOSPC");
+    disk.isFull = false;
+    return file.inode;
+  }
+
+  test("a file whose save has failed refuses rename and fsync until it is saved again", async () => {
+    const { a, b, disk } = await begin();
+    const { id } = await failSave({ a, disk }, "t");
+    a.fs.inodes.forget(id, 1);
+    await a.fs.setMetadata(await a.inode("t"), { mode: 0o600 }, caller);
+    await a.close(await a.open("t", "r+"));
+    await a.writeFile("t", "footer", "a");
+    expect(await outcome(a.fs.files.sync(await a.inode("t"), caller))).toBe("ENOSPC");
+    expect([await outcome(a.rename("t", "latest")), await b.text("latest")]).toEqual(["ENOSPC", "good"]);
+    await a.writeFile("t", "again");
+    await a.rename("t", "latest");
+    expect(await b.text("latest")).toBe("again");
+  });
+
+  test("its directory does not move either, until another machine has written the file", async () => {
+    const { a, b, disk } = await begin();
+    await a.mkdir("new");
+    await failSave({ a, disk }, "new/t");
+    expect([await outcome(a.rename("new", "done")), await b.readdir("")]).toEqual(["ENOSPC", ["latest", "new/"]]);
+    await b.writeFile("new/t", "other");
+    await a.rename("new", "done");
+    await a.rename("done/t", "latest");
+  });
+
+  test("an open fails, unless it may be only for reading, and an empty file that was refused replaces nothing", async () => {
+    const { a, disk } = await begin();
+    await a.close(await a.open("t", "wx"));
+    disk.isFull = true;
+    for (const path of ["new", "latest", "t"]) expect(await outcome(a.open(path, "w"))).toBe("ENOSPC");
+    await a.close(await a.open("latest", "r+"));
+    expect(await outcome(a.rename("t", "latest"))).toBe("ENOSPC");
+    await a.rename("latest", "older");
+    expect([await a.readdir(""), await a.text("older")]).toEqual([["older", "t"], "good"]);
+  });
+
+  test("a write fails once the upload has, and the part before it is never stored", async () => {
+    const { a, b, disk } = await begin();
+    const file = await a.open("latest", "w");
+    disk.isFull = true;
+    await a.write(file, 0, Buffer.alloc(4 * MiB));
+    await cluster.waitUntil("a write fails", async () => (await outcome(a.write(file, file.inode.size, "x"))) !== "ok");
+    disk.isFull = false;
+    expect([await outcome(a.write(file, 0, "x")), await outcome(a.close(file))]).toEqual(["ENOSPC", "ENOSPC"]);
+    expect([await b.text("latest"), a.errors]).toMatchObject(["good", [{ event: "mount.changes-kept" }]]);
+  });
+
+  test("a failed fsync can be repeated", async () => {
+    const { a, b, disk } = await begin();
+    const file = await a.open("latest", "w");
+    await a.write(file, 0, "one");
+    disk.isFull = true;
+    expect(await outcome(a.fs.files.sync(file.inode, caller))).toBe("ENOSPC");
+    disk.isFull = false;
+    await a.fs.files.sync(file.inode, caller);
+    await a.write(file, 3, "two");
+    await a.close(file);
+    expect(await b.text("latest")).toBe("onetwo");
+  });
+});
 
 describe("renaming a directory", () => {
   test("moves files with their attributes, empty directories, and files that are open", async () => {

@@ -238,13 +238,13 @@ async function versionsOf(prefix) {
     expect(output).toBe("< +< durable");
   });
 
-  test("a full bucket fails with EDQUOT, even for a command whose shell keeps the file open", async () => {
+  test("a full bucket fails with EDQUOT at the open, and for a command whose shell has opened the file earlier", async () => {
     await client.put("saves/filler", "more than the quota");
-    await shell("quorumfs bucket set saves --quota 1");
     const output = await shell(`
+      exec 3> v/opened-earlier; quorumfs bucket set saves --quota 1 > /dev/null
       while seq 3 2> /dev/null > v/until-full; do sleep 0.2; done
-      { seq 3 || true; } 2>&1 > v/refused`);
-    expect(output).toMatch(/quota exceeded/i);
+      { while echo unchecked > v/refused; do sleep 0.2; done; seq 3 >&3 || true; } 2>&1`);
+    expect(output).toMatch(/refused: .*quota exceeded\nseq: .*quota exceeded/i);
   });
 
   test("a local lock outlasts a rewrite by another machine, and a signal ends the wait for it", async () => {
