@@ -122,6 +122,15 @@ interface TableRange {
   readonly reuseBuffer?: boolean;
 }
 /**
+ * Brings rows into memory without blocking, so that the reads which follow do not wait for the disk. It is only a hint:
+ * reads give the same results without it. Each method returns undefined if there is nothing to wait for, and never fails.
+ */
+interface Prefetcher {
+  keys(keys: readonly Uint8Array[]): Promise<void> | undefined;
+  /** The first `rowsMax` rows of a scan, or fewer if their values are large. */
+  range(range: TableRange, rowsMax: number): Promise<void> | undefined;
+}
+/**
  * An ordered map of byte keys (1 to 1,978 bytes) to byte values. Reads see a commit once its promise has resolved. They
  * may also see it earlier, even before it is durable.
  */
@@ -139,6 +148,8 @@ interface Table {
   }>;
   /** Number of keys; cheap enough to call every second. */
   count(): number;
+  /** Present only while reads are likely to wait for the disk. That can change with any read. */
+  readonly prefetcher?: Prefetcher | undefined;
 }
 /**
  * A transactional store on one disk.

@@ -1,5 +1,5 @@
 #!/bin/sh
-":" //; export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-48}" MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
+":" //; export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-64}" MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
 ":" //; export MINIO_DROPPED_BY_SHELL="$({ tr '\0' '\n' < /proc/$$/environ | grep '^MINIO_[^=]*[-.]'; } 2> /dev/null)"
 ":" //; exec node --initial-old-space-size=64 --max-semi-space-size=16 --disable-wasm-trap-handler "$0" "$@"
 // A shell runs the lines above, and Node.js the one below. The launchers that package managers write do not understand a

@@ -18,6 +18,16 @@ export interface TableRange {
 }
 
 /**
+ * Brings rows into memory without blocking, so that the reads which follow do not wait for the disk. It is only a hint:
+ * reads give the same results without it. Each method returns undefined if there is nothing to wait for, and never fails.
+ */
+export interface Prefetcher {
+  keys(keys: readonly Uint8Array[]): Promise<void> | undefined;
+  /** The first `rowsMax` rows of a scan, or fewer if their values are large. */
+  range(range: TableRange, rowsMax: number): Promise<void> | undefined;
+}
+
+/**
  * An ordered map of byte keys (1 to 1,978 bytes) to byte values. Reads see a commit once its promise has resolved. They
  * may also see it earlier, even before it is durable.
  */
@@ -32,6 +42,8 @@ export interface Table {
   range(range: TableRange): Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>;
   /** Number of keys; cheap enough to call every second. */
   count(): number;
+  /** Present only while reads are likely to wait for the disk. That can change with any read. */
+  readonly prefetcher?: Prefetcher | undefined;
 }
 
 /**

@@ -109,6 +109,10 @@ class PoweredTable implements Table {
     return this.#power.off ? [] : this.inner.range(range);
   }
 
+  get prefetcher(): Table["prefetcher"] {
+    return this.#power.off ? undefined : this.inner.prefetcher;
+  }
+
   count(): number {
     return this.#power.off ? 0 : this.inner.count();
   }

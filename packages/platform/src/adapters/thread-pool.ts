@@ -8,14 +8,27 @@ const size = Number(process.env["UV_THREADPOOL_SIZE"] ?? 4) || 1;
 /** For the gateway, and for what writes one call at a time: journals, tables, probes, logs, certificates and caches. */
 const reserved = 24;
 const sharedSize = reserved + 8;
-/** Lets 16 chunks be synced at once, which then share the flushes of a hard disk. */
-const serverSize = reserved + 24;
+/** At 1 ms for each read, these can use 16,000 IOPS. */
+const forPagesMax = 16;
+const forChunksMin = 8;
+const sizes = [
+  // Lets 16 chunks be synced at once, which then share the flushes of a hard disk.
+  ["quorumfs-server", reserved + 24 + forPagesMax],
+  ["quorumfs-datanode", forChunksMin + forPagesMax],
+] as const;
+
+const forFiles = size >= sharedSize ? size - reserved : size;
+const forChunks = Math.max(Math.min(forFiles, forChunksMin), forFiles - forPagesMax);
 
 export const threadPool = {
   /** What a command's shell lines set beyond `serverRuntime`, for those who run its script with Node.js. */
-  environmentOf: (script: string) =>
-    script === commandScript("quorumfs-server") ? { UV_THREADPOOL_SIZE: String(serverSize) } : {},
+  environmentOf: (script: string) => {
+    const own = sizes.find(([command]) => script === commandScript(command))?.[1];
+    return own ? { UV_THREADPOOL_SIZE: String(own) } : {};
+  },
   isShareable: size >= sharedSize,
   /** How many of its threads are for chunk files. */
-  forChunks: size >= sharedSize ? size - reserved : size,
+  forChunks,
+  /** How many may read pages of the tables. In a small pool, they are not set aside for that. */
+  forPages: Math.max(2, forFiles - forChunks),
 } as const;

@@ -7,12 +7,13 @@
  */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
-import { QuorumError, type Table, type TableRange } from "@quorumfs/core";
+import { type Prefetcher, QuorumError, type Table, type TableRange } from "@quorumfs/core";
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { RowCipher } from "../encryption/row-cipher.js";
 import type { TreeChange } from "../tree/node-change.js";
 import { emptyTree, OrderedTree, type TreeRows } from "../tree/ordered-tree.js";
+import type { TreePrefetch } from "../tree/tree-prefetch.js";
 import { decodeRoot, encodeRoot, rootRow, rowKeyOf, rowNumberOf, rowsTable, type TreeRoot } from "../tree/tree-root.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
 
@@ -75,7 +76,7 @@ export class EncryptedTables implements Tables {
   table(name: string): Table {
     let table = this.#tables.get(name);
     if (!table) {
-      table = new EncryptedTable({ name, state: this.#stateOf(name), tree: this.#tree });
+      table = new EncryptedTable({ name, state: this.#stateOf(name), tree: this.#tree, rows: this.#rows });
       this.#tables.set(name, table);
     }
     return table;
@@ -86,7 +87,10 @@ export class EncryptedTables implements Tables {
       const changes = this.#changesOf(writes);
       for (let start = 0; start < changes.length; start += itemsPerTurn) {
         if (start > 0) await endOfTurn();
-        this.#applyToTree(changes.slice(start, start + itemsPerTurn));
+        const some = changes.slice(start, start + itemsPerTurn);
+        const keys = some.map(({ key }) => key);
+        await prefetchOf(this.#tree, this.#rows).keys(keys, "change");
+        this.#applyToTree(some);
       }
       const rows = this.#rowsToWrite();
       const encrypted: LmdbWrite[] = [];
@@ -119,7 +123,9 @@ export class EncryptedTables implements Tables {
     let lastRow = this.#lastCheckedRow;
     let rowsChecked = 0;
     let bytes = 0;
-    for (const { key, value } of this.#rows.range({ start: rowKeyOf(lastRow + 1) })) {
+    const range = { start: rowKeyOf(lastRow + 1) };
+    await this.#rows.prefetcher?.range(range, rowsPerRewrite);
+    for (const { key, value } of this.#rows.range(range)) {
       if (rowsChecked === rowsPerRewrite || bytes >= bytesPerRewrite) break;
       rowsChecked += 1;
       const id = Buffer.from(key);
@@ -208,12 +214,30 @@ class EncryptedTable implements Table {
   readonly #state: TableState;
   readonly #prefix: string;
   readonly #tree: OrderedTree;
+  readonly #rows: Table;
 
-  constructor(options: { readonly name: string; readonly state: TableState; readonly tree: OrderedTree }) {
+  constructor(options: {
+    readonly name: string;
+    readonly state: TableState;
+    readonly tree: OrderedTree;
+    readonly rows: Table;
+  }) {
     this.name = options.name;
     this.#state = options.state;
     this.#prefix = prefixOf(options.state);
     this.#tree = options.tree;
+    this.#rows = options.rows;
+  }
+
+  get prefetcher(): Prefetcher | undefined {
+    if (!this.#rows.prefetcher) return undefined;
+    const prefetch = (): TreePrefetch => prefetchOf(this.#tree, this.#rows);
+    const inTree = (key: Uint8Array): string => this.#prefix + latin1(key);
+    return {
+      keys: (keys) => prefetch().keys(keys.map(inTree), "read"),
+      range: ({ start, end, reverse = false }, rowsMax) =>
+        prefetch().range({ start: inTree(start), end: this.#upperBound(end), reverse, rowsMax }),
+    };
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -221,14 +245,24 @@ class EncryptedTable implements Table {
   }
 
   *range({ start, end, reverse }: TableRange): Generator<{ readonly key: Uint8Array; readonly value: Uint8Array }> {
-    const upperBound = end ? this.#prefix + latin1(end) : String.fromCharCode(this.#state.number + 1);
-    for (const { key, value } of this.#tree.range(this.#prefix + latin1(start), upperBound, reverse))
+    for (const { key, value } of this.#tree.range(this.#prefix + latin1(start), this.#upperBound(end), reverse))
       yield { key: Buffer.from(key.slice(1), "latin1"), value };
   }
 
   count(): number {
     return this.#state.count;
   }
+
+  #upperBound(end: Uint8Array | undefined): string {
+    return end ? this.#prefix + latin1(end) : String.fromCharCode(this.#state.number + 1);
+  }
+}
+
+function prefetchOf(tree: OrderedTree, rows: Table): TreePrefetch {
+  return tree.prefetch({
+    isCold: () => rows.prefetcher !== undefined,
+    fetch: (ids) => rows.prefetcher?.keys(ids.map(rowKeyOf)),
+  });
 }
 
 function prefixOf({ number }: TableState): string {

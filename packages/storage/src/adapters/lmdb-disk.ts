@@ -94,10 +94,10 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     options.onDamage?.(new QuorumError({ code: "internal", message, cause }));
   };
   try {
-    const { keys, log, rowChecks } = options;
+    const { keys, log, rowChecks, reads, onRead } = options;
     requireSharedMappings(directory);
     resumeRebuild(directory);
-    tables = openTables({ directory, keys, log, rowChecks, onDamage });
+    tables = openTables({ directory, keys, log, rowChecks, onDamage, reads, onRead });
     resumeRebuildInPlace(directory, tables);
     const start = replay(tables, { directory, keys, log });
     tables.openForWriting?.(options.opensTables ?? []);

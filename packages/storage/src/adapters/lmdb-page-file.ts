@@ -4,14 +4,17 @@ import {
   fstatSync,
   fsyncSync,
   openSync,
+  read,
   readSync,
   rmSync,
   statSync,
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { type Log, QuorumError } from "@quorumfs/core";
+import { type Log, QuorumError, Semaphore } from "@quorumfs/core";
+import { threadPool } from "@quorumfs/platform";
 import type { RowCheck } from "../lmdb/page-cache.js";
+import { type DiskRead, PageFetcher } from "../lmdb/page-fetcher.js";
 import { findTreeDamage, type PageFile, unlessDamaged } from "../lmdb/tree-check.js";
 import { locateFlippedBit } from "../lmdb/tree-mend.js";
 
@@ -93,19 +96,65 @@ function flipBack(path: string, bit: number): void {
   }
 }
 
+/** How a store reads its file, and the clock that times it. Both reads return the number of bytes. */
+export interface FileReads {
+  readonly readSync: (descriptor: number, into: Buffer, position: number) => number;
+  readonly read: (descriptor: number, into: Buffer, position: number) => Promise<number>;
+  /** Limits the calls of `read` in flight. */
+  readonly threads: Semaphore;
+  readonly nowMs: () => number;
+}
+
+const nodeReads: FileReads = {
+  readSync: (descriptor, into, position) => readSync(descriptor, into, 0, into.length, position),
+  read: (descriptor, into, position) =>
+    new Promise((resolve, reject) => {
+      read(descriptor, into, 0, into.length, position, (error, length) => (error ? reject(error) : resolve(length)));
+    }),
+  threads: new Semaphore({ unitsMax: threadPool.forPages }),
+  nowMs: () => performance.now(),
+};
+
+export interface ReadOptions {
+  /** Default: those of Node.js. Tests model a slow disk here. */
+  readonly reads?: FileReads | undefined;
+  /** Called for each read that may have gone to the disk. */
+  readonly onRead?: ((read: DiskRead) => void) | undefined;
+}
+
+/** The file of a store that is in use, and the fetcher of its pages. For `descriptor`, see {@link pageFile}. */
+export function fetchedFile(
+  descriptor: () => number,
+  { reads = nodeReads, onRead }: ReadOptions,
+): { readonly file: () => PageFile; readonly fetcher: PageFetcher } {
+  // A file that replaces this one may have pages of another size.
+  let pageBytes = pageBytesOf(descriptor());
+  const fetcher = new PageFetcher({
+    read: async (page, count) => {
+      const bytes = allocate(count * pageBytes);
+      return bytes.subarray(0, await reads.read(descriptor(), bytes, page * pageBytes));
+    },
+    threads: reads.threads,
+    nowMs: reads.nowMs,
+    endOfTurn: (action) => void setImmediate(action),
+    onRead,
+  });
+  return { file: () => pageFile(descriptor, (pageBytes = pageBytesOf(descriptor())), reads), fetcher };
+}
+
 /**
  * Opens a view of the file at its current size.
  *
  * @param descriptor returns the file descriptor; it throws once the file is closed, since the number may then be reused
  */
-export function pageFile(descriptor: () => number, pageBytes = pageBytesOf(descriptor())): PageFile {
+export function pageFile(descriptor: () => number, pageBytes = pageBytesOf(descriptor()), reads = nodeReads): PageFile {
   const { size } = fstatSync(descriptor());
   return {
     pageBytes,
     pages: Math.floor(size / pageBytes),
     read: (page, count) => {
       const bytes = allocate(count * pageBytes);
-      const length = readSync(descriptor(), bytes, 0, bytes.length, page * pageBytes);
+      const length = reads.readSync(descriptor(), bytes, page * pageBytes);
       return length === bytes.length ? bytes : bytes.subarray(0, length);
     },
   };

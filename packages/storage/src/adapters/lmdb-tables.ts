@@ -13,10 +13,11 @@ import type { Database, RootDatabase } from "lmdb";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { StoreReader } from "../lmdb/store-reader.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
+import type { PageFetcher } from "../lmdb/page-fetcher.js";
 import { checkRoomToOverwrite, withSafeLockTable } from "./lmdb-copy-on-write.js";
 import { checkLmdbHeader } from "./lmdb-header.js";
 import { loadLmdb } from "./lmdb-library.js";
-import { checkLmdbTrees, markDamaged, pageFile } from "./lmdb-page-file.js";
+import { checkLmdbTrees, fetchedFile, markDamaged, type ReadOptions } from "./lmdb-page-file.js";
 import { syncDirectory } from "./sync-directory.js";
 
 /** Tables per store: each open one costs a slot in every transaction. */
@@ -34,10 +35,13 @@ const mapBytesMin = 16 * 2 ** 20;
  */
 const newPageBytes = 4096;
 
+/** Otherwise each page fault also reads the unrelated pages around it. lmdb-js's types lack this option. */
+const randomAccess = { noReadAhead: true };
+
 /** How long to wait for the cause of a failed batch. */
 const reasonTimeoutMs = 100;
 
-export interface DamageOptions {
+export interface DamageOptions extends ReadOptions {
   /** Receives a warning when a damaged store has been corrected. */
   readonly log?: Log | undefined;
   /**
@@ -80,13 +84,14 @@ export class LmdbTables implements Tables {
   #lmdb: { readonly root: RootDatabase<Uint8Array, Uint8Array>; readonly release: () => void };
   readonly #databases = new Map<string, Database<Uint8Array, Uint8Array>>();
   readonly #reader: StoreReader;
+  readonly #fetcher: PageFetcher;
   #descriptor: number | undefined;
   #damage: QuorumError | undefined;
   /** Set while it is not certain which file a crash would leave. */
   #failure: QuorumError | undefined;
 
   /** Opens or creates the store in a directory. */
-  constructor(directory: string, { log, rowChecks = {}, onDamage }: DamageOptions = {}) {
+  constructor(directory: string, { log, rowChecks = {}, onDamage, ...readOptions }: DamageOptions = {}) {
     const path = join(directory, "data.mdb");
     checkLmdbHeader(path);
     checkLmdbTrees(path, log, rowChecks);
@@ -94,8 +99,11 @@ export class LmdbTables implements Tables {
     this.#lmdb = withSafeLockTable(directory, openRoot);
     try {
       this.#descriptor = openSync(path, "r");
+      const { file, fetcher } = fetchedFile(() => this.#openDescriptor(), readOptions);
+      this.#fetcher = fetcher;
       this.#reader = new StoreReader({
-        file: () => pageFile(() => this.#openDescriptor()),
+        file,
+        fetcher,
         rowChecks,
         onDamage: (damage) => {
           if (this.#damage) return this.#damage;
@@ -129,7 +137,7 @@ export class LmdbTables implements Tables {
   }
 
   async apply(writes: readonly LmdbWrite[]): Promise<void> {
-    const checked = this.#prepare(writes);
+    const checked = this.#prepare(writes, "unless cold") ?? (await this.#fetchAndPrepare(writes));
     try {
       await this.#lmdb.root.batch(() => this.#putAll(checked));
     } catch (error) {
@@ -192,19 +200,33 @@ export class LmdbTables implements Tables {
     return this.#descriptor;
   }
 
+  /** The checks read every page that LMDB will need, so its one thread does not wait for them in turn either. */
+  async #fetchAndPrepare(writes: readonly LmdbWrite[]): Promise<readonly LmdbWrite[]> {
+    await this.#fetcher.fetchFor(writes.map((write) => () => this.#check(write)));
+    return this.#prepare(writes);
+  }
+
+  #check({ table, key, value }: LmdbWrite): Buffer | undefined {
+    return this.#reader.checkForWrite(table, key, { isRemoval: !value });
+  }
+
   /**
    * Checks the pages that the writes will touch.
    * @returns the writes, preceded by removals of rows that are stored under a damaged key
    */
-  #prepare(writes: readonly LmdbWrite[]): readonly LmdbWrite[] {
+  #prepare(writes: readonly LmdbWrite[]): readonly LmdbWrite[];
+  #prepare(writes: readonly LmdbWrite[], condition: "unless cold"): readonly LmdbWrite[] | undefined;
+  #prepare(writes: readonly LmdbWrite[], condition?: "unless cold"): readonly LmdbWrite[] | undefined {
     if (this.#damage) throw this.#damage;
     if (this.#failure) throw this.#failure;
     checkRoomToOverwrite(this.#directory, writes);
     this.#reader.refresh();
-    const removals = writes.flatMap(({ table, key, value }) => {
-      const misplaced = this.#reader.checkForWrite(table, key, { isRemoval: !value });
-      return misplaced ? [{ table, key: misplaced, value: undefined }] : [];
-    });
+    const removals: LmdbWrite[] = [];
+    for (const write of writes) {
+      if (condition && this.#fetcher.isCold) return undefined;
+      const misplaced = this.#check(write);
+      if (misplaced) removals.push({ table: write.table, key: misplaced, value: undefined });
+    }
     this.openForWriting(writes.map(({ table }) => table));
     return [...removals, ...writes];
   }
@@ -228,6 +250,7 @@ function openRoot(directory: string): RootDatabase<Uint8Array, Uint8Array> {
     keyEncoding: "binary",
     overlappingSync: false,
     eventTurnBatching: false,
+    ...randomAccess,
     mapSize: mapBytesMin,
     pageSize: newPageBytes,
   });

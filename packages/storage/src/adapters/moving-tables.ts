@@ -4,7 +4,7 @@
  * point, the journal brings both up to date and the migration resumes where it stopped.
  */
 import { Buffer } from "node:buffer";
-import type { Table, TableRange } from "@quorumfs/core";
+import type { Prefetcher, Table, TableRange } from "@quorumfs/core";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import type { EncryptedTables } from "./encrypted-tables.js";
 import type { LmdbTables, LmdbWrite, Tables } from "./lmdb-tables.js";
@@ -96,6 +96,7 @@ export class MovingTables implements Tables {
     const writes: LmdbWrite[] = [];
     let bytes = 0;
     const start = after.length === 0 ? zeroByte : Buffer.concat([after, zeroByte]);
+    await this.#plain.table(table).prefetcher?.range({ start }, rowsPerStep);
     for (const { key, value } of this.#plain.table(table).range({ start })) {
       writes.push({ table, key: Buffer.from(key), value: Buffer.from(value) });
       bytes += key.length + value.length;
@@ -150,6 +151,10 @@ class MovingTable implements Table {
 
   range(range: TableRange): ReturnType<Table["range"]> {
     return this.#current().range(range);
+  }
+
+  get prefetcher(): Prefetcher | undefined {
+    return this.#current().prefetcher;
   }
 
   count(): number {

@@ -1,4 +1,4 @@
-import type { Table, TableRange } from "@quorumfs/core";
+import type { Prefetcher, Table, TableRange } from "@quorumfs/core";
 import type { FramedValue } from "./frame.js";
 import { latin1, type Layer, type LayerEntry } from "./layer.js";
 
@@ -18,6 +18,13 @@ export class LayeredTable implements Table {
     this.name = base.name;
     this.#base = base;
     this.#layers = layers;
+  }
+
+  get prefetcher(): Prefetcher | undefined {
+    const base = this.#base.prefetcher;
+    if (!base) return undefined;
+    const isInBase = (key: Uint8Array): boolean => !this.#layers().some((layer) => layer.find(this.name, latin1(key)));
+    return { keys: (keys) => base.keys(keys.filter(isInBase)), range: (range, rowsMax) => base.range(range, rowsMax) };
   }
 
   get(key: Uint8Array): Uint8Array | undefined {

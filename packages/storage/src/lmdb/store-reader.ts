@@ -1,8 +1,10 @@
 /** The tables of an LMDB file, read through checked pages; see `tree-reader.ts`. */
 import { Buffer } from "node:buffer";
-import type { QuorumError, Table, TableRange } from "@quorumfs/core";
+import type { Prefetcher, QuorumError, Table, TableRange } from "@quorumfs/core";
 import { differByOneBit } from "../journal/flipped-bit.js";
 import { PageCache, type RowCheck } from "./page-cache.js";
+import type { PageFetcher } from "./page-fetcher.js";
+import { prefetchRange } from "./range-prefetch.js";
 import { damageFrom, freePagesOf, metaPages, newestCommit, type PageFile, tablesOf } from "./tree-check.js";
 import { type Tree, TreeDamage } from "./tree-page.js";
 import { type Snapshot, TreeReader } from "./tree-reader.js";
@@ -16,6 +18,7 @@ const lowestByte = Buffer.of(0);
 export interface StoreReaderOptions {
   /** Returns the file with its current size. */
   readonly file: () => PageFile;
+  readonly fetcher?: PageFetcher;
   /**
    * Row checks by table name. A read from one of these that meets a damaged page returns an empty row, which fails its
    * check.
@@ -75,8 +78,18 @@ export class StoreReader {
 
   /** A table that does not exist is empty. */
   table(name: string): Table {
+    const { fetcher } = this.#options;
+    const reader = (): TreeReader => this.#reader(name);
+    const prefetcher: Prefetcher | undefined = fetcher && {
+      keys: (keys) => fetcher.fetchFor(keys.map((key) => () => reader().get(bufferOf(key)))),
+      range: ({ start, end, reverse = false }, rowsMax) =>
+        prefetchRange(fetcher, reader, { start: bufferOf(start), end: end && bufferOf(end), reverse, rowsMax }),
+    };
     return {
       name,
+      get prefetcher() {
+        return fetcher?.isCold ? prefetcher : undefined;
+      },
       get: (key) => this.#get(name, bufferOf(key)),
       range: (range) => this.#range(name, range),
       count: () => this.#commitView.trees.get(name)?.entries ?? 0,
@@ -142,14 +155,16 @@ export class StoreReader {
   #readNewestCommit(previous: Snapshot | undefined): CommitView {
     try {
       this.#pages.expire();
-      const file = this.#options.file();
+      const { fetcher } = this.#options;
+      const file = fetcher?.watch(this.#options.file()) ?? this.#options.file();
       const commit = newestCommit(file);
       if (previous && commit.txn < previous.commit.txn) throw new TreeDamage("the newest commit has disappeared");
       const trees = tablesOf(file, commit);
       for (const name of Object.keys(this.#options.rowChecks)) checkName(name, trees);
       const isFreeListRecent = previous && (commit.txn - previous.free.txn) * freePagesPerCommit < previous.free.count;
       const free = isFreeListRecent ? previous.free : freePagesOf(file, commit);
-      const snapshot = { file, commit, free, pages: this.#pages, isWhollyChecked: previous?.isWhollyChecked ?? false };
+      const isWhollyChecked = previous?.isWhollyChecked ?? false;
+      const snapshot = { file, commit, free, pages: this.#pages, fetcher, isWhollyChecked };
       return { snapshot, trees, readers: new Map() };
     } catch (thrown) {
       throw this.#report(thrown);

@@ -16,6 +16,7 @@
 import type { Buffer } from "node:buffer";
 import { checkKeysAcrossSectors } from "./garbled-keys.js";
 import type { PageCache, RowCheck, SoundPage } from "./page-cache.js";
+import type { PageFetcher } from "./page-fetcher.js";
 import {
   checkOverflowHeader,
   type Commit,
@@ -55,6 +56,7 @@ export interface Snapshot {
   readonly free: FreePages;
   /** Outlives the commit. */
   readonly pages: PageCache;
+  readonly fetcher: Pick<PageFetcher, "isCold"> | undefined;
   /** Whether all trees of the store have been checked since it was opened. */
   isWhollyChecked: boolean;
 }
@@ -64,6 +66,9 @@ export interface LeafRows {
   readonly page: TreePage;
   readonly first: number;
   readonly endIndex: number;
+  /** The branch above the leaf, if any, and the leaf's index in it. */
+  readonly parent: TreePage | undefined;
+  readonly index: number;
 }
 
 /**
@@ -133,7 +138,7 @@ export class TreeReader {
       const first = hasStart ? page.search(start) : 0;
       const endIndex = hasEnd && end ? page.search(end) : page.count;
       if (leavesRead === 0) this.#checkEdge(leaf, reverse ? endIndex : first);
-      yield { page, first, endIndex };
+      yield { page, first, endIndex, parent: leaf.parent?.page, index: leaf.index };
       if (reverse ? hasStart : hasEnd) {
         this.#checkEdge(leaf, reverse ? first : endIndex);
         return;
@@ -152,7 +157,8 @@ export class TreeReader {
   /** @param leavesRead how many leaves the scan has read so far; longer scans read further ahead */
   #nextLeaf({ parent, index, bounds }: CheckedPage, leavesRead: number): CheckedPage | undefined {
     if (!parent || index + 1 === parent.page.count) return bounds.high && this.#leafOf(bounds.high);
-    if (!parent.children?.has(index + 1))
+    // In a cold file, reading ahead would go beyond the pages that were fetched.
+    if (!parent.children?.has(index + 1) && !this.#snapshot.fetcher?.isCold)
       this.#readAhead(parent.page, index + 1, Math.min(leavesRead, this.#pagesIn(readAheadBytesMax)));
     return this.#child(parent, index + 1, { isScan: true });
   }

@@ -9,7 +9,8 @@
 import { Buffer } from "node:buffer";
 import { QuorumError } from "@quorumfs/core";
 import type { LeafChanges, TreeChange } from "./node-change.js";
-import { decodeNode, encodeNode, type Leaf, type ExternalValue, type TreeNode } from "./tree-node.js";
+import { decodeNode, encodeNode, type Leaf, type ExternalValue, lowerBound, type TreeNode } from "./tree-node.js";
+import { type FetchableTree, TreePrefetch } from "./tree-prefetch.js";
 import { TreeUpdate } from "./tree-update.js";
 
 /** Nodes per cache generation, 16 MiB. There are at most two generations. */
@@ -125,6 +126,16 @@ export class OrderedTree {
     return rows;
   }
 
+  prefetch({ isCold, fetch }: Pick<FetchableTree, "isCold" | "fetch">): TreePrefetch {
+    return new TreePrefetch({
+      root: () => this.#state.root,
+      cached: (id) => this.#dirtyNodes.get(id) ?? this.#youngCache.get(id) ?? this.#oldCache.get(id),
+      node: (id) => this.#node(id),
+      isCold,
+      fetch,
+    });
+  }
+
   /** Reads all nodes. @throws QuorumError `corrupt` */
   check(): void {
     for (let key: string | undefined = ""; key !== undefined;) key = this.#leafAt(key).upper;
@@ -195,16 +206,4 @@ const emptyLeaf: TreeNode = { kind: "leaf", keys: [], values: [] };
 function damagedRowError(row: number): QuorumError {
   const message = `row ${row} of the encrypted store is damaged or missing: acknowledged writes may be missing from it`;
   return new QuorumError({ code: "corrupt", message });
-}
-
-/** Index of the first key that is not below `key`. */
-function lowerBound(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] ?? "") < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -105,3 +105,15 @@ export function decodeNode(bytes: Buffer): TreeNode | undefined {
 function checksumOf(bytes: Buffer, keysEnd: number): number {
   return crc32(bytes.subarray(headBytes, keysEnd), crc32(bytes.subarray(0, 5)));
 }
+
+/** Index of the first key that is not below `key`. */
+export function lowerBound(keys: readonly string[], key: string): number {
+  let low = 0;
+  let high = keys.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((keys[middle] ?? "") < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

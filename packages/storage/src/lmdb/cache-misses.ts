@@ -1,0 +1,40 @@
+// A read from memory takes a few microseconds for each page. Below this, a trip to the thread pool would gain little.
+const slowMs = 0.15;
+const slowMsPerPage = 0.01;
+/** One slow read may only have waited for a CPU core. Two within this many reads have hardly both done so. */
+const readsBetweenMax = 64;
+// Blocking reads are tried again after this multiple of the last wait, so those tries take 0.5 % of the time.
+const pauseFactor = 200;
+const pauseMaxMs = 30_000;
+
+/**
+ * Tells from the duration of blocking reads whether a file is _cold_: not all in the system's page cache. Node.js cannot
+ * ask whether a page is in memory. Nor does a read in the thread pool show it, since that also waits for the event loop.
+ */
+export class CacheMisses {
+  readonly #nowMs: () => number;
+  #fastReads = Infinity;
+  #coldUntilMs: number | undefined;
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
+
+  get isCold(): boolean {
+    if (this.#coldUntilMs !== undefined && this.#nowMs() >= this.#coldUntilMs) this.#coldUntilMs = undefined;
+    return this.#coldUntilMs !== undefined;
+  }
+
+  /** Records a blocking read. @returns whether it was slow */
+  record(tookMs: number, pages: number): boolean {
+    if (tookMs <= slowMs + pages * slowMsPerPage) {
+      // While the file is cold, reads are fast because their pages were fetched.
+      if (!this.isCold) this.#fastReads += 1;
+      return false;
+    }
+    if (this.#fastReads < readsBetweenMax && !this.isCold)
+      this.#coldUntilMs = this.#nowMs() + Math.min(pauseMaxMs, tookMs * pauseFactor);
+    this.#fastReads = 0;
+    return true;
+  }
+}
