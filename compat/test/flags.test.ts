@@ -11,6 +11,7 @@ import { requests as thirdRequests } from "../0.2.0/routes.js";
 import * as fourth from "../0.3.0/commands.js";
 import { policy, requests as fourthRequests } from "../0.3.0/routes.js";
 import * as fifth from "../0.4.0/commands.js";
+import * as sixth from "../0.5.0/commands.js";
 import * as second from "../1d06c879/commands.js";
 import { requests as secondRequests } from "../1d06c879/routes.js";
 import { binaries, patienceMs, runNode } from "./clone.js";
@@ -25,7 +26,7 @@ import { untilInSync } from "./until.js";
 jest.setTimeout(patienceMs);
 
 const commands = [...first.commands, ...second.commands, ...third.commands, ...fourth.commands];
-const settings = [...first.settings, ...second.settings, ...third.settings, ...fourth.settings, ...fifth.settings];
+const settings = [first, second, third, fourth, fifth, sixth].flatMap((release) => release.settings);
 const requests = [...firstRequests, ...secondRequests, ...thirdRequests, ...fourthRequests];
 
 type FlagsByPage = Readonly<Record<string, Readonly<Record<string, Flag>>>>;
@@ -99,7 +100,13 @@ function environmentOf(flags: readonly string[]): Readonly<Record<string, string
 }
 
 test("every flag occurs in a command line", () => {
-  const elsewhere = [second.secureCommands, fifth.commands, fifth.siteCommands, fifth.salvageCommand].flat(2);
+  const elsewhere = [
+    second.secureCommands,
+    fifth.commands,
+    fifth.siteCommands,
+    fifth.salvageCommand,
+    sixth.commands,
+  ].flat(2);
   const lines = [...commands.flat(), ...elsewhere, ...settings].map((line) =>
     line.replace(otherNames, (name) => otherNameOf[name] ?? name),
   );

@@ -1,4 +1,4 @@
-/** Writes `store.tar.gz` and `expected.json` for `sites-store.test.ts`: see compat/README.md. */
+/** Writes `store.tar.gz` and `expected.json` for two sites: see compat/README.md. */
 import { createHash, randomBytes } from "node:crypto";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -54,7 +54,11 @@ export async function contentsOf(client: QuorumFs) {
   });
 }
 
-export async function makeSitesStore(folder: string): Promise<void> {
+/** @param addMore adds what a later release has brought */
+export async function makeSitesStore(
+  folder: string,
+  addMore?: (sites: { main: Site; backup: Site; directory: string }) => Promise<void>,
+): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "quorumfs-store-"));
   const keys = ["main", "other"].map((name) => `${name}:${randomBytes(32).toString("base64")}\n`);
   writeFileSync(join(directory, "kms.keys"), keys.join(""), { mode: 0o600 });
@@ -70,6 +74,7 @@ export async function makeSitesStore(folder: string): Promise<void> {
     await until("the snapshot and the user have arrived", async () => {
       return (await askS3(backup, ["GET /photos--audit/deleted"], ann)).status === 200;
     });
+    await addMore?.({ main, backup, directory });
     const expected = { backup: await contentsOf(backup.client) };
     await backup.stop();
     await main.client.put("photos/missed", "written while the copy was away");

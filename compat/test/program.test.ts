@@ -61,7 +61,7 @@ test("the program of 0.1.0 uses every export of that release", () => {
   expect(exported.filter((name) => !used.has(name))).toEqual([]);
 });
 
-test.each(["0.1.0", "1d06c879", "0.2.0", "0.3.0", "0.4.0"])(
+test.each(["0.1.0", "1d06c879", "0.2.0", "0.3.0", "0.4.0", "0.5.0"])(
   "the program of %s gets the results that it got",
   async (release) => {
     const outfile = join(built, `${release}.mjs`);
