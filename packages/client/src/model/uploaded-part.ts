@@ -4,6 +4,8 @@
 export interface UploadedPart {
   /** 1 to 10,000. */
   readonly number: number;
+  /** The upload that the part was stored for. Absent in parts that releases before 0.6.0 have stored. */
+  readonly uploadId?: string;
   /** Bytes. */
   readonly size: number;
   /** SHA-256 of the part, 64 lower-case hexadecimal digits. If that was skipped, 16 zeros and 48 random digits. */

@@ -148,6 +148,17 @@ describe("an upload in parts", () => {
     expect(attempts).toBe(3);
   });
 
+  it("refuses a part of another upload for certain, even if no coordinator answers", async () => {
+    const parts = [await store(1, second)];
+    bench.cluster.react = () => "break";
+    await expect(complete(parts, { uploadId: "f".repeat(32) })).rejects.toMatchObject({ code: "invalid_argument" });
+  });
+
+  it("accepts a part that an earlier release has described", async () => {
+    const { uploadId: _, ...part } = await store(1, second);
+    expect((await complete([part])).file.size).toBe(second.length);
+  });
+
   it("renew reaches every DataNode", async () => {
     const parts = [await store(1, first)];
     const count = (): number => [1, 2, 3].filter((id) => bench.chunks(id).stats.some(({ renew }) => renew)).length;

@@ -112,6 +112,17 @@ export function checkParts(name: string, parts: readonly UploadedPart[]): readon
   throw invalidArgument(`${name} would be ${total} bytes; the limit is ${fileBytesMax} bytes (5 TiB)`);
 }
 
+/**
+ * A coordinator would refuse a part of another upload too. But if it is slow to answer, the client cannot tell that from
+ * a completion whose chunks are gone since, and has to report an unknown outcome.
+ *
+ * @throws QuorumError `invalid_argument`
+ */
+export function checkOwnParts(uploadId: string, parts: readonly UploadedPart[]): void {
+  const other = parts.find((part) => part.size > 0 && part.uploadId && part.uploadId !== uploadId.toLowerCase());
+  if (other) throw invalidArgument(`part ${other.number} was stored for upload ${other.uploadId}, not for ${uploadId}`);
+}
+
 function alteredPartError(number: number): QuorumError {
   return invalidArgument(`part ${number} differs from the description that was returned when it was stored`);
 }

@@ -34,6 +34,7 @@ import { batchesOf } from "./repair.js";
 import { completeUpload, extentsOfParts } from "./complete.js";
 import { Content } from "./content.js";
 import {
+  checkOwnParts,
   checkPartNumber,
   checkParts,
   ciphertextPartBytesMax,
@@ -61,6 +62,7 @@ export class PartUploads implements Uploads {
   async complete(name: string, options: CompleteUploadOptions): Promise<PutResult> {
     const { uploadId, signal, ciphertext, mayHaveRun = false } = options;
     const parts = checkParts(name, options.parts);
+    checkOwnParts(uploadId, parts);
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
     // Do not set `mayHaveRun`: a vote detects an earlier one with the same id anyway, and with the flag, a failed
     // condition would make the id, and so the parts, unusable for good.
@@ -172,7 +174,14 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
     const proof = contentProof.text ?? listProof.text;
     const size = extent ? extentBytes(extent) : 0;
     const etag = toHex(await sha256.digest());
-    return { number, size, etag, chunks: describeChunks(extent, list), ...(proof && { proof }) };
+    return {
+      number,
+      uploadId: toHex(scope.upload),
+      size,
+      etag,
+      chunks: describeChunks(extent, list),
+      ...(proof && { proof }),
+    };
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (content.hasFailed || isTooLarge || error.code !== "invalid_argument") throw error;
