@@ -30,6 +30,7 @@ import type { Authentication } from "./server/authentication.js";
 import { checkConsoleConfig, type ConsoleConfig } from "./config.js";
 import { requestHandler } from "./server/request-handler.js";
 import { KeyAuthentication } from "./server/key-authentication.js";
+import { Logouts } from "./server/logouts.js";
 import { Page } from "./server/page.js";
 import { TokenAuthentication } from "./server/token-authentication.js";
 import { Viewer } from "./viewer.js";
@@ -101,15 +102,16 @@ const idleTimeoutMs = 120_000;
 export async function startConsole(options: ConsoleOptions): Promise<Console> {
   const { endpoints, network, security, tls, clock, random, log } = options;
   const { host, port, token, names } = checkConsoleConfig(options.config, { needsKey: security !== undefined });
-  const byKey = security && keyAuthentication(options, security);
+  // The SuperNode's own connection. Its login has no key: `network` has a certificate.
+  const ownLogin = security && { endpoints, clusterId: security.clusterId, authority: security.authority() };
+  const connection = new Connection({ ...options, network, login: ownLogin ?? false });
+  const logouts = new Logouts({ own: connection, clock, log });
+  const byKey = security && keyAuthentication(options, security, logouts);
   const authentication = byKey ?? tokenAuthentication(options, token);
   const signOns = byKey && signOnRoutes(() => signOn({ endpoints, authority: security.authority() }), byKey);
   if (security && token !== undefined) {
     log.warn("console.token-unused", { reason: "in a cluster with TLS people log in with an access key" });
   }
-  // The SuperNode's own connection, for the list of metrics targets. Its login has no key: `network` has a certificate.
-  const ownLogin = security && { endpoints, clusterId: security.clusterId, authority: security.authority() };
-  const connection = new Connection({ ...options, network, login: ownLogin ?? false });
   const { metrics, targets } = metricsHandlers({
     registries: options.metrics,
     connection,
@@ -176,6 +178,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   const close = async (): Promise<void> => {
     await authentication.close();
     await serving.close();
+    logouts.close();
     await namedKeys.close();
     await connection.close();
   };
@@ -193,12 +196,13 @@ function tokenAuthentication(options: ConsoleOptions, token: string | undefined)
 }
 
 /** For a cluster with TLS. Each login gets its own {@link Viewer}, so that the cluster enforces its rights. */
-function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity): KeyAuthentication {
+function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity, logouts: Logouts): KeyAuthentication {
   const { endpoints, clock, random, log } = options;
   // Shared by all logins, so that only one workload runs at a time.
   const workloadSlot = { isTaken: false };
   return new KeyAuthentication({
     cookieKey: security.cookieKey,
+    logouts,
     loginFor: (key) => ({ endpoints, clusterId: security.clusterId, authority: security.authority(), key }),
     // Do not pass this process's network: it has the SuperNode's certificate, and with it every right.
     viewerFor: (login, forwardedFor, onRefused) =>

@@ -66,7 +66,7 @@ export function sessionRoutes(options: {
       response.statusCode = 204;
     },
     "POST /api/logout": async ({ request, response }) => {
-      authentication.logOut(request);
+      await authentication.logOut(request);
       response.setHeader("Set-Cookie", expiredCookie(request));
       response.statusCode = 204;
     },

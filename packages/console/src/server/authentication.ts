@@ -30,9 +30,13 @@ export interface Authentication {
    * @throws QuorumError `permission_denied`, `resource_exhausted`
    */
   logIn(request: IncomingMessage, fields: Fields, signal?: AbortSignal): Promise<string | undefined>;
-  /** Opens a session if the request has a login of another console. @throws QuorumError if that cannot be checked */
+  /**
+   * Opens or ends the request's session, if it has logged in or out at another console.
+   *
+   * @throws QuorumError if its key cannot be checked
+   */
   resume?(request: IncomingMessage, signal?: AbortSignal): Promise<void>;
-  logOut(request: IncomingMessage): void;
+  logOut(request: IncomingMessage): Promise<void> | void;
   /** Idempotent. */
   close(): Promise<void>;
 }

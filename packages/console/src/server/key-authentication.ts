@@ -24,6 +24,7 @@ import { claimedAddressesIn, type Fields, isEncrypted, Refusal } from "@quorumfs
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
 import { newCookie, readCookie } from "./cookie.js";
+import type { Logouts } from "./logouts.js";
 import { SharedLogins } from "./shared-logins.js";
 
 /** Covers a working day. */
@@ -40,11 +41,14 @@ export const signOnsMax = 2_000;
 export const sessionsPerKeyMax = 20;
 /** Beyond this many addresses for one login, the viewer that was used least recently is closed. */
 export const addressesMax = 20;
+/** How often a session with an open stream or transfer looks for its logout at another console. */
+const logoutCheckMs = 5_000;
 const cookieBytes = 32;
 
 export interface KeyAuthenticationOptions {
   /** The consoles that have these bytes accept each other's logins with an access key. */
   readonly cookieKey?: Uint8Array | undefined;
+  readonly logouts: Pick<Logouts, "add" | "has">;
   readonly loginFor: (key: KeyPair) => Login;
   /** @param onRefused called when the cluster no longer accepts the login */
   readonly viewerFor: (login: RenewedLogin, address: string, onRefused: () => void) => Viewer;
@@ -92,6 +96,7 @@ export class KeyAuthentication implements Authentication {
 
   async resume(request: IncomingMessage, signal?: AbortSignal): Promise<void> {
     const [shared, cookie] = [this.#shared, readCookie(request) ?? ""];
+    await this.#followLogout(cookie);
     const login = this.#sessions.has(cookie) ? undefined : shared?.unusedIn(cookie);
     if (!shared || !login) return;
     const remainingMs = Math.min(sessionMs, login.beganAtMs + sessionMs - this.#options.clock.wallMs());
@@ -126,17 +131,28 @@ export class KeyAuthentication implements Authentication {
     return newCookie(request, this.#openSession(active), sessionMs / 1000);
   }
 
-  logOut(request: IncomingMessage): void {
+  async logOut(request: IncomingMessage): Promise<void> {
     const cookie = readCookie(request) ?? "";
-    this.#sessions.get(cookie)?.end();
-    const unused = this.#shared?.unusedIn(cookie);
-    if (unused) this.#shared?.markUsed(unused);
+    const login = this.#shared?.loginIn(cookie);
+    this.#end(cookie);
+    if (login) await this.#options.logouts.add(login);
   }
 
   async close(): Promise<void> {
     const logins = [...this.#keys.values(), ...this.#signOns];
     for (const login of logins) login.endAllSessions();
     await Promise.all(logins.map((login) => login.close()));
+  }
+
+  async #followLogout(cookie: string): Promise<void> {
+    const login = this.#sessions.has(cookie) ? this.#shared?.loginIn(cookie) : this.#shared?.unusedIn(cookie);
+    if (login && (await this.#options.logouts.has(login))) this.#end(cookie);
+  }
+
+  #end(cookie: string): void {
+    this.#sessions.get(cookie)?.end();
+    const unused = this.#shared?.unusedIn(cookie);
+    if (unused) this.#shared?.markUsed(unused);
   }
 
   /** @returns undefined if the cluster refuses the key @throws Refusal 429 */
@@ -184,7 +200,13 @@ export class KeyAuthentication implements Authentication {
     const [oldest] = login.sessions;
     if (login.sessions.size >= sessionsPerKeyMax) oldest?.end();
     const cookie = sealed ?? Buffer.from(random.bytes(cookieBytes)).toString("base64url");
+    const check = (): void => {
+      cancelCheck = clock.after(logoutCheckMs, check);
+      if (session.isServing) void this.#followLogout(cookie);
+    };
+    let cancelCheck = sealed === undefined ? undefined : clock.after(logoutCheckMs, check);
     const session: CookieSession = new CookieSession(login, { clock, validMs }, () => {
+      cancelCheck?.();
       this.#sessions.delete(cookie);
       login.sessions.delete(session);
       login.closeIfUnused();
@@ -264,6 +286,11 @@ class CookieSession {
     this.#login = login;
     this.#onEnded = onEnded;
     this.#cancelExpiry = clock.after(validMs, () => this.end());
+  }
+
+  /** Whether a response is under way. */
+  get isServing(): boolean {
+    return this.#listeners.size > 0;
   }
 
   /** The session, for a request from this address. */

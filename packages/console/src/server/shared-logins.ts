@@ -39,9 +39,13 @@ export class SharedLogins {
     return seal(login, this.#key, this.#random);
   }
 
+  loginIn(cookie: string): SharedLogin | undefined {
+    return unseal(cookie, this.#key) as SharedLogin | undefined;
+  }
+
   /** The login in a cookie, if it has had no session here yet. */
   unusedIn(cookie: string): SharedLogin | undefined {
-    const login = unseal(cookie, this.#key) as SharedLogin | undefined;
+    const login = this.loginIn(cookie);
     return login && login.beganAtMs >= this.#knownSinceMs && !this.#used.has(login.id) ? login : undefined;
   }
 

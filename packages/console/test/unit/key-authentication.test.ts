@@ -40,12 +40,14 @@ class FakeViewer extends Viewer {
 const cluster = { endpoints: [], clusterId: "", authority: "" };
 let clock: VirtualClock;
 let good: Set<string>;
+let loggedOut: Set<string>;
 let viewers: FakeViewer[];
 let authentication: KeyAuthentication;
 
 beforeEach(() => {
   clock = new VirtualClock();
   good = new Set(["secret-1", "secret-2"]);
+  loggedOut = new Set();
   viewers = [];
   authentication = newConsole();
 });
@@ -53,6 +55,7 @@ beforeEach(() => {
 function newConsole(cookieKey?: Uint8Array): KeyAuthentication {
   return new KeyAuthentication({
     cookieKey,
+    logouts: { add: async ({ id }) => void loggedOut.add(id), has: async ({ id }) => loggedOut.has(id) },
     loginFor: (key) => ({ ...cluster, key }),
     viewerFor: (login, _address, onRefused) => {
       const viewer = new FakeViewer(login, onRefused);
@@ -85,9 +88,9 @@ describe("key login", () => {
     expect(viewers).toHaveLength(2);
     expect(authentication.sessionOf(second)?.viewer).toBe(viewers[0]);
     expect(authentication.sessionOf(other)?.viewer).toBe(viewers[1]);
-    authentication.logOut(first);
+    await authentication.logOut(first);
     expect([authentication.sessionOf(first), viewers[0]?.isClosed]).toEqual([undefined, false]);
-    authentication.logOut(second);
+    await authentication.logOut(second);
     expect(viewers.map(({ isClosed }) => isClosed)).toEqual([true, false]);
   });
 
@@ -185,13 +188,28 @@ describe("behind a load balancer", () => {
   });
 
   test("a console does not take a login back after its logout, nor after a restart", async () => {
-    for (const one of [authentication, other]) one.logOut(request);
+    for (const one of [authentication, other]) await one.logOut(request);
     clock.advanceSync(1);
     expect(await Promise.all([authentication, other, newConsole(cookieKey)].map(holdsAt))).toEqual([
       false,
       false,
       false,
     ]);
+  });
+
+  test("a logout ends the login at the other consoles, whether or not they have served it", async () => {
+    const third = newConsole(cookieKey);
+    expect(await holdsAt(other)).toBe(true);
+    await authentication.logOut(request);
+    expect(await Promise.all([other, third].map(holdsAt))).toEqual([false, false]);
+  });
+
+  test("a logout ends a stream that is open at another console", async () => {
+    const ended = new Promise<void>((resolve) => authentication.sessionOf(request).onEnd(resolve));
+    await other.logOut(request);
+    clock.advanceSync(5_000);
+    await ended;
+    expect(authentication.sessionOf(request)).toBeUndefined();
   });
 
   test("a login holds neither in another cluster, nor once its key is revoked", async () => {
