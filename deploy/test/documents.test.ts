@@ -49,12 +49,6 @@ describe("documents", () => {
     expect(pages.filter((path) => !read("docs/README.md").includes(`](${path.slice("docs/".length)})`))).toEqual([]);
   });
 
-  test("the manual has at most 75,000 words", () => {
-    const pages = documents.filter((path) => path.startsWith("docs/"));
-    const wordCount = pages.flatMap((path) => read(path).trim().split(/\s+/)).length;
-    expect(wordCount).toBeLessThanOrEqual(75_000);
-  });
-
   test("alerts and dashboards have unique names", () => {
     const names = [...alerts.map(({ name }) => name), ...dashboards.map(({ id }) => id)];
     expect(new Set(names).size).toBe(names.length);

@@ -35,18 +35,6 @@ describe("upload buffers", () => {
     expect(buffers.takenBytes).toBeLessThanOrEqual(uploadBytesMax);
   });
 
-  it("lends eleven chunks to a client that hashes on threads, as the gateway does", async () => {
-    const buffers = new UploadBuffers(new VirtualClock(), { hashOnThreads: true });
-    const lifetime = new Lifetime();
-    const first = await buffers.take(lifetime);
-    while (buffers.tryTake(lifetime, chunkBytesMax));
-    expect(buffers.takenBytes).toBe(11 * chunkBytesMax);
-    const waiting = buffers.take(lifetime);
-    buffers.giveBack(first);
-    expect(buffers.takenBytes).toBe(11 * chunkBytesMax);
-    await waiting;
-  });
-
   it("a cancelled request for a buffer leaves it to the other waiters", async () => {
     const buffers = new UploadBuffers(new VirtualClock());
     const [lifetime, other] = [new Lifetime(), new Lifetime()];

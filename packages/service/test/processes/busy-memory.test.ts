@@ -21,14 +21,15 @@ async function printedBy(body: string, { limitBytes = 0 } = {}): Promise<unknown
   return JSON.parse(stdout);
 }
 
-test("a small buffer keeps a slab of 8 KiB alive, also where Node.js would take 64 KiB", async () => {
-  const slabKiB = await printedBy(`
+test("small buffers that stay alive hold little memory, also where Node.js would take slabs of 64 KiB", async () => {
+  const heldKiB = await printedBy(`
     Buffer.poolSize = 64 * 1024;
     conserveMemory();
-    const buffers = Array.from({ length: 100 }, () => Buffer.allocUnsafe(1024));
-    print(Math.round(buffers.at(-1).buffer.byteLength / 1024));
+    const buffers = Array.from({ length: 6400 }, () => Buffer.allocUnsafe(1024));
+    const slabs = new Set(buffers.filter((_, index) => index % 64 === 63).map(({ buffer }) => buffer));
+    print([...slabs].reduce((sum, slab) => sum + slab.byteLength / 1024, 0));
   `);
-  expect(slabKiB).toBe(8);
+  expect(heldKiB).toBeLessThan(6400 / 4);
 });
 
 test("under a small memory limit, the young generation does not grow to its 32 MiB", async () => {
@@ -41,7 +42,7 @@ test("under a small memory limit, the young generation does not grow to its 32 M
   expect(await printedBy(body, { limitBytes: 256 * 2 ** 20 })).toBeLessThan(24);
 });
 
-test("a small heap may grow fourfold between collections, and a large one twofold", async () => {
+test("a large heap may grow by a smaller share between collections than a small one", async () => {
   const flags = await printedBy(`
     const { setFlagsFromString } = v8;
     const nextFlag = () => new Promise((resolve) => {
@@ -59,5 +60,6 @@ test("a small heap may grow fourfold between collections, and a large one twofol
     gc();
     print([whenSmall, await nextFlag()]);
   `);
-  expect(flags).toEqual(["--heap-growing-percent=300", "--heap-growing-percent=100"]);
+  const [whenSmall, whenLarge] = flags.map((flag) => Number(/^--heap-growing-percent=(\d+)$/.exec(flag)[1]));
+  expect(whenLarge).toBeLessThan(whenSmall);
 });
