@@ -241,3 +241,17 @@ test("this release of Node.js can read from an accepted socket without copying",
   await filled.promise;
   expect(target.toString()).toBe("ok");
 });
+
+test("bytes that were buffered in several pieces all come before those that are read directly", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const client = connectTcp((server.address() as AddressInfo).port, "127.0.0.1");
+  const [socket] = (await once(server, "connection")) as [Socket];
+  closers.push(() => (client.destroy(), socket.destroy(), server.close()));
+  socket.pause();
+  for (const piece of ["three", "two ", "one "]) socket.unshift(piece);
+  const target = Buffer.alloc(64);
+  let text = "";
+  readInto(socket, { target: () => target, filled: (bytes) => (text += target.toString("utf8", 0, bytes)) });
+  expect(text).toBe("one two three");
+});

@@ -20,8 +20,8 @@ export function readInto(socket: Socket, reader: Reader): boolean {
     symbols.find(({ description }) => description === name),
   );
   const handle: unknown = Reflect.get(socket, "_handle");
-  // Pass on any bytes that Node.js has already buffered.
-  const bufferedBytes: unknown = socket.readableLength > 0 ? socket.read() : undefined;
+  // Pass on any bytes that Node.js has already buffered. Without a size, Node.js 26 returns only the first piece.
+  const bufferedBytes: unknown = socket.readableLength > 0 ? socket.read(socket.readableLength) : undefined;
   if (bufferedBytes instanceof Uint8Array) copy(bufferedBytes, reader);
   if (socket.destroyed || !buffer || !callback || !generator || !supportsUserBuffer(handle)) {
     socket.on("data", (bytes: Buffer) => copy(bytes, reader));
