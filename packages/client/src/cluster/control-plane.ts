@@ -12,7 +12,7 @@ import { backoffMs } from "../retry/backoff.js";
 
 // Longer than a SuperNode restart; a longer outage should be reported to the user.
 const askRetryLimitMs = 5_000;
-// After a SuperNode is back, the channel reports its last failure until it connects again, which takes up to a second.
+// Enough for a SuperNode that is just starting to open its port.
 const reconnectMs = 1_500;
 
 export interface ControlPlaneOptions {

@@ -1,11 +1,12 @@
 import { constants, type OutgoingHttpHeaders } from "node:http2";
 import type { SecureContext } from "node:tls";
-import { type ChannelCredentials, Client, credentials, type Metadata, type ServiceError } from "@grpc/grpc-js";
+import { status as Status } from "@grpc/grpc-js";
 import {
   assert,
   type CallOptions,
-  type CancelSignal,
+  CancelSource,
   type Channel,
+  type Clock,
   type ConnectOptions,
   type Duplex,
   type Method,
@@ -15,72 +16,73 @@ import {
 } from "@quorumfs/core";
 import type { LocalSockets, TlsContexts } from "@quorumfs/platform";
 import { ControlServiceService } from "@quorumfs/proto";
+import { Answers, onlyAnswer } from "./answers.js";
 import { BulkClient } from "./bulk/bulk-client.js";
-import { checkServer } from "./check-server.js";
 import { ClientDuplex } from "./client-duplex.js";
-import { codecOf } from "./codec.js";
-import { Connection } from "./connection.js";
-import { callOnce, isDirect } from "./direct-call.js";
-import { identityToMetadata } from "./identity.js";
+import { codecOf, withEncoded } from "./codec.js";
+import { Connection, type Session } from "./connection.js";
+import { isDirect } from "./direct-call.js";
 import { InProcessClient } from "./in-process/endpoints.js";
-import { channelOptionsFor } from "./limits.js";
+import { chunkSilenceMsMax } from "./limits.js";
 import { isPoll, PollStream, streamedMethod } from "./poll-stream.js";
-import { relayedNameOf } from "./relay.js";
-import { errorDetailKey, fromStatus } from "./status.js";
-import { timeoutToHeader } from "./timeout-header.js";
+import { fromStatus } from "./status.js";
+import { messageOf } from "./system-errors.js";
+import { timeoutMsMax, timeoutToHeader } from "./timeout-header.js";
 
-const duplexHeaders = { ":method": "POST", "content-type": "application/grpc+proto", te: "trailers" };
+const callHeaders = { ":method": "POST", "content-type": "application/grpc+proto", te: "trailers" };
 
-interface Cancellable {
-  cancel(): void;
+interface ChannelContext {
+  readonly clock: Clock;
+  /** Required for a connection over TLS. */
+  readonly contexts?: TlsContexts | undefined;
+  readonly local?: LocalSockets | undefined;
+  /** The certificate with which a server in this process is called directly. */
+  readonly inProcessAs?: TlsSource | undefined;
 }
 
-/** A running grpc-js call. */
-interface ClientCall extends Cancellable {
-  getPeer(): string;
+interface StreamOptions extends CallOptions {
+  /** How much of the timeout was spent on connecting. */
+  readonly waitedMs?: number;
+  readonly onBulkOffer?: () => void;
+  readonly onStatus?: () => void;
 }
 
 /**
- * A channel to one peer, with connections of its own: a grpc-js one for ordinary calls and server streams, one for
- * duplex streams, one for direct calls (see `direct-call.ts`), which must not queue behind bulk data, one for polls
- * (see `poll-stream.ts`), and bulk connections for chunks. Each is opened on first use.
+ * A channel to one peer. So that small calls do not queue behind large ones, it has several connections, each opened on
+ * first use: one for ordinary calls and server streams, one for duplex streams, one for direct calls and polls (see
+ * `direct-call.ts` and `poll-stream.ts`), and bulk connections for chunks.
  */
 export class GrpcChannel implements Channel {
   readonly address: string;
   readonly #options: ConnectOptions;
+  readonly #clock: Clock;
   readonly #contexts: TlsContexts | undefined;
-  #client: Client;
-  /** The TLS context that the client was created with; a new context needs a new client. */
-  #context: SecureContext | undefined;
-  readonly #identity: Metadata;
-  readonly #target: string;
-  readonly #connection: Connection;
-  readonly #directConnection: Connection;
-  readonly #pollConnection: Connection;
+  /** The TLS context of the polls' streams. */
+  #pollContext: SecureContext | undefined;
+  readonly #ordinary: Connection;
+  readonly #duplexes: Connection;
+  readonly #direct: Connection;
   readonly #polls = new Map<string, PollStream>();
   readonly #bulk: BulkClient;
   readonly #inProcess: InProcessClient | undefined;
   readonly #headers: OutgoingHttpHeaders;
 
-  /**
-   * @param contexts required if `options.server` is set
-   * @param inProcessAs the certificate with which a server in this process is called directly
-   */
-  constructor(options: ConnectOptions, contexts?: TlsContexts, local?: LocalSockets, inProcessAs?: TlsSource) {
+  constructor(options: ConnectOptions, { clock, contexts, local, inProcessAs }: ChannelContext) {
     assert(!options.server || contexts !== undefined, "a connection over TLS needs an authority");
     this.address = options.address;
     this.#options = options;
+    this.#clock = clock;
     this.#contexts = options.server && contexts;
-    this.#context = this.#contexts?.context;
-    this.#identity = identityToMetadata(options.identity);
-    this.#client = this.#connect();
-    this.#connection = new Connection(options, contexts);
-    this.#directConnection = new Connection(options, contexts);
-    this.#pollConnection = new Connection(options, contexts);
-    this.#bulk = new BulkClient(options, contexts, local);
+    const connection = { peer: options, contexts: this.#contexts, clock };
+    this.#ordinary = new Connection(connection);
+    this.#direct = new Connection(connection);
+    this.#duplexes = new Connection({
+      ...connection,
+      ...(options.purpose === "bulk" && { silenceMsMax: chunkSilenceMsMax }),
+    });
+    this.#bulk = new BulkClient(options, this.#contexts, local);
     this.#inProcess = inProcessAs && new InProcessClient(options, inProcessAs);
-    this.#headers = { ...duplexHeaders, ":authority": options.address, ...Object.fromEntries(options.identity) };
-    this.#target = this.#client.getChannel().getTarget();
+    this.#headers = { ...callHeaders, ":authority": options.address, ...Object.fromEntries(options.identity) };
   }
 
   get isLocal(): boolean {
@@ -107,39 +109,35 @@ export class GrpcChannel implements Channel {
         address: this.address,
         path: method.path,
         // Only a stream that the server has a route for gets the offer of bulk connections.
-        open: (onAccepted) => this.#open(this.#pollConnection, streamedMethod(method), {}, onAccepted),
+        open: (onAccepted) => this.#open(this.#direct.session(), streamedMethod(method), { onBulkOffer: onAccepted }),
+        keepAlive: () => this.#direct.keepAlive,
         callOrdinarily: (request, options) => this.#unary(method, request, options),
       });
     this.#polls.set(method.path, poll);
     return poll;
   }
 
-  #unary<Request, Response>(
+  /** A stream keeps the certificate that it started with, so a renewal needs new ones. Running calls continue. */
+  #followRenewal(): void {
+    const context = this.#contexts?.context;
+    if (context === this.#pollContext) return;
+    this.#pollContext = context;
+    for (const poll of this.#polls.values()) poll.restart();
+  }
+
+  async #unary<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
-    if (isDirect(method)) {
-      const { signal, ...deadline } = options;
-      return callOnce(() => this.#open(this.#directConnection, method, deadline), request, signal);
-    }
-    return new Promise((resolve, reject) => {
-      const codec = codecOf(method);
-      const call = this.#currentClient().makeUnaryRequest<Request, Response>(
-        method.path,
-        codec.encodeRequest,
-        codec.decodeResponse,
-        request,
-        this.#metadata(),
-        deadlineOf(options),
-        (error, response) => {
-          watch.end();
-          if (error) reject(this.#toQuorumError(error, call, watch, options));
-          else if (response !== undefined) resolve(response);
-        },
-      );
-      const watch = new CancelWatch(options.signal, call);
-    });
+    const { signal, ...deadline } = options;
+    if (signal?.aborted) throw this.#errorOf(Status.CANCELLED, { sent: false });
+    // The signal only ends the wait for a direct call. Most writes give up on their slowest replica, and Node.js closes a
+    // connection that keeps resetting more than 33 streams a second.
+    const stream = isDirect(method)
+      ? send(this.#open(this.#direct.session(), method, deadline), request)
+      : await this.#callOrdinarily(method, request, options);
+    return onlyAnswer(stream, { signal, cancelled: () => this.#errorOf(Status.CANCELLED, { sent: true }) });
   }
 
   async *serverStream<Request, Response>(
@@ -147,161 +145,128 @@ export class GrpcChannel implements Channel {
     request: Request,
     options: CallOptions,
   ): AsyncGenerator<Response, void, undefined> {
-    const codec = codecOf(method);
-    const call = this.#currentClient().makeServerStreamRequest<Request, Response>(
-      method.path,
-      codec.encodeRequest,
-      codec.decodeResponse,
-      request,
-      this.#metadata(),
-      deadlineOf(options),
-    );
-    const watch = new CancelWatch(options.signal, call);
-    // The stream may emit an error before the loop reads it, or after the loop has exited.
-    call.on("error", noop);
-    try {
-      // Messages are decoded by `responseDeserialize`, but the stream is not typed accordingly.
-      for await (const message of call as AsyncIterable<Response>) yield message;
-    } catch (error) {
-      throw isServiceError(error) ? this.#toQuorumError(error, call, watch, options) : error;
-    } finally {
-      watch.end();
-      call.cancel();
-    }
+    const { signal } = options;
+    const answers = new Answers<Response>({ signal, cancelled: () => this.#errorOf(Status.CANCELLED, { sent: true }) });
+    yield* answers.of(await this.#callOrdinarily(method, request, { ...options, onStatus: () => answers.takeRest() }));
   }
 
   duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
     // A call with a timeout uses gRPC, because bulk connections have no deadlines. So does any call that `#bulk`
     // declines, as it does until the server has said in a gRPC response that it accepts them (`onBulkOffer` below).
     const { timeoutMs, signal } = options;
-    if (timeoutMs !== undefined) return this.#open(this.#connection, method, options);
+    if (timeoutMs !== undefined) return this.#open(this.#duplexes.session(), method, options);
     return (
       this.#inProcess?.open(method, signal) ??
       this.#bulk.open(method, signal) ??
-      this.#open(this.#connection, method, options)
+      this.#open(this.#duplexes.session(), method, options)
     );
   }
 
-  #open<Request, Response>(
-    connection: Connection,
-    method: Method<Request, Response>,
-    options: CallOptions,
-    onBulkOffer = this.#bulk.onOffer,
-  ): Duplex<Request, Response> {
-    const timeout = options.timeoutMs === undefined ? {} : { "grpc-timeout": timeoutToHeader(options.timeoutMs) };
-    const credentialHeaders = this.#options.credentials && Object.fromEntries(this.#options.credentials());
-    const headers = { ...this.#headers, ...credentialHeaders, ...timeout, ":path": method.path };
-    const opened = connection.request(headers);
-    if (opened === undefined) {
-      const message = `the channel to ${this.address} was closed`;
-      return new EndedDuplex(new QuorumError({ code: "cancelled", message, details: { mayHaveRun: false } }));
-    }
-    const { stream, session } = opened;
-    const watch = new CancelWatch(options.signal, { cancel: () => stream.close(constants.NGHTTP2_CANCEL) });
-    stream.once("close", () => watch.end());
-    return new ClientDuplex<Request, Response>(stream, {
-      codec: codecOf(method),
-      timeoutMs: options.timeoutMs,
-      onBulkOffer,
-      translate: (failure, cause) => {
-        const { address } = this;
-        const call = { address, timeoutMs: options.timeoutMs, cancelled: watch.cancelled, sent: !session.connecting };
-        return fromStatus(failure, call, cause);
-      },
-    });
-  }
-
+  /** Ordinary calls that have been sent may finish. */
   close(): void {
-    this.#client.close();
-    this.#connection.close();
-    this.#directConnection.close();
-    this.#pollConnection.close();
+    this.#ordinary.drain();
+    this.#duplexes.close();
+    this.#direct.close();
     this.#bulk.close();
     this.#inProcess?.close();
   }
 
-  #connect(): Client {
-    return new Client(
-      this.address,
-      this.#credentials(),
-      channelOptionsFor(this.#options, relayedNameOf(this.#options)),
-    );
+  /** Such a call may not be safe to repeat, so it is sent only to a server that has answered. */
+  async #callOrdinarily<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: StreamOptions,
+  ): Promise<Duplex<Request, Response>> {
+    const encoded = withEncoded(method, request);
+    const startedAtMs = this.#clock.nowMs();
+    const { signal, timeoutMs = Infinity } = options;
+    for (let waitedMs = 0; ; waitedMs = this.#clock.nowMs() - startedAtMs) {
+      if (signal?.aborted) throw this.#errorOf(Status.CANCELLED, { sent: false });
+      if (waitedMs >= timeoutMs) throw this.#errorOf(Status.DEADLINE_EXCEEDED, { sent: false, timeoutMs });
+      const session = this.#ordinarySession();
+      if (session.isOpen)
+        return send(this.#open(session, encoded, { ...options, waitedMs, onBulkOffer: noop }), request);
+      const cause = await this.#awaitAttempt(session, { signal, timeoutMs: timeoutMs - waitedMs });
+      if (cause) throw this.#errorOf(Status.UNAVAILABLE, { sent: false, cause });
+    }
   }
 
-  #credentials(): ChannelCredentials {
-    const { server } = this.#options;
-    if (!server || !this.#context) return credentials.createInsecure();
-    return credentials.createFromSecureContext(this.#context, {
-      checkServerIdentity: (_host, certificate) => checkServer(server, certificate),
+  #ordinarySession(): Session {
+    let cause: unknown;
+    try {
+      const session = this.#ordinary.session();
+      if (session) return session;
+      cause = new Error("the channel was closed");
+    } catch (invalidAddress) {
+      cause = invalidAddress;
+    }
+    throw this.#errorOf(Status.UNAVAILABLE, { sent: false, cause });
+  }
+
+  /** @returns why the attempt to connect has failed, if it has */
+  async #awaitAttempt(
+    session: Session,
+    { signal, timeoutMs }: { readonly signal: CallOptions["signal"]; readonly timeoutMs: number },
+  ): Promise<unknown> {
+    const wait = new CancelSource();
+    const endWait = (): void => wait.abort(undefined);
+    const cancelTimer = this.#clock.after(Math.min(timeoutMs, timeoutMsMax), endWait);
+    signal?.addEventListener("abort", endWait);
+    const failure = await session.settled(wait);
+    signal?.removeEventListener("abort", endWait);
+    cancelTimer();
+    return failure;
+  }
+
+  #open<Request, Response>(
+    session: Session | undefined,
+    method: Method<Request, Response>,
+    { signal, timeoutMs, waitedMs = 0, onBulkOffer = this.#bulk.onOffer, onStatus }: StreamOptions,
+  ): Duplex<Request, Response> {
+    const { address, credentials } = this.#options;
+    if (!session) {
+      const message = `the channel to ${address} was closed`;
+      return new EndedDuplex(new QuorumError({ code: "cancelled", message, details: { mayHaveRun: false } }));
+    }
+    const leftMs = timeoutMs === undefined ? undefined : Math.min(timeoutMs - waitedMs, timeoutMsMax);
+    const stream = session.request({
+      ...this.#headers,
+      ...(credentials && Object.fromEntries(credentials())),
+      ...(leftMs !== undefined && { "grpc-timeout": timeoutToHeader(leftMs) }),
+      ":path": method.path,
+    });
+    const cancel = (): void => stream.close(constants.NGHTTP2_CANCEL);
+    if (signal?.aborted) cancel();
+    else signal?.addEventListener("abort", cancel, { once: true });
+    stream.once("close", () => signal?.removeEventListener("abort", cancel));
+    return new ClientDuplex<Request, Response>(stream, {
+      codec: codecOf(method),
+      timeoutMs: leftMs,
+      onBulkOffer,
+      onStatus,
+      translate: (failure, cause) =>
+        fromStatus(
+          failure,
+          { address, timeoutMs, cancelled: signal?.aborted === true, sent: session.hasConnected },
+          cause,
+        ),
     });
   }
 
-  /** A connection keeps the certificate that it started with, so a renewal needs new ones. Running calls continue. */
-  #followRenewal(): void {
-    const context = this.#contexts?.context;
-    if (context === this.#context) return;
-    this.#client.close();
-    this.#context = context;
-    this.#client = this.#connect();
-    for (const poll of this.#polls.values()) poll.restart();
-    this.#pollConnection.renew();
-  }
-
-  #currentClient(): Client {
-    this.#followRenewal();
-    return this.#client;
-  }
-
-  #metadata(): Metadata {
-    const metadata = this.#identity.clone();
-    const credentialEntries = this.#options.credentials?.();
-    if (credentialEntries) for (const [key, value] of credentialEntries) metadata.set(key, value);
-    return metadata;
-  }
-
-  #toQuorumError(error: ServiceError, call: ClientCall, watch: CancelWatch, options: CallOptions) {
-    // `details` is grpc-js's name for the message text; `detail` is our own encoded `ErrorDetail`.
-    const detail = error.metadata.get(errorDetailKey)[0];
-    const failure = { code: error.code, details: error.details, detail: Buffer.isBuffer(detail) ? detail : undefined };
-    const failedCall = {
-      address: this.address,
-      timeoutMs: options.timeoutMs,
-      cancelled: watch.cancelled,
-      // `getPeer` returns the target until the call gets a connection, and the peer's address afterwards.
-      sent: call.getPeer() !== this.#target,
-    };
-    return fromStatus(failure, failedCall, error);
+  /** For a call that this side ends. */
+  #errorOf(
+    code: Status,
+    { sent, timeoutMs, cause }: { sent: boolean; timeoutMs?: number; cause?: unknown },
+  ): QuorumError {
+    const call = { address: this.address, timeoutMs, cancelled: code === Status.CANCELLED, sent };
+    return fromStatus({ code, details: messageOf(cause) ?? "", detail: undefined }, call, cause);
   }
 }
 
-/** Cancels a call when the caller's signal aborts. */
-class CancelWatch {
-  readonly #signal: CancelSignal | undefined;
-  readonly #call: Cancellable;
-  cancelled = false;
-  readonly #abort = (): void => {
-    this.cancelled = true;
-    this.#call.cancel();
-  };
-
-  constructor(signal: CancelSignal | undefined, call: Cancellable) {
-    this.#signal = signal;
-    this.#call = call;
-    if (signal?.aborted === true) this.#abort();
-    else signal?.addEventListener("abort", this.#abort, { once: true });
-  }
-
-  end(): void {
-    this.#signal?.removeEventListener("abort", this.#abort);
-  }
-}
-
-function deadlineOf(options: CallOptions): { deadline?: number } {
-  return options.timeoutMs === undefined ? {} : { deadline: Date.now() + options.timeoutMs };
-}
-
-function isServiceError(error: unknown): error is ServiceError {
-  return error instanceof Error && "code" in error && typeof error.code === "number" && "details" in error;
+function send<Request, Response>(stream: Duplex<Request, Response>, request: Request): Duplex<Request, Response> {
+  stream.write(request);
+  stream.end();
+  return stream;
 }
 
 /** A stream that failed before it could be opened. */

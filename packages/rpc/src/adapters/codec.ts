@@ -39,6 +39,24 @@ export function codecOf<Request, Response>(method: Method<Request, Response>): C
   };
 }
 
+/**
+ * The method for a call that may have to wait. Its request is encoded now, so the caller is free to change it.
+ *
+ * @throws QuorumError `invalid_argument`, as for a number that is out of its field's range
+ */
+export function withEncoded<Request, Response>(
+  method: Method<Request, Response>,
+  request: Request,
+): Method<Request, Response> {
+  try {
+    const pieces = [method.requestSerialize(request)];
+    return { ...method, requestPieces: () => pieces };
+  } catch (cause) {
+    const message = `the request could not be encoded: ${QuorumError.from(cause).message}`;
+    throw new QuorumError({ code: "invalid_argument", message, cause });
+  }
+}
+
 // Wraps the bytes without copying them.
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -1,5 +1,5 @@
 import type { Log, Network, TlsSource } from "@quorumfs/core";
-import { LocalSockets, TlsContexts } from "@quorumfs/platform";
+import { LocalSockets, systemClock, TlsContexts } from "@quorumfs/platform";
 import { GrpcChannel } from "./channel.js";
 
 export interface GrpcNetworkOptions {
@@ -12,13 +12,14 @@ export interface GrpcNetworkOptions {
   readonly inProcess?: boolean;
 }
 
-/** The production network: gRPC over HTTP/2, using grpc-js. */
+/** The production network: gRPC over HTTP/2. */
 export function grpcNetwork(options: GrpcNetworkOptions): Network {
   const { log, tls, socketDirectory: directory, inProcess = false } = options;
   const contexts = tls && new TlsContexts(tls);
   const local = tls && directory !== undefined ? new LocalSockets({ directory, source: tls, log }) : undefined;
+  const shared = { clock: systemClock(), contexts, local, inProcessAs: inProcess ? tls : undefined };
   return {
-    connect: (connection) => new GrpcChannel(connection, contexts, local, inProcess ? tls : undefined),
+    connect: (connection) => new GrpcChannel(connection, shared),
     listen: async (listening) => {
       // Loaded lazily: the server-only code, mainly reflection, takes as long to load as all the rest.
       const { openListener } = await import("./listener.js");

@@ -1,12 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http2";
-import { Metadata } from "@grpc/grpc-js";
-
-/** Encodes the caller's identity as metadata. */
-export function identityToMetadata(identity: ReadonlyMap<string, string>): Metadata {
-  const metadata = new Metadata();
-  for (const [key, value] of identity) metadata.set(key, value);
-  return metadata;
-}
+import type { Metadata } from "@grpc/grpc-js";
 
 /** The caller's claimed identity: the first value of each text metadata key. */
 export function identityFromMetadata(metadata: Metadata): ReadonlyMap<string, string> {

@@ -1,49 +1,86 @@
-import { alignedMs } from "@quorumfs/core";
-import { systemClock } from "@quorumfs/platform";
-import { keepAliveMs } from "./limits.js";
+/** Notices a peer that has gone without a word (PROTOCOL.md, "Connections"). */
+import { alignedMs, type CancelTimer, type Clock } from "@quorumfs/core";
+import { answerTimeoutMs, keepAliveMs, pingAfterMs } from "./limits.js";
 
-/** The parts of an HTTP/2 session that keepalive needs. */
-export interface PingedSession {
-  readonly connecting: boolean;
-  readonly destroyed: boolean;
-  readonly socket: { readonly bytesRead: number };
-  ping(onAnswer: () => void): boolean;
-  destroy(error: Error): void;
+const tickMs = 1000;
+
+/** Like `clock.after`, but a stall of this process counts as one second, so that the peer is not blamed for it. */
+export function afterListening(clock: Clock, delayMs: number, action: () => void): CancelTimer {
+  let cancel: CancelTimer;
+  let isCancelled = false;
+  const wait = (leftMs: number): void => {
+    // Timers run before sockets are read, and the answer may be waiting there.
+    if (leftMs <= 0) clock.endOfTurn(() => isCancelled || action());
+    else cancel = clock.after(Math.min(tickMs, leftMs), () => wait(leftMs - tickMs));
+  };
+  wait(delayMs);
+  return () => {
+    isCancelled = true;
+    cancel();
+  };
 }
 
-/**
- * Ends a session whose peer has silently gone: a ping times out and no other data arrives either. On a slow link the
- * answer queues behind data, which itself shows that the peer is alive.
- *
- * @returns a function that stops the pings
- */
-export function keepAlive(
-  session: PingedSession,
-  { timeoutMs, everyMs = keepAliveMs }: { readonly timeoutMs: number; readonly everyMs?: number },
-): () => void {
-  let pingTimer: NodeJS.Timeout | undefined;
-  const startPingTimer = (bytesReadBefore: number): void => {
-    pingTimer = setTimeout(() => {
-      if (session.destroyed) return;
-      const { bytesRead } = session.socket;
-      if (bytesRead === bytesReadBefore) session.destroy(new Error("no answer to a ping"));
-      else startPingTimer(bytesRead);
-    }, timeoutMs);
-  };
-  const stopPingTimer = (): void => {
-    clearTimeout(pingTimer);
-    pingTimer = undefined;
-  };
-  const clock = systemClock();
-  const ping = (): void => {
-    cancelPing = clock.after(alignedMs(clock, everyMs), ping);
-    if (session.connecting || session.destroyed || pingTimer !== undefined) return;
-    startPingTimer(session.socket.bytesRead);
-    session.ping(stopPingTimer);
-  };
-  let cancelPing = clock.after(everyMs, ping);
-  return () => {
-    cancelPing();
-    stopPingTimer();
-  };
+export interface KeepAliveOptions {
+  readonly clock: Clock;
+  readonly bytesRead: () => number;
+  readonly ping: (onAnswer: () => void) => void;
+  /** Called each time that an unanswered ping has been followed by `answerTimeoutMs` without any data. */
+  readonly onSilence: (silentMs: number) => void;
+}
+
+/** On a slow link the answer to a ping queues behind data, so any data shows that the peer is alive. */
+export class KeepAlive {
+  readonly #options: KeepAliveOptions;
+  #cancelRound: CancelTimer;
+  #cancelEarlyPing: CancelTimer | undefined;
+  /** Set while a ping is unanswered. */
+  #cancelWait: CancelTimer | undefined;
+
+  constructor(options: KeepAliveOptions) {
+    const { clock } = options;
+    this.#options = options;
+    const round = (): void => {
+      this.#cancelRound = clock.after(alignedMs(clock, keepAliveMs), round);
+      this.#ping();
+    };
+    this.#cancelRound = clock.after(keepAliveMs, round);
+  }
+
+  /** Unless some call is answered, a ping follows soon. */
+  noteCall(): void {
+    this.#cancelEarlyPing ??= this.#options.clock.after(pingAfterMs, () => {
+      this.#cancelEarlyPing = undefined;
+      this.#ping();
+    });
+  }
+
+  noteAnswer(): void {
+    this.#cancelEarlyPing?.();
+    this.#cancelEarlyPing = undefined;
+  }
+
+  close(): void {
+    this.#cancelRound();
+    this.#cancelEarlyPing?.();
+    this.#cancelWait?.();
+  }
+
+  #ping(): void {
+    if (this.#cancelWait) return;
+    this.#wait(0);
+    this.#options.ping(() => {
+      this.#cancelWait?.();
+      this.#cancelWait = undefined;
+    });
+  }
+
+  #wait(silentMs: number): void {
+    const { clock, bytesRead, onSilence } = this.#options;
+    const bytesBefore = bytesRead();
+    this.#cancelWait = afterListening(clock, answerTimeoutMs, () => {
+      if (bytesRead() !== bytesBefore) return this.#wait(0);
+      this.#wait(silentMs + answerTimeoutMs);
+      onSilence(silentMs + answerTimeoutMs);
+    });
+  }
 }

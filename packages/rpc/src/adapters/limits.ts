@@ -1,5 +1,5 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { bulkPieceBytesMax, type ConnectOptions } from "@quorumfs/core";
+import { bulkPieceBytesMax } from "@quorumfs/core";
 
 /** The largest message: 4 MiB of payload plus its envelope. Larger ones are refused, never buffered. */
 export const messageBytesMax = 4 * 1024 * 1024 + 64 * 1024;
@@ -41,75 +41,23 @@ export const bulkIdleMs = 10_000;
 /** How long a failed stream waits for its peer to read earlier messages: enough for a full window at 2 Mbit/s. */
 export const statusGraceMs = 5_000;
 
-/**
- * The ping interval, also on idle connections. A peer that dies silently (power, cable) is noticed within 13 s, except
- * on connections whose `purpose` is `bulk`.
- */
+/** The ping interval, also on idle connections. A peer that dies silently (power, cable) is noticed within 13 s. */
 export const keepAliveMs = 10_000;
-const keepAliveTimeoutMs = 3_000;
-/** A ping's answer queues behind data in flight, and a connection's window takes 67 s at 1 Mbit/s. */
-const bulkKeepAliveTimeoutMs = 75_000;
+/** A call that has had no answer for this long is followed by a ping. */
+export const pingAfterMs = 2_000;
+/** For an attempt to connect, and for a ping. It allows for a lost packet and its retransmission, even with a busy peer. */
+export const answerTimeoutMs = 3_000;
+/** A ping queues behind the chunks that are being sent, and a connection's window takes 67 s at 1 Mbit/s. */
+export const chunkSilenceMsMax = 75_000;
 
-/** How long the answer to a ping may take. */
-export function keepAliveTimeoutMsOf(purpose: ConnectOptions["purpose"]): number {
-  return purpose === "bulk" ? bulkKeepAliveTimeoutMs : keepAliveTimeoutMs;
-}
-
-/** Allows for a lost SYN and its first retransmission, even with a busy peer. */
-export const connectTimeoutMs = 3_000;
-
-const messageOptions = {
+export const serverOptions: ChannelOptions = {
   "grpc.max_receive_message_length": messageBytesMax,
   "grpc.max_send_message_length": messageBytesMax,
   // Channelz is bookkeeping for a debugging service that we do not offer.
   "grpc.enable_channelz": 0,
-};
-
-const channelOptions: ChannelOptions = {
-  ...messageOptions,
-  "grpc.keepalive_time_ms": keepAliveMs,
-  "grpc.keepalive_permit_without_calls": 1,
-  "grpc.initial_reconnect_backoff_ms": 100,
-  // With the default of two minutes, a node would stay unreachable long after it is back.
-  "grpc.max_reconnect_backoff_ms": 1_000,
-  // The default DNS interval of 30 s would likewise delay reconnecting to a node whose address has changed.
-  "grpc.dns_min_time_between_resolutions_ms": 1_000,
-  // Every channel has its own connection, so that bulk data does not delay votes.
-  "grpc.use_local_subchannel_pool": 1,
-  // Retries are left to our callers, which know what is safe to repeat.
-  "grpc.enable_retries": 0,
-  "grpc.service_config_disable_resolution": 1,
-  // Ignore the environment's proxy settings for traffic within a cluster.
-  "grpc.enable_http_proxy": 0,
-  "grpc-node.flow_control_window": connectionWindowBytes,
-};
-
-/** Reconnect to SuperNodes sooner, since one may become the leader right after its restart. */
-const controlOptions: ChannelOptions = {
-  "grpc.max_reconnect_backoff_ms": 250,
-  "grpc.dns_min_time_between_resolutions_ms": 250,
-};
-
-export function channelOptionsFor(
-  { purpose, server }: Pick<ConnectOptions, "purpose" | "server">,
-  serverName = "quorumfs",
-): ChannelOptions {
-  return {
-    ...channelOptions,
-    "grpc.keepalive_timeout_ms": keepAliveTimeoutMsOf(purpose),
-    ...(purpose === "control" && controlOptions),
-    // Certificates name nodes, not hosts. grpc-js would send the host as SNI even if it is an IP address, which TLS
-    // forbids.
-    ...(server && { "grpc.ssl_target_name_override": serverName }),
-  };
-}
-
-export const serverOptions: ChannelOptions = {
-  ...messageOptions,
   // These pings only free what a vanished client holds, and an unused server has dozens of connections.
   "grpc.keepalive_time_ms": 3 * keepAliveMs,
-  // A server does not know the `purpose` of a gRPC connection, so it uses the long timeout for all. Vote connections
-  // get a shorter one from the client's side.
-  "grpc.keepalive_timeout_ms": bulkKeepAliveTimeoutMs,
+  // A server does not know which connections carry chunks.
+  "grpc.keepalive_timeout_ms": chunkSilenceMsMax,
   "grpc.max_concurrent_streams": concurrentStreamsMax,
 };

@@ -24,6 +24,7 @@ import {
   type FindLeaderResponse,
   MaintenanceServiceService,
 } from "@quorumfs/proto";
+import type { KeepAlive } from "./keep-alive.js";
 import { fromStatus } from "./status.js";
 
 const pollPaths: ReadonlySet<string> = new Set([
@@ -48,6 +49,8 @@ interface PollStreamOptions {
   readonly address: string;
   readonly path: string;
   readonly open: (onAccepted: () => void) => Duplex<unknown, unknown>;
+  /** That of the stream's connection. */
+  readonly keepAlive: () => KeepAlive | undefined;
   readonly callOrdinarily: (request: unknown, options: CallOptions) => Promise<unknown>;
 }
 
@@ -82,6 +85,7 @@ export class PollStream {
       return await new Promise((resolve, reject) => {
         this.#call = { resolve, reject };
         stream.write(request);
+        this.#options.keepAlive()?.noteCall();
       });
     } finally {
       this.#call = undefined;
@@ -113,7 +117,9 @@ export class PollStream {
     });
     this.#stream = stream;
     stream.onMessage((response) => {
-      if (this.#stream === stream) this.#call?.resolve(response);
+      if (this.#stream !== stream) return;
+      this.#options.keepAlive()?.noteAnswer();
+      this.#call?.resolve(response);
     });
     stream.onEnd((error) => {
       if (this.#stream === stream) this.#drop(error ?? this.#errorOf(Status.UNAVAILABLE, "the server is stopping"));

@@ -109,8 +109,8 @@ function interpretStatus(
   switch (failure.code) {
     case Status.CANCELLED:
       if (call.cancelled) return { code: "cancelled", message: `the call to ${call.address} was cancelled` };
-      // A server that is shut down by force resets its streams with this code.
-      return { code: "unavailable", message: `${call.address} cancelled the call` };
+      // A server that is shut down by force resets its streams with this code, and so does Node.js when a socket closes.
+      return { code: "unavailable", message: `${call.address} cancelled the call, or the connection was lost` };
     case Status.DEADLINE_EXCEEDED: {
       const after = call.timeoutMs === undefined ? "" : ` after ${call.timeoutMs} ms`;
       return { code: "unavailable", message: `the call to ${call.address} timed out${after}` };

@@ -19,5 +19,7 @@ export function describeSystemError(details: string): string {
 /** The message of a thrown value, if it has one. */
 export function messageOf(thrown: unknown): string | undefined {
   if (typeof thrown !== "object" || thrown === null || !("message" in thrown)) return undefined;
+  // A name with several addresses fails with one error for each, and without a message.
+  if ("errors" in thrown && Array.isArray(thrown.errors)) return messageOf(thrown.errors.at(-1));
   return typeof thrown.message === "string" ? thrown.message : undefined;
 }

@@ -10,7 +10,7 @@ const unitMs = new Map([
 ]);
 
 // The longest delay that setTimeout accepts; 24 days is effectively unlimited.
-const timeoutMsMax = 2 ** 31 - 1;
+export const timeoutMsMax = 2 ** 31 - 1;
 
 /** Parses the `grpc-timeout` header into milliseconds; undefined if it is missing or invalid. */
 export function timeoutFromHeader(value: string | readonly string[] | undefined): number | undefined {

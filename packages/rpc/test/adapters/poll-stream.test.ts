@@ -30,12 +30,11 @@ function connect(more = {}, on = network): void {
 
 const poll = async (options = {}) => (await channel.unary(checkHealth, {}, options)).fault;
 
-/** The stream has its own connection, so the server sees another port. */
 async function pollUntilStreamed(): Promise<void> {
   calls = [];
   answer = async () => "fine";
   do expect(await poll()).toBe("fine");
-  while (calls.at(-1).peer === calls[0].peer);
+  while (!calls.at(-1).streamEnded);
 }
 
 beforeEach(async () => {

@@ -1,20 +1,19 @@
-import { connect as connectTcp, type Socket } from "node:net";
-import { connect as connectTls } from "node:tls";
+import type { Socket } from "node:net";
 import { status as Status } from "@grpc/grpc-js";
 import {
   type CancelSignal,
+  type CancelTimer,
   type ConnectOptions,
   type Duplex,
   invalidArgument,
   type Method,
   type QuorumError,
-  splitAddress,
 } from "@quorumfs/core";
-import { type LocalSockets, plainBuffers, type TlsContexts } from "@quorumfs/platform";
+import { type LocalSockets, plainBuffers, systemClock, type TlsContexts } from "@quorumfs/platform";
 import { BulkCall } from "@quorumfs/proto";
-import { checkServer } from "../check-server.js";
-import { bulkConnectionsMax, bulkIdleMs, connectTimeoutMs, keepAliveMs } from "../limits.js";
-import { relayedNameOf } from "../relay.js";
+import { dial } from "../dial.js";
+import { afterListening } from "../keep-alive.js";
+import { answerTimeoutMs, bulkConnectionsMax, bulkIdleMs } from "../limits.js";
 import { fromStatus } from "../status.js";
 import { messageOf } from "../system-errors.js";
 import { bulkPaths, bulkProtocol, BulkStream } from "./bulk-stream.js";
@@ -85,7 +84,7 @@ export class BulkClient {
     const localSocket = server && this.#isLocal ? this.#local?.connect(server) : undefined;
     const connection = new BulkConnection({
       address,
-      socket: localSocket ?? this.#openSocket(),
+      socket: localSocket ?? dial(this.#options, bulkProtocol, this.#contexts?.context),
       readyEvent: server && !localSocket ? "secureConnect" : "connect",
       onIdle: () => this.#idle.push(connection),
       onClose: (wasRefused) => {
@@ -101,19 +100,6 @@ export class BulkClient {
     this.#connections.add(connection);
     return connection;
   }
-
-  #openSocket(): Socket {
-    const { address, server } = this.#options;
-    const target = splitAddress(address);
-    if (!server) return connectTcp(target);
-    return connectTls({
-      ...target,
-      servername: relayedNameOf(this.#options),
-      secureContext: this.#contexts?.context,
-      ALPNProtocols: [bulkProtocol],
-      checkServerIdentity: (_host, certificate) => checkServer(server, certificate),
-    });
-  }
 }
 
 interface BulkConnectionOptions {
@@ -128,8 +114,8 @@ interface BulkConnectionOptions {
 class BulkConnection implements FrameHandler {
   readonly #options: BulkConnectionOptions;
   readonly #frames: FramedSocket;
-  /** Enforces the connect timeout at first, and the idle timeout afterwards. */
-  #timer: NodeJS.Timeout;
+  readonly #cancelConnectTimeout: CancelTimer;
+  #idleTimer: NodeJS.Timeout | undefined;
   #call: Pick<ClientCall<unknown, unknown>, "receive" | "finish"> | undefined;
   #isConnected = false;
   #wasAnswered = false;
@@ -139,13 +125,14 @@ class BulkConnection implements FrameHandler {
     const { socket, readyEvent } = options;
     this.#options = options;
     this.#frames = new FramedSocket(socket, plainBuffers, this);
-    this.#timer = setTimeout(() => this.#frames.close(new Error("connection timed out")), connectTimeoutMs);
+    this.#cancelConnectTimeout = afterListening(systemClock(), answerTimeoutMs, () =>
+      this.#frames.close(new Error("connection timed out")),
+    );
     socket.once(readyEvent, () => {
-      clearTimeout(this.#timer);
+      this.#cancelConnectTimeout();
       // Closes the connection unless a call is running. The end of each call restarts the timer.
-      this.#timer = setTimeout(() => this.#call ?? this.close(), bulkIdleMs).unref();
+      this.#idleTimer = setTimeout(() => this.#call ?? this.close(), bulkIdleMs).unref();
       this.#isConnected = true;
-      socket.setNoDelay().setKeepAlive(true, keepAliveMs);
       this.#frames.start();
     });
   }
@@ -184,7 +171,7 @@ class BulkConnection implements FrameHandler {
     const error = body.length === 0 ? undefined : this.#errorOf("its answer could not be read", body, undefined);
     call?.finish(error, () => {
       if (this.#isClosed) return;
-      this.#timer.refresh();
+      this.#idleTimer?.refresh();
       this.#options.onIdle();
     });
   }
@@ -198,7 +185,8 @@ class BulkConnection implements FrameHandler {
   #leavePool(wasRefused: boolean): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    clearTimeout(this.#timer);
+    this.#cancelConnectTimeout();
+    clearTimeout(this.#idleTimer);
     this.#options.onClose(wasRefused);
   }
 

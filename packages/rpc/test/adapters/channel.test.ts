@@ -1,0 +1,123 @@
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import {
+  type Listener,
+  noop,
+  QuorumError,
+  serverStreamRoute,
+  silentLog,
+  splitAddress,
+  unaryRoute,
+} from "@quorumfs/core";
+import { MaintenanceServiceService } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { GrpcChannel } from "../../src/adapters/channel.js";
+import { grpcNetwork } from "../../src/index.js";
+import { deferred } from "../support/deferred.js";
+import { count, echo } from "../support/echo.js";
+
+const { checkHealth } = MaintenanceServiceService;
+const sockets: Socket[] = [];
+const firewall = createServer((socket) => {
+  sockets.push(socket.on("error", noop));
+  if (isCut) return;
+  const server = connect(splitAddress(listener.address)).on("error", noop);
+  sockets.push(server);
+  socket.pipe(server).pipe(socket);
+});
+
+let isCut: boolean;
+let isPollStreamed: boolean;
+let onEcho: () => void;
+let streamEnded: ReturnType<typeof deferred<void>>;
+let clock: VirtualClock;
+let listener: Listener;
+let channel: GrpcChannel;
+
+const channelTo = (address: string) => new GrpcChannel({ address, purpose: "bulk", identity: new Map() }, { clock });
+const ask = (options = {}) => channel.unary(echo, { text: "hello" }, options);
+const poll = () => channel.unary(checkHealth, {}, {});
+
+beforeEach(async () => {
+  [isCut, isPollStreamed, onEcho, streamEnded, clock] = [false, false, noop, deferred(), new VirtualClock()];
+  const routes = [
+    unaryRoute(echo, async (request) => (onEcho(), request)),
+    unaryRoute(checkHealth, async (_request, call) => ((isPollStreamed = !!call.streamEnded), { fault: "" })),
+    serverStreamRoute(count, async function* ({ upTo }) {
+      for (let n = 0; n < upTo; n += 1) yield { n, filler: "x".repeat(1000) };
+      streamEnded.resolve();
+      throw new QuorumError({ code: "corrupt", message: "the last page is damaged" });
+    }),
+  ];
+  listener = await grpcNetwork({ log: silentLog }).listen({ host: "127.0.0.1", port: 0, routes });
+  await once(firewall.listen(0, "127.0.0.1"), "listening");
+  channel = channelTo(`127.0.0.1:${(firewall.address() as AddressInfo).port}`);
+});
+
+afterEach(async () => {
+  channel.close();
+  for (const socket of sockets.splice(0)) socket.destroy();
+  await Promise.all([listener.close(0), once(firewall.close(), "close")]);
+});
+
+async function pollUntilStreamed(): Promise<void> {
+  do await poll();
+  while (!isPollStreamed);
+}
+
+test.each([
+  ["an ordinary call", ask, ask],
+  ["a health probe", poll, poll],
+  ["a health probe on its stream", pollUntilStreamed, poll],
+])("%s finds a forgotten connection dead within 5 s, also on a channel for chunks", async (_what, warmUp, call) => {
+  await warmUp();
+  for (const socket of sockets) socket.unpipe();
+  const failure = call().catch((error: unknown) => error);
+  await clock.advance(5000);
+  expect(await failure).toMatchObject({ code: "unavailable", details: { mayHaveRun: true } });
+  await call();
+});
+
+test("a call that waits for a connection is sent within 3 s after the link has healed", async () => {
+  isCut = true;
+  const answer = ask();
+  await once(firewall, "connection");
+  isCut = false;
+  await clock.advance(3000);
+  expect(await answer).toEqual({ text: "hello" });
+});
+
+test("a call to a server that accepts connections but hangs is known not to have run", async () => {
+  isCut = true;
+  const failure = ask({ timeoutMs: 1000 }).catch((error: unknown) => error);
+  await once(firewall, "connection");
+  await clock.advance(1000);
+  expect(await failure).toMatchObject({ code: "unavailable", details: { mayHaveRun: false } });
+});
+
+test("a slow reader gets every message before the error, even if the server has stopped meanwhile", async () => {
+  let messages = 0;
+  const read = async (): Promise<void> => {
+    for await (const _ of channel.serverStream(count, { upTo: 300 }, {})) {
+      if ((messages += 1) === 1) await streamEnded.promise.then(() => listener.close(60_000));
+    }
+  };
+  await expect(read()).rejects.toMatchObject({ code: "corrupt" });
+  expect(messages).toBe(300);
+});
+
+test("a closed channel lets a running call finish, and then closes its connection", async () => {
+  for await (const _ of channel.serverStream(count, { upTo: 100_000 }, {})) break;
+  const closed = new Promise((resolve) => sockets[0].once("close", resolve));
+  onEcho = () => channel.close();
+  expect(await ask()).toEqual({ text: "hello" });
+  await closed;
+  await expect(ask()).rejects.toMatchObject({ details: { mayHaveRun: false } });
+});
+
+test("an impossible address is unavailable", async () => {
+  await expect(channelTo("127.0.0.1:99999").unary(echo, { text: "" }, {})).rejects.toMatchObject({
+    code: "unavailable",
+  });
+});
