@@ -6,6 +6,7 @@ import {
   type KeyPair,
   type Log,
   type Network,
+  type NodeId,
   type Random,
   type Route,
   Semaphore,
@@ -211,7 +212,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     log,
   });
   const requests = new RequestLog({ state, disk, log });
-  const dataNodes = new DataNodes({ network, state, clock, version });
+  const relayOf = (node: NodeId) => term.group?.members.find(({ id }) => id === heartbeats.relayOf(node))?.address;
+  const dataNodes = new DataNodes({ network, state, clock, version, hasTls, relayOf });
   const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
   const preparePolicies = (): Promise<() => void> =>
     prepareUpgradeCheck(upgradeGate, "the cluster cannot have policies, groups or roles", policiesFormat);

@@ -35,7 +35,9 @@ import type { ScheduledPass } from "./lifecycle/schedule.js";
 import { ReportedClock } from "./membership/reported-clock.js";
 import { declareGroup, LeaderGauges, meteredDisk, type SuperNodeInstruments, superNodeInstruments } from "./metrics.js";
 import { Notifier } from "./notifier.js";
+import { withRelay } from "./relay/relay-route.js";
 import { reseed } from "./reseed/reseed.js";
+import { NodeChannels } from "./state/node-channels.js";
 
 /** Long enough for a change that is being stored; watches and heartbeats end at once. */
 const graceMs = 2000;
@@ -191,6 +193,8 @@ class Server {
   readonly #options: ServerOptions;
   readonly #voter: Voter;
   readonly #participant: Participant;
+  /** For the calls that it relays as a follower. */
+  readonly #dataNodes: NodeChannels;
   readonly #gauges: LeaderGauges;
   readonly #gate = new LeaderGate();
   readonly #tookOver = new Notifier();
@@ -214,10 +218,13 @@ class Server {
     if (options.repair !== undefined) this.#earlierEvents.push({ kind: "supernode.repaired", message: options.repair });
     if (options.isReseeded) this.#earlierEvents.push(reseededEvent([]));
     const voter = (this.#voter = new Voter({ ...options, onRetired: (reason) => this.#leave(reason) }));
+    const hasTls = security !== undefined;
+    this.#dataNodes = new NodeChannels({ ...options, hasTls, clusterId: () => voter.clusterId });
     this.#participant = new Participant({
       ...options,
       voter,
-      peers: new Peers({ voter, network, hasTls: security !== undefined }),
+      hasTls,
+      peers: new Peers({ voter, network, hasTls }),
       serve: (term) => this.#takeOver(term),
       rejoin: () => this.#join(),
     });
@@ -226,7 +233,7 @@ class Server {
   }
 
   async start(): Promise<SuperNode> {
-    const { config, network, security, clock } = this.#options;
+    const { config, network, security, disk, clock } = this.#options;
     const [voter, participant, gate] = [this.#voter, this.#participant, this.#gate];
     await this.#prepareStore();
     // Id 0 means that this SuperNode has always been alone, so it leads without an election.
@@ -234,7 +241,19 @@ class Server {
     // A sole leader has just opened its authority. A SuperNode that is still joining has no cluster id yet.
     if (!soleLeader)
       await (voter.clusterId === "" ? security?.openKnown(clock) : security?.open(voter.clusterId, clock));
-    const routes = [...gate.routes, ...controlRoutes({ voter, participant, gate, tlsMode: security?.tlsMode, clock })];
+    const relay = { link: () => participant.relayLink, memberId: () => voter.state.id };
+    const routes = [
+      ...gate.routes.map((route) => withRelay(route, relay)),
+      ...controlRoutes({
+        voter,
+        participant,
+        gate,
+        dataNodes: this.#dataNodes,
+        disk,
+        tlsMode: security?.tlsMode,
+        clock,
+      }),
+    ];
     const relaysTo = () => this.#leader?.relaysTo() ?? [];
     const { address } = (this.#listener = await network.listen({
       host: config.host,
@@ -411,6 +430,7 @@ class Server {
     await this.#listener?.close(graceMs);
     await this.#leader?.close();
     this.#participant.close();
+    this.#dataNodes.close();
     await this.#running;
     await this.#voter.settled();
     if (this.#listener) this.#options.log.info("supernode.stopped");

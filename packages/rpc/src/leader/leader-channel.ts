@@ -4,6 +4,8 @@
  * With several, it looks up the leader before each call, so that a request is rarely sent to one that has just died. It
  * keeps checking while calls are open, and aborts them once there is a new leader, because a hung SuperNode does not
  * close its connections.
+ *
+ * If only a follower can reach the leader, calls go through that follower, until it fails or the term ends.
  */
 import {
   alignedMs,
@@ -29,6 +31,9 @@ const idleCheckEveryMs = 1000;
 /** A few redirects are enough, since each one means that the leader changed during the call. */
 const redirectsMax = 5;
 const learnedAddressesMax = 20;
+
+/** With this header, a caller asks a follower to pass its call on to the leader. */
+export const relayHeader = "quorumfs-relay";
 
 export interface LeaderChannelOptions {
   /** `host:port` of at least one SuperNode. These are never forgotten. */
@@ -56,6 +61,8 @@ export class LeaderChannel implements Channel {
   /** Grows each time the SuperNodes are rebuilt after losing their majority. */
   #generation = 0;
   #leader: FoundLeader;
+  /** The channel whose calls have {@link relayHeader}. */
+  #relay: Channel | undefined;
   #searching: Promise<void> | undefined;
   #check: { readonly everyMs: number; readonly cancel: CancelTimer } | undefined;
 
@@ -64,7 +71,7 @@ export class LeaderChannel implements Channel {
     this.#leader = { address: options.addresses[0] ?? "", term: "" };
   }
 
-  /** The last known leader's address. */
+  /** The address of the last known leader, or of the follower that relays to it. */
   get address(): string {
     return this.#leader.address;
   }
@@ -104,7 +111,7 @@ export class LeaderChannel implements Channel {
         this.#mustSearch(redirects) ? await this.#awaitLeader(options, startedAtMs) : options,
       );
       try {
-        return await this.#channelTo(this.address).unary(method, request, call.options);
+        return await this.#leaderChannel().unary(method, request, call.options);
       } catch (thrown) {
         const error = call.translateError(thrown);
         if (!error.details.notLeader || redirects === redirectsMax) throw error;
@@ -127,7 +134,7 @@ export class LeaderChannel implements Channel {
         { isWatch: true },
       );
       try {
-        for await (const message of this.#channelTo(this.address).serverStream(method, request, call.options)) {
+        for await (const message of this.#leaderChannel().serverStream(method, request, call.options)) {
           hasBegun = true;
           yield message;
         }
@@ -143,7 +150,7 @@ export class LeaderChannel implements Channel {
 
   /** Opens the stream to the last known leader, without a new search. */
   duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
-    const channel = this.#channelTo(this.address);
+    const channel = this.#leaderChannel();
     const call = this.#trackCall(options);
     const stream = channel.duplex(method, call.options);
     return {
@@ -165,6 +172,7 @@ export class LeaderChannel implements Channel {
   close(): void {
     this.#closed.abort();
     this.#check?.cancel();
+    this.#relay?.close();
     for (const channel of this.#channels.values()) channel.close();
   }
 
@@ -196,7 +204,7 @@ export class LeaderChannel implements Channel {
 
   #search(): Promise<void> {
     return (this.#searching ??= searchLeader({
-      likelyLeader: this.address,
+      likelyLeader: this.#leader,
       addresses: () => this.addresses,
       query: (address, signal) => this.#query(address, signal),
       signal: this.#closed.signal,
@@ -227,9 +235,13 @@ export class LeaderChannel implements Channel {
   #switchTo(leader: FoundLeader): void {
     // Another address with the same term is the same leader under another name.
     const isNewLeader = leader.address !== this.address && leader.term !== this.#leader.term;
+    const relayOf = ({ address, isRelayed }: FoundLeader) => isRelayed && address;
+    const isNewWay = relayOf(leader) !== relayOf(this.#leader);
     this.#leader = leader;
-    if (!isNewLeader) return;
+    if (!isNewLeader && !isNewWay) return;
     for (const call of [...this.#calls.keys()]) call.abort();
+    this.#relay?.close();
+    this.#relay = undefined;
     for (const [address, channel] of this.#channels) {
       if (address === leader.address) continue;
       // Close the channel, so that the next search connects afresh instead of waiting for a back-off or on a dead
@@ -253,7 +265,7 @@ export class LeaderChannel implements Channel {
       translateError: (thrown) => {
         const cause = QuorumError.from(thrown);
         if (cause.code !== "cancelled" || !call.signal.aborted || signal?.aborted) return cause;
-        const message = `the SuperNode at ${address} is no longer the leader`;
+        const message = `the SuperNode at ${address} is no longer the leader, or cannot be reached`;
         return new QuorumError({ code: "unavailable", message, details: { mayHaveRun: true }, cause });
       },
       end: () => {
@@ -276,6 +288,14 @@ export class LeaderChannel implements Channel {
     const cancel = clock.after(alignedMs(clock, everyMs), () => void this.#search().then(reschedule, reschedule));
     this.#check?.cancel();
     this.#check = { everyMs, cancel };
+  }
+
+  #leaderChannel(): Channel {
+    const { network, connection } = this.#options;
+    const { address, isRelayed } = this.#leader;
+    if (!isRelayed || this.#closed.signal.aborted) return this.#channelTo(address);
+    const identity = new Map([...connection.identity, [relayHeader, "yes"]]);
+    return (this.#relay ??= network.connect({ ...connection, identity, address }));
   }
 
   #channelTo(address: string): Channel {

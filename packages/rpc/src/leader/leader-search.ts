@@ -3,7 +3,14 @@ import type { FindLeaderResponse } from "@quorumfs/proto";
 
 /** How long only the likely leader is asked. If it hangs, it delays the search by no more than this. */
 const headStartMs = 100;
+/** Leaving a relay ends the calls that go through it, so a slow answer is no reason yet. */
+const relayHeadStartMs = 1000;
 const pollEveryMs = 100;
+/**
+ * A follower's offer to relay is taken when it has been made this often while the leader was silent. Unlike a timeout, a
+ * count does not run out while this process is paused.
+ */
+const offersMin = 10;
 /** Several times as long as a leader failover. */
 const searchTimeoutMs = 4000;
 
@@ -11,10 +18,12 @@ export interface FoundLeader {
   readonly address: string;
   /** Identifies the leader's term, whichever address it was reached at. */
   readonly term: string;
+  /** Set if `address` is that of a follower, which passes calls on to the leader. */
+  readonly isRelayed?: true;
 }
 
 export interface LeaderSearchOptions {
-  readonly likelyLeader: string;
+  readonly likelyLeader: FoundLeader;
   /** The addresses to poll. The list may grow with each answer. */
   readonly addresses: () => readonly string[];
   readonly query: (address: string, signal: CancelSignal) => Promise<FindLeaderResponse>;
@@ -23,7 +32,7 @@ export interface LeaderSearchOptions {
 }
 
 /**
- * Polls all SuperNodes until one says that it is the leader.
+ * Polls all SuperNodes until one says that it is the leader, or keeps offering to relay to a leader that does not answer.
  *
  * @throws QuorumError `unavailable` at once if none can be reached, and after some seconds if none leads;
  * `permission_denied`
@@ -41,10 +50,14 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
   };
   const poll = async (address: string): Promise<void> => {
     outcomes.set(address, "pending");
+    let offers = 0;
     while (!signal.aborted) {
       const answer = await query(address, signal).catch((thrown: unknown) => QuorumError.from(thrown));
       if (signal.aborted) return;
-      leader = leaderIn(answer, address);
+      const found = leaderIn(answer, address);
+      offers = found ? offers + 1 : 0;
+      const isInUse = address === likelyLeader.address && found?.term === likelyLeader.term;
+      if (!found?.isRelayed || isInUse || offers >= offersMin) leader = found;
       if (leader) return end();
       outcomes.set(address, answer instanceof QuorumError ? answer : "follower");
       if (!(answer instanceof QuorumError) && answer.rejoining) rejoining.set(address, answer);
@@ -55,8 +68,8 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
   };
 
   options.signal.addEventListener("abort", end);
-  const cancelHeadStart = clock.after(headStartMs, pollOthers);
-  void poll(likelyLeader);
+  const cancelHeadStart = clock.after(likelyLeader.isRelayed ? relayHeadStartMs : headStartMs, pollOthers);
+  void poll(likelyLeader.address);
   await pause(clock, searchTimeoutMs, signal);
   end();
   cancelHeadStart();
@@ -72,7 +85,9 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
 function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): FoundLeader | undefined {
   // Release 0.1.0 does not implement this call, which shows as `internal`. Its only SuperNode is the leader.
   if (answer instanceof QuorumError) return answer.code === "internal" ? { address, term: address } : undefined;
-  return answer.leads ? { address, term: `${answer.superNodes?.generation}.${answer.term}` } : undefined;
+  const { leads, term, relayedTerm, superNodes } = answer;
+  if (leads) return { address, term: `${superNodes?.generation}.${term}` };
+  return relayedTerm ? { address, term: `${superNodes?.generation}.${relayedTerm}`, isRelayed: true } : undefined;
 }
 
 function adviceFor(rejoining: ReadonlyMap<string, FindLeaderResponse>): string {

@@ -192,6 +192,8 @@ export const routePermissions = {
   "/quorumfs.v1.ControlService/ControlVote": superNodes,
   // Needed to log in and to join. It reveals only the cluster's id and the addresses of its SuperNodes.
   "/quorumfs.v1.ControlService/FindLeader": "anyone",
+  "/quorumfs.v1.ControlService/Relay": superNodes,
+  "/quorumfs.v1.ControlService/RelayToDataNode": superNodes,
   "/quorumfs.v1.FeedService/AwaitChangeLog": dataNodes,
   "/quorumfs.v1.FeedService/ReadChangeLog": dataNodes,
   "/quorumfs.v1.FeedService/ReadChanges": list,

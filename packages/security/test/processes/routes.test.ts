@@ -218,7 +218,7 @@ describe("every route of every service", () => {
       const identity = { "quorumfs-cluster": login.clusterId, "quorumfs-node": "2", "quorumfs-incarnation": "1" };
       const answers = await callAllRoutes(await whoOf(), identity);
       const forNodes = [...answers].filter(([route]) =>
-        /(ReplicaService|SyncService|KeepChunks|ExchangeCalls|Heartbeat|GetMemory|WatchAccessKeys|ControlVote|JoinGroup)/.test(
+        /(ReplicaService|SyncService|KeepChunks|ExchangeCalls|Heartbeat|GetMemory|WatchAccessKeys|ControlVote|Relay|JoinGroup)/.test(
           route,
         ),
       );

@@ -1,6 +1,10 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { logIn, type SuperNodeInfo } from "@quorumfs/client";
+import { type Login, logIn, type SuperNodeInfo } from "@quorumfs/client";
+import { type Method, QuorumError, silentLog } from "@quorumfs/core";
+import { AccessServiceService, AdminServiceService } from "@quorumfs/proto";
+import { grpcNetwork, relayHeader } from "@quorumfs/rpc";
+import { knownAuthority, proveAccess } from "@quorumfs/security";
 import {
   binary,
   buildOnce,
@@ -39,6 +43,28 @@ async function command(endpoint: string, ...args: readonly string[]): Promise<st
   return program.stdout.trim();
 }
 
+/** Has a follower relay an empty request. @returns "done", or the code and the message of the error */
+async function relayed(address: string, who: Login | "plaintext", method: Method<unknown, unknown>): Promise<string> {
+  const login = who === "plaintext" ? undefined : who;
+  const tls = login && knownAuthority(login.authority, login.certificate);
+  const channel = grpcNetwork({ log: silentLog, tls }).connect({
+    address,
+    purpose: "control",
+    identity: new Map([[relayHeader, "yes"]]),
+    server: login && { role: "supernode" },
+    credentials: login?.key && (() => proveAccess(login.key, "supernode", Date.now())),
+  });
+  let outcome = "";
+  await waitUntil("the follower relays", async () => {
+    outcome = await channel.unary(method, method.requestDeserialize(new Uint8Array(0)), { timeoutMs: 10_000 }).then(
+      () => "done",
+      (thrown: unknown) => `${QuorumError.from(thrown).code}: ${QuorumError.from(thrown).message}`,
+    );
+    return !/^(unavailable|unknown_outcome)/.test(outcome);
+  }).finally(() => channel.close());
+  return outcome;
+}
+
 test("a SuperNode cannot join with a DataNode's token or without a token", async () => {
   await using wrong = superNode("wrong", "--join", cluster.joinToken);
   await using plain = superNode("plain", "--join", cluster.endpoint);
@@ -46,7 +72,7 @@ test("a SuperNode cannot join with a DataNode's token or without a token", async
   expect(wrong.stderr).toContain("quorumfs supernode token");
 });
 
-test("with TLS, SuperNodes can join, take over, admit nodes and users, and be replaced and removed", async () => {
+test("with TLS, SuperNodes can join, relay, take over, admit nodes and users, and be replaced and removed", async () => {
   const admin = await cluster.client(await cluster.login());
   const token = await command(cluster.endpoint, "token");
   await using second = superNode("second", "--join", token);
@@ -55,6 +81,17 @@ test("with TLS, SuperNodes can join, take over, admit nodes and users, and be re
   const addresses = await Promise.all([addressOf(second), addressOf(third), addressOf(spare)]);
   const [, , follower] = addresses;
   const key = await admin.keys.create("reader", { allow: ["read:files"] });
+
+  // A relayed call has the rights of its caller, not those of the follower.
+  const login = await cluster.login();
+  const [{ listAccessKeys }, { listBuckets }] = [AccessServiceService, AdminServiceService];
+  expect(await relayed(follower, login, listAccessKeys)).toBe("done");
+  for (const reader of [{ ...login, key }, await admin.security.createCertificate("reader")]) {
+    expect(await relayed(follower, reader, listBuckets)).toBe("done");
+    expect(await relayed(follower, reader, listAccessKeys)).toMatch(/^permission_denied: .*reader/);
+  }
+  expect(await relayed(follower, { ...login, key: undefined }, listBuckets)).toMatch(/^permission_denied/);
+  expect(await relayed(follower, "plaintext", listBuckets)).toContain("accepts only TLS");
 
   await cluster.stop("supernode", "SIGKILL");
   await waitUntil("another SuperNode leads", async () => (await admin.status()).ready);

@@ -20,7 +20,7 @@ export interface UpgradeGateOptions {
 }
 
 /**
- * Asks the other SuperNodes for their release, which may take seconds, and returns the check. Run the check while
+ * Asks the SuperNodes whose release is in doubt, which may take seconds, and returns the check. Run the check while
  * holding the `changes` lock, so that no DataNode joins in between. It throws `precondition_failed`, listing every
  * process that still needs an upgrade except the DataNodes in `exemptNodes`.
  *
@@ -34,13 +34,13 @@ export async function prepareUpgradeCheck(
 ): Promise<(exemptNodes?: readonly number[]) => void> {
   const { state, roster, gateways } = options;
   const upgradeAdvice = (processName: string) => `upgrade ${processName}, which runs an earlier release`;
-  const followers = state.storeFormat >= format ? [] : roster.list().filter(({ leader }) => !leader);
   const superNodes = await Promise.all(
-    followers.map(async (follower) => {
-      const { address } = follower;
-      // A probe needs a new connection, which can take too long although the follower answers every heartbeat.
-      const storeFormat = roster.storeFormatOf(follower);
-      const answer = storeFormat === undefined ? await probe(address, options) : { storeFormat };
+    (state.storeFormat >= format ? [] : roster.formats).map(async ({ address, storeFormat }) => {
+      if (storeFormat !== undefined && storeFormat >= format) return [];
+      // Releases before 0.5.0 name their format only when asked.
+      const answer = await probe(address, options);
+      // Leaders before 0.6.0 record no formats. Such a member counts as no older than the cluster's founder.
+      if (!answer && storeFormat === undefined && state.foundingFormat >= format) return [];
       if (!answer) return [`start or remove the SuperNode at ${address}, whose release is unknown`];
       return (answer.storeFormat ?? 0) < format ? [upgradeAdvice(`the SuperNode at ${address}`)] : [];
     }),

@@ -208,8 +208,12 @@ export class ClusterState {
   }
 
   get predatesSnapshots(): boolean {
-    const { format, createdWith = 0 } = this.#store.identity;
-    return Math.max(format, createdWith) < snapshotsFormat;
+    return Math.max(this.storeFormat, this.foundingFormat) < snapshotsFormat;
+  }
+
+  /** The newest format that the cluster's founder knew; 0 if that is not recorded. */
+  get foundingFormat(): number {
+    return this.#store.identity.createdWith ?? 0;
   }
 
   get storeFormat(): number {
@@ -416,11 +420,15 @@ export class ClusterState {
     });
     // A node compares again once it learns that it, or a peer, was away.
     if (health !== "up" || revision < this.#returnRevision) return comparing("");
-    for (const [peer, { ranges }] of this.#unreached) {
-      if (ranges.some(({ first, last }) => first <= id && id <= last))
-        return comparing(`DataNode ${peer} cannot reach it`);
+    for (const peer of this.#unreached.keys()) {
+      if (this.isCut({ from: peer, to: id })) return comparing(`DataNode ${peer} cannot reach it`);
     }
     return load;
+  }
+
+  /** Whether one DataNode reports that it cannot send votes to another. */
+  isCut({ from, to }: Record<"from" | "to", NodeId>): boolean {
+    return this.#unreached.get(from)?.ranges.some(({ first, last }) => first <= to && to <= last) ?? false;
   }
 
   /** The cluster as watchers get it. Returns the same object until something changes. */

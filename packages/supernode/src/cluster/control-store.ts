@@ -30,7 +30,7 @@ import {
   policiesFormat,
   settingsFormat,
   shardsFormat,
-  snapshotsFormat,
+  newestFormat,
 } from "./identity.js";
 import { joinedRanges, rangesWithout, withNewEpoch } from "./lineage.js";
 import { decodeFormer, decodeMember, encodeFormer, encodeMember, type FormerNode, type Member } from "./member.js";
@@ -131,7 +131,7 @@ export class ControlStore {
     const { disk, random, replicas } = options;
     const identity: Identity = ControlStore.identityOn(disk) ?? {
       format: identityFormat,
-      createdWith: snapshotsFormat,
+      createdWith: newestFormat,
       clusterId: Buffer.from(random.bytes(16)).toString("hex"),
       replicas: replicas === 0 ? replicasDefault : replicas,
       starts: 0,
@@ -163,6 +163,12 @@ export class ControlStore {
   static identityOn(disk: Pick<Disk, "table">): Identity | undefined {
     const bytes = new SealedTable(disk.table("meta")).get(identityKey);
     return bytes && decodeIdentity(bytes);
+  }
+
+  /** For a follower, which keeps no members in memory. @throws QuorumError `corrupt` */
+  static memberOn(disk: Disk, id: number): Member | undefined {
+    const row = new SealedTable(disk.table("members")).get(idKey(id));
+    return row && decodeMember(row);
   }
 
   /** Whether no DataNode has joined the cluster in this store. */

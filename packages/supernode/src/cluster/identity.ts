@@ -58,6 +58,8 @@ export const minioFormat = 7;
 export const envelopesFormat = 8;
 /** The format once there has been a snapshot or a second site. Earlier DataNodes would let clients change either. */
 export const snapshotsFormat = 9;
+/** The newest format that this release can open. */
+export const newestFormat = 9;
 
 export function encodeIdentity(identity: Identity): Uint8Array {
   return Buffer.from(JSON.stringify(identity));
@@ -67,8 +69,8 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const content = parse(Buffer.from(bytes).toString("utf8"));
   const { format, clusterId, replicas, starts, changes, bucketsMade } = content;
-  if (!isCount(format) || format < identityFormat || format > snapshotsFormat) {
-    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${snapshotsFormat}`);
+  if (!isCount(format) || format < identityFormat || format > newestFormat) {
+    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${newestFormat}`);
   }
   const isComplete =
     isCount(replicas) && isCount(starts) && isCount(changes) && isCount(bucketsMade) && typeof clusterId === "string";

@@ -1,8 +1,20 @@
-import { type CallContext, type Clock, notAllowed, type Route, unaryRoute } from "@quorumfs/core";
+import {
+  type CallContext,
+  type Clock,
+  type Disk,
+  duplexRoute,
+  notAllowed,
+  QuorumError,
+  type Route,
+  unaryRoute,
+} from "@quorumfs/core";
 import { ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
 import { Callers, type KeyLookup } from "@quorumfs/security";
 import type { TlsSetting } from "../authority/tls-setting.js";
-import { snapshotsFormat } from "../cluster/identity.js";
+import { ControlStore } from "../cluster/control-store.js";
+import { newestFormat as storeFormat } from "../cluster/identity.js";
+import { serveRelay } from "../relay/serve-relay.js";
+import type { NodeChannels } from "../state/node-channels.js";
 import { addressesOf } from "./group.js";
 import type { LeaderGate } from "./leader-gate.js";
 import type { Participant } from "./participant.js";
@@ -12,13 +24,12 @@ export interface ControlRoutesOptions {
   readonly voter: Voter;
   readonly participant: Participant;
   readonly gate: LeaderGate;
+  readonly dataNodes: NodeChannels;
+  readonly disk: Disk;
   /** Undefined if the cluster has never had TLS. */
   readonly tlsMode: TlsSetting | undefined;
   readonly clock: Clock;
 }
-
-/** The newest format that this release can open, not the format of this store. */
-const storeFormat = snapshotsFormat;
 
 const noKeys: KeyLookup = { isKnown: true, find: () => undefined, named: () => undefined, anonymousRules: [] };
 
@@ -26,7 +37,8 @@ const noKeys: KeyLookup = { isKnown: true, find: () => undefined, named: () => u
  * The routes of ControlService. They check callers themselves, because the guard needs the access keys, which only the
  * leader has in memory.
  */
-export function controlRoutes({ voter, participant, gate, tlsMode, clock }: ControlRoutesOptions): readonly Route[] {
+export function controlRoutes(options: ControlRoutesOptions): readonly Route[] {
+  const { voter, participant, gate, dataNodes, disk, tlsMode, clock } = options;
   const callers = new Callers({
     clusterId: () => voter.clusterId || undefined,
     tlsMode: () => tlsMode ?? "off",
@@ -38,6 +50,10 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
   // Throws `permission_denied` for an untrusted certificate, and for plaintext if TLS is required.
   const identify = ({ peer, proved, signal }: CallContext) =>
     callers.identify({ peer, proved, signal, identity: new Map() })();
+  const requireSuperNode = (call: CallContext): void => {
+    const principal = identify(call);
+    if (tlsMode !== undefined && principal.kind !== "supernode") throw notAllowed(principal, "to do what nodes do");
+  };
   return [
     unaryRoute(ControlServiceService.findLeader, async (_request, call): Promise<FindLeaderResponse> => {
       // Callers that have yet to log in or join may make this call, but not in plaintext if TLS is required.
@@ -51,13 +67,23 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
         leads: gate.term?.isFollowed ?? false,
         term: gate.term?.number ?? 0,
         ...(voter.isRejoining && { rejoining: true }),
+        relayedTerm: participant.relayLink?.term,
         storeFormat,
       };
     }),
     unaryRoute(ControlServiceService.controlVote, async (request, call) => {
-      const principal = identify(call);
-      if (tlsMode !== undefined && principal.kind !== "supernode") throw notAllowed(principal, "to do what nodes do");
+      requireSuperNode(call);
       return { ...(await participant.vote(request, call.streamEnded)), storeFormat };
+    }),
+    duplexRoute(ControlServiceService.relay, (stream, call) => {
+      requireSuperNode(call);
+      serveRelay(stream, call, gate.routes);
+    }),
+    unaryRoute(ControlServiceService.relayToDataNode, async (request, call) => {
+      requireSuperNode(call);
+      const member = ControlStore.memberOn(disk, request.node);
+      if (member) return { message: await dataNodes.passOn(member, request, { signal: call.signal }) };
+      throw new QuorumError({ code: "unavailable", message: `this SuperNode does not know DataNode ${request.node}` });
     }),
   ];
 }

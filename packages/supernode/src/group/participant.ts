@@ -4,13 +4,16 @@ import {
   type Disk,
   isZeroBallot,
   type Log,
+  type Network,
   pause,
   QuorumError,
   type Random,
 } from "@quorumfs/core";
 import type { ControlVoteRequest, ControlVoteResponse, Group } from "@quorumfs/proto";
+import { LeaderLink } from "../relay/leader-link.js";
 import { ElectionBackOff } from "./election-back-off.js";
 import { campaign } from "./election.js";
+import { memberOf } from "./group.js";
 import { LeaderWatch } from "./leader-watch.js";
 import { type Peers, removedReason } from "./peers.js";
 import { Term } from "./term.js";
@@ -20,6 +23,8 @@ import type { Voter } from "./voter.js";
 export interface ParticipantOptions {
   readonly voter: Voter;
   readonly peers: Peers;
+  readonly network: Network;
+  readonly hasTls: boolean;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
@@ -31,8 +36,8 @@ export interface ParticipantOptions {
 }
 
 /**
- * Runs a SuperNode's role in its group: it follows a leader, takes over when the leader falls silent, and follows again
- * when deposed.
+ * Runs a SuperNode's role in its group: it follows a leader, takes over when the leader falls silent or cannot be
+ * called, and follows again when deposed.
  */
 export class Participant {
   readonly #options: ParticipantOptions;
@@ -40,6 +45,7 @@ export class Participant {
   readonly #backOff: ElectionBackOff;
   readonly #watch: LeaderWatch;
   #term: Term | undefined;
+  #link: LeaderLink | undefined;
   /** The number of campaigns since a leader was last heard from. */
   #attempts = 0;
 
@@ -47,6 +53,11 @@ export class Participant {
     this.#options = options;
     this.#backOff = new ElectionBackOff(options.clock);
     this.#watch = new LeaderWatch({ ...options, backOff: this.#backOff });
+  }
+
+  /** Undefined unless this SuperNode hears from a leader, and can pass calls on to it. */
+  get relayLink(): LeaderLink | undefined {
+    return this.#watch.hasLeader && this.#link?.canRelay ? this.#link : undefined;
   }
 
   /** The term of a SuperNode that has no group. */
@@ -77,7 +88,9 @@ export class Participant {
     // A dry run only asks whether the promise would be given. It is refused while there is a live leader.
     const isDryRun = request.step?.$case === "prepare" && request.step.value.dryRun;
     const isGranted = await voter.vote(request);
-    if (isGranted && !isDryRun) {
+    if (isGranted && !isDryRun) this.#followPromise();
+    // A leader that cannot be called still gets votes, but counts as silent. So it leads until a majority finds a better one.
+    if (isGranted && !isDryRun && !this.#link?.isBroken) {
       this.#backOff.observe(voter.state.promised.counter);
       this.#watch.resetTimeout(streamEnded);
       this.#attempts = 0;
@@ -96,6 +109,22 @@ export class Participant {
     this.#stop.abort();
     this.#term?.end("it is stopping");
     this.#options.peers.close();
+    this.#closeLink();
+  }
+
+  /** Keeps the link pointed at the SuperNode that has this one's promise. */
+  #followPromise(): void {
+    const { group, promised } = this.#options.voter.state;
+    const address = memberOf(group, promised.node)?.address;
+    if (this.#link?.term !== promised.counter || this.#link.address !== address) this.#closeLink();
+    if (address === undefined || this.#stop.signal.aborted) return;
+    this.#link ??= new LeaderLink({ ...this.#options, address, term: promised.counter });
+    this.#link.checkIfDue();
+  }
+
+  #closeLink(): void {
+    this.#link?.close();
+    this.#link = undefined;
   }
 
   async #tryToLead(address: string): Promise<void> {
@@ -104,6 +133,7 @@ export class Participant {
     const ballot = await campaign(voter, peers, (this.#attempts += 1));
     this.#backOff.observe(voter.state.promised.counter);
     if (!ballot || !group || this.#stop.signal.aborted) return;
+    this.#closeLink();
     const term = (this.#term = new Term({ ...this.#options, backOff: this.#backOff, ballot }));
     try {
       await term.setGroup(withAddress(group, id, address));

@@ -1,9 +1,19 @@
 /** The leader's management of the group: it lets SuperNodes in, removes them, and reports which of them are up. */
 import { type Clock, type EventKind, type Log, pause, QuorumError, type Random, type Semaphore } from "@quorumfs/core";
-import type { ChangeSuperNodesRequest, Group, SuperNodeStatus } from "@quorumfs/proto";
+import type { ChangeSuperNodesRequest, Group, GroupMember, SuperNodeStatus } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
+import { newestFormat } from "../cluster/identity.js";
 import type { EventLog } from "../events/event-log.js";
-import { addressesOf, changedGroup, groupOfOne, memberOf, type Newcomer, nextGroup, withMember } from "./group.js";
+import {
+  addressesOf,
+  changedGroup,
+  groupOfOne,
+  memberOf,
+  type Newcomer,
+  nextGroup,
+  withFormats,
+  withMember,
+} from "./group.js";
 import type { Term } from "./term.js";
 import { nextBeatMs, isolationMs } from "./timing.js";
 import { newMemberId } from "./voter-record.js";
@@ -54,10 +64,16 @@ export class Roster {
     }));
   }
 
-  /** The newest format that a member can open; undefined if it is down, or its release does not say so in its votes. */
-  storeFormatOf({ address, up }: SuperNodeStatus): number | undefined {
-    return up ? this.#options.term.peers.storeFormatOf(address) : undefined;
+  /** The members, each with the newest format that it could open when it was last up. */
+  get formats(): readonly Pick<GroupMember, "address" | "storeFormat">[] {
+    return (withFormats(this.#group, this.#reportedFormat) ?? this.#group).members;
   }
+
+  readonly #reportedFormat = ({ id, address }: GroupMember): number | undefined => {
+    const { term } = this.#options;
+    if (id === term.leaderId) return newestFormat;
+    return term.isUp(id) ? (term.peers.storeFormatOf(address) ?? 0) : undefined;
+  };
 
   /** Resolves once the new member has a copy of the state, and a vote if it should have one. */
   async admit(newcomer: Newcomer): Promise<void> {
@@ -111,12 +127,14 @@ export class Roster {
     this.start();
   }
 
-  /** Takes the steps that need no operator: completes a change of voters, and gives new members a vote. */
+  /** Takes the steps that need no operator: completes a change of voters, gives new members a vote, records formats. */
   async #applyAutomaticChanges(): Promise<void> {
     const { term } = this.#options;
     for (let next = nextGroup(this.#group, term.isUp); next; next = nextGroup(this.#group, term.isUp)) {
       await this.#write(next);
     }
+    const recorded = term.group && !term.isOver && withFormats(term.group, this.#reportedFormat);
+    if (recorded) await term.setGroup(recorded);
   }
 
   async #write(group: Group, by = "the SuperNode"): Promise<void> {

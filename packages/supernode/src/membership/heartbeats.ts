@@ -14,6 +14,7 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import { checkCallersCluster } from "../caller.js";
 import type { EventLog } from "../events/event-log.js";
 import { HealthEvents } from "../events/health-events.js";
+import { relayOf } from "../relay/relayed-call.js";
 import { Claimants, type Original } from "./copies.js";
 import { type HealthChange, Membership, type MembershipTimes } from "./membership.js";
 import type { ReportedClock } from "./reported-clock.js";
@@ -44,6 +45,7 @@ export class Heartbeats {
   readonly #healthEvents: HealthEvents;
   /** The newest stream of each node; only its end counts as a lost connection. */
   readonly #streams = new Map<NodeId, BeatStream>();
+  readonly #relays = new WeakMap<BeatStream, number | undefined>();
   /** Nodes that the previous leader reported as up, and that have not been heard from since. */
   readonly #presumedUp = new Set<NodeId>();
   readonly #lastBeatAtMs = new Map<NodeId, number>();
@@ -98,6 +100,12 @@ export class Heartbeats {
     };
   }
 
+  /** The member id of the follower that relays the node's heartbeats; undefined if they come directly, or not at all. */
+  relayOf(node: NodeId): number | undefined {
+    const stream = this.#streams.get(node);
+    return stream && this.#relays.get(stream);
+  }
+
   isPresumedUp(node: NodeId): boolean {
     return this.#presumedUp.has(node);
   }
@@ -116,6 +124,7 @@ export class Heartbeats {
   serve(stream: BeatStream, call: CallContext): void {
     const { state, events, clock, log } = this.#options;
     checkCallersCluster(call, state.clusterId);
+    this.#relays.set(stream, relayOf(call));
     let sender: NodeId | undefined;
     let isWritable = true;
     let mayRest = false;

@@ -197,7 +197,9 @@ export class Snapshots {
       const missing = voters.filter((node) => !nodes.includes(node));
       throw unavailable(`DataNodes ${missing.join(", ")} are down, slow, or have not caught up with the last one`);
     };
-    const able = this.#running(voters).filter((node) => !wasAbsent(node));
+    const settled = this.#running(voters).filter((node) => !wasAbsent(node));
+    const connected = this.#connected(settled);
+    const able = isEnough(connected) ? connected : settled;
     // Each record that a present node lacks costs the others a read.
     const upToDate = able.filter((node) => {
       const { joiningPartitions = 0, behindRecords = 0 } = state.loadOf(node)?.sync ?? {};
@@ -240,6 +242,16 @@ export class Snapshots {
     if (isEnough(await list.followedBy(this.#running(list.voters), { isEnough }))) return snapshot;
     const message = `snapshot ${snapshot.name} is stored, but too few DataNodes have confirmed that`;
     throw new QuorumError({ code: "unknown_outcome", message });
+  }
+
+  /** Present nodes compare their votes, so this leaves out the worst connected one until the rest reach each other. */
+  #connected(nodes: readonly NodeId[]): readonly NodeId[] {
+    const { state } = this.#options;
+    const cuts = nodes.map(
+      (from) => nodes.filter((to) => state.isCut({ from, to }) || state.isCut({ from: to, to: from })).length,
+    );
+    const most = Math.max(0, ...cuts);
+    return most === 0 ? nodes : this.#connected(nodes.toSpliced(cuts.lastIndexOf(most), 1));
   }
 
   #running(nodes: readonly NodeId[]): readonly NodeId[] {

@@ -20,6 +20,7 @@ import {
   type ScanWindowResponse,
 } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
+import { NodeChannels } from "./node-channels.js";
 
 /** A node that does not answer within this time counts as unreachable, so that it cannot hold up the query. */
 const answerTimeoutMs = 3000;
@@ -29,27 +30,24 @@ export interface DataNodesOptions {
   readonly state: ClusterState;
   readonly clock: Clock;
   readonly version: string;
+  readonly hasTls: boolean;
+  /** The address of the follower that relays a node's heartbeats. The leader calls the node the same way. */
+  readonly relayOf: (node: NodeId) => string | undefined;
 }
 
-/** Channels to the DataNodes, mostly for state queries. They stay open, since queries often come in series. */
+/** The leader's calls to the DataNodes, mostly for state queries. */
 export class DataNodes {
-  readonly #network: Network;
   readonly #state: ClusterState;
   readonly #clock: Clock;
-  readonly #identity: ReadonlyMap<string, string>;
-  readonly #channels = new Map<NodeId, { readonly channel: Channel; readonly certificateId: string }>();
+  readonly #relayOf: DataNodesOptions["relayOf"];
+  readonly #channels: NodeChannels;
   #turn = 0;
 
-  constructor({ network, state, clock, version }: DataNodesOptions) {
-    this.#network = network;
+  constructor({ state, clock, relayOf, ...options }: DataNodesOptions) {
     this.#state = state;
     this.#clock = clock;
-    // Node number 0 identifies the SuperNode, which reads but does not vote.
-    this.#identity = new Map([
-      ["quorumfs-cluster", state.clusterId],
-      ["quorumfs-node", "0"],
-      ["quorumfs-version", version],
-    ]);
+    this.#relayOf = relayOf;
+    this.#channels = new NodeChannels({ ...options, clusterId: () => state.clusterId });
   }
 
   /** Scans a window of a bucket on one node; undefined if the node does not answer. Never rejects. */
@@ -130,26 +128,20 @@ export class DataNodes {
 
   /** Idempotent. */
   close(): void {
-    for (const { channel } of this.#channels.values()) channel.close();
-    this.#channels.clear();
+    this.#channels.close();
   }
 
   /** To a node that is up. Each call tries the next one. */
-  #nextChannel(): Channel {
+  #nextChannel(): Pick<Channel, "unary"> {
     const members = this.#state.members.filter(({ id }) => this.#state.healthOf(id) === "up");
     const member = members[this.#turn++ % members.length];
     if (!member) throw new QuorumError({ code: "unavailable", message: "no DataNode is up" });
     return this.#channelTo(member.id);
   }
 
-  #channelTo(node: NodeId): Channel {
-    const { address = "", certificateId = "" } = this.#state.member(node) ?? {};
-    const existing = this.#channels.get(node);
-    if (existing?.channel.address === address && existing.certificateId === certificateId) return existing.channel;
-    existing?.channel.close();
-    const server = certificateId === "" ? undefined : ({ role: "datanode", id: certificateId } as const);
-    const channel = this.#network.connect({ address, purpose: "bulk", identity: this.#identity, server });
-    this.#channels.set(node, { channel, certificateId });
-    return channel;
+  #channelTo(node: NodeId): Pick<Channel, "unary"> {
+    const follower = this.#relayOf(node);
+    if (follower !== undefined) return this.#channels.through(follower, node);
+    return this.#channels.to(this.#state.member(node) ?? { id: node, address: "", certificateId: "" });
   }
 }

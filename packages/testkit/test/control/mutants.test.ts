@@ -125,6 +125,54 @@ const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])
     "recovery",
     /lost|twice/,
   ],
+  [
+    "the group remembers each member's format",
+    patch("group/roster.ts", "if (recorded) await", "if (false) await"),
+    "absentee",
+    /release is unknown/,
+  ],
+  [
+    "a follower relays to the leader",
+    patch("group/control-routes.ts", "participant.relayLink?.term", "undefined"),
+    "cutLink",
+    /deleted behind the cut link/,
+  ],
+  [
+    "a caller that turns to a relay ends its direct calls",
+    [{ file: "rpc/src/leader/leader-channel.ts", find: "!isNewLeader && !isNewWay", replace: "!isNewLeader" }],
+    "cutLink",
+    /deleted behind the cut link/,
+  ],
+  [
+    "the leader calls a DataNode the way that its heartbeats come",
+    patch("state/data-nodes.ts", "follower !== undefined", "false"),
+    "cutLink",
+    /cannot tell whether bucket brief is empty/,
+  ],
+  [
+    "the nodes that are present at a snapshot reach each other",
+    patch("snapshots/snapshots.ts", "this.#connected(settled)", "settled"),
+    "cutLink",
+    /could not settle its votes/,
+  ],
+  [
+    "a relayed change whose answer is lost is not repeated",
+    patch("relay/relay-route.ts", 'new QuorumError({ code: "unknown_outcome", message })', "notLeader()"),
+    "lostAnswer",
+    /ended as precondition_failed/,
+  ],
+  [
+    "a leader that cannot be called counts as silent",
+    patch("group/participant.ts", "!this.#link?.isBroken", "true"),
+    "closedPort",
+    /nobody can call steps down/,
+  ],
+  [
+    "a deposed leader that cannot be called lacks the newest value, and so gets no promise",
+    patch("group/voter.ts", "if (compareBallots(accepted, this.#state.accepted) < 0) return false;", ""),
+    "closedPort",
+    /elected again/,
+  ],
 ];
 
 const load = mutantLoader(

@@ -12,13 +12,14 @@ import { Coverage } from "../../simulation/coverage.js";
 import type { Prng } from "../../simulation/prng.js";
 import { SimulatedCluster, superNodeAddress } from "../cluster/simulated-cluster.js";
 import type { SimulatedServer } from "../cluster/simulated-server.js";
+import type { Refusal } from "../network/simulated-network.js";
 import type { Machine } from "../world/machine.js";
 import type { SimulatedProcess } from "../world/simulated-process.js";
 import type { World } from "../world/world.js";
 
 export type Server = SimulatedServer<SuperNode>;
 
-interface OnMachine {
+export interface OnMachine {
   readonly machine: Machine;
 }
 
@@ -32,6 +33,7 @@ export class ControlBed {
   readonly ledger = new ControlLedger();
   readonly coverage = new Coverage();
   longestTakeoverMs = 0;
+  readonly #clients: OnMachine[] = [];
   /** Called for every message that arrives. */
   onMessage: (path: string, message: unknown) => void = () => undefined;
   #admin: { readonly client: QuorumFs; readonly process: SimulatedProcess } | undefined;
@@ -58,7 +60,7 @@ export class ControlBed {
   }
 
   get allParties(): readonly OnMachine[] {
-    return [...this.cluster.superNodes, ...this.cluster.dataNodes, this.#adminConnection.process];
+    return [...this.cluster.superNodes, ...this.cluster.dataNodes, this.#adminConnection.process, ...this.#clients];
   }
 
   /** The SuperNodes that have not been removed. */
@@ -89,6 +91,14 @@ export class ControlBed {
     void server.supervise();
     await this.until(`${server.machine.name} has joined`, () => server.latest !== undefined);
     return server;
+  }
+
+  /** Connects a further client, on a machine of its own. */
+  async addClient(): Promise<OnMachine & { readonly client: QuorumFs }> {
+    const { client, process } = await this.cluster.connect();
+    const added = { client, machine: process.machine };
+    this.#clients.push(added);
+    return added;
   }
 
   leader(): Promise<Server> {
@@ -149,7 +159,15 @@ export class ControlBed {
     this.block(others, group);
   }
 
+  /** Refuses the connections that the first group opens to the second. */
+  refuse(from: readonly OnMachine[], to: readonly OnMachine[], how: Refusal): void {
+    for (const source of from) {
+      for (const target of to) if (source !== target) this.cluster.network.refuse(source.machine, target.machine, how);
+    }
+  }
+
   healNetwork(): void {
+    this.cluster.network.refuseNothing();
     this.world.log(() => "the network is healed");
     for (const from of this.allParties) {
       for (const to of this.allParties) this.cluster.network.links.heal(from.machine, to.machine);

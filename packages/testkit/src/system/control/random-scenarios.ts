@@ -21,6 +21,13 @@ const outages: Readonly<Record<string, Fault>> = {
 const allFaults: Readonly<Record<string, Fault>> = {
   ...outages,
   "one link": (bed, server) => bed.block([server], [bed.random.pick(bed.superNodes)]),
+  "inbound refused": (bed, server) => bed.refuse(bed.allParties, [server], "reject"),
+  "outbound refused": (bed, server) => bed.refuse([server], bed.allParties, "reject"),
+  "cut off from callers": (bed, server) =>
+    bed.cut(
+      [server],
+      bed.allParties.filter((party) => !bed.superNodes.some((one) => one === party)),
+    ),
   "slow disk": (_bed, { volume }) => (volume.syncMs = { min: 20, max: 400 }),
   "failed fsync": (_bed, { volume }) => (volume.failsNext = true),
   "broken connection": ({ cluster }) => cluster.network.breakAny(),

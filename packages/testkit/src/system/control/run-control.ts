@@ -1,6 +1,7 @@
 import type { SystemResult } from "../run-system.js";
 import { World } from "../world/world.js";
 import { ControlBed } from "./control-bed.js";
+import { absentee, closedPort, cutLink, lostAnswer, sickHost } from "./network-scenarios.js";
 import { chaos, takeovers } from "./random-scenarios.js";
 import {
   backup,
@@ -32,6 +33,11 @@ const scenarios = {
   sleeper,
   split,
   starved,
+  sickHost,
+  cutLink,
+  closedPort,
+  lostAnswer,
+  absentee,
 };
 
 export type ScenarioName = keyof typeof scenarios;

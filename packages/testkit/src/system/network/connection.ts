@@ -35,6 +35,8 @@ export class Connection {
   readonly windowBytes: number;
   /** Called for every message that is received. */
   readonly observe: Observer;
+  /** Set once a firewall lets none of its packets through. */
+  isFiltered = false;
   readonly #links: Links;
   #open = false;
   readonly #sendsBeforeOpen: (() => void)[] = [];
@@ -71,7 +73,7 @@ export class Connection {
 
   /** Runs `arrive` at the other side, in order. */
   send(from: Side, order: Order, arrive: () => void): void {
-    if (from.broken) return;
+    if (from.broken || this.isFiltered) return;
     const to = this.other(from);
     const send = (): void => {
       this.#links.transmit(from.machine, to.machine, (latencyMs) => {

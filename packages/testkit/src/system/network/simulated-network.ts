@@ -21,6 +21,11 @@ const connectTimeoutMs = 3_000;
 /** As in production, a peer that does not even answer pings is considered dead within this time. */
 const silenceMs = { min: 10_000, max: 13_000 };
 
+/** `reject` answers with a reset, and `drop` not at all. */
+export type Refusal = "reject" | "drop";
+
+const directionOf = (from: Machine, to: Machine): string => `${from.name}>${to.name}`;
+
 interface OpenListener {
   readonly process: SimulatedProcess;
   readonly routes: ReadonlyMap<string, Route>;
@@ -39,6 +44,8 @@ export class SimulatedNetwork {
   readonly #machines = new Map<string, Machine>();
   readonly #listeners = new Map<string, OpenListener>();
   readonly #connections = new Set<Connection>();
+  /** How a firewall treats the connections that one machine opens to another, by {@link directionOf}. */
+  readonly #firewall = new Map<string, Refusal>();
   readonly #windowBytes: number;
   #nextPort = 20_000;
 
@@ -73,6 +80,23 @@ export class SimulatedNetwork {
     );
     this.#breakSoon(connection, connection.client, this.#random.between(0, 5));
     this.#breakSoon(connection, connection.server, this.#random.between(0, 5));
+  }
+
+  /** Refuses the connections that one machine has opened to another, or will open. The other can still call it. */
+  refuse(from: Machine, to: Machine, how: Refusal): void {
+    this.#firewall.set(directionOf(from, to), how);
+    for (const connection of this.#connections) {
+      if (connection.client.machine !== from || connection.server.machine !== to) continue;
+      connection.isFiltered = true;
+      const { min, max } = how === "drop" ? silenceMs : { min: 0, max: 5 };
+      for (const side of [connection.client, connection.server])
+        this.#breakSoon(connection, side, this.#random.between(min, max));
+    }
+  }
+
+  /** Undoes {@link refuse} for new connections. */
+  refuseNothing(): void {
+    this.#firewall.clear();
   }
 
   #connect(process: SimulatedProcess, options: ConnectOptions): SimulatedChannel {
@@ -114,8 +138,9 @@ export class SimulatedNetwork {
     const cancelTimeout = from.clock.after(connectTimeoutMs, () => refuse(`no answer within ${connectTimeoutMs} ms`));
     this.links.transmit(from.machine, to, (outboundMs) => {
       this.#world.after(outboundMs, () => {
-        if (!to.isOn || !this.resolvesNames) return;
-        const listener = this.#listeners.get(address);
+        const refusal = this.#firewall.get(directionOf(from.machine, to));
+        if (!to.isOn || !this.resolvesNames || refusal === "drop") return;
+        const listener = refusal ? undefined : this.#listeners.get(address);
         if (listener && !connection.client.broken) {
           connection.server.process = listener.process;
           listener.connections.add(connection);

@@ -9,8 +9,10 @@ import {
   type CallOptions,
   type ChannelCredentials,
   Client,
+  type ClientDuplexStream,
   type ClientOptions,
   type ClientUnaryCall,
+  type handleBidiStreamingCall,
   type handleUnaryCall,
   makeGenericClientConstructor,
   type Metadata,
@@ -49,7 +51,69 @@ export interface FindLeaderResponse {
     | number
     | undefined;
   /** Its store was an old copy, so it has given up its vote, and waits for a leader to admit it again. */
-  rejoining?: boolean | undefined;
+  rejoining?:
+    | boolean
+    | undefined;
+  /**
+   * The term of a leader that this follower hears from and can call. It passes on the calls that have the header
+   * `quorumfs-relay`.
+   */
+  relayedTerm?: number | undefined;
+}
+
+export interface RelayRequest {
+  /** Only in the first request. Without it, the follower only checks that it can call the leader. */
+  call: RelayedCall | undefined;
+  message: Uint8Array;
+}
+
+export interface RelayResponse {
+  message: Uint8Array;
+}
+
+/** A call as the follower has received it. The leader authenticates and authorizes it. */
+export interface RelayedCall {
+  path: string;
+  /** The caller's address. */
+  peer: string;
+  headers: Map<string, string>;
+  /** Absent if the caller has used plaintext. */
+  handshake: RelayedHandshake | undefined;
+}
+
+export interface RelayedCall_HeadersEntry {
+  key: string;
+  value: string;
+}
+
+/** What TLS has shown about a caller. */
+export interface RelayedHandshake {
+  /** The URI in its certificate; empty without one. */
+  name: string;
+  issuedAtMs: number;
+  /** Why the certificate is not trusted. */
+  fault?:
+    | string
+    | undefined;
+  /** Set if only its dates are at fault. */
+  untimely: UntimelyCertificate | undefined;
+}
+
+export interface UntimelyCertificate {
+  name: string;
+  issuedAtMs: number;
+  fromMs: number;
+  toMs: number;
+}
+
+export interface RelayToDataNodeRequest {
+  node: number;
+  path: string;
+  message: Uint8Array;
+}
+
+export interface RelayToDataNodeResponse {
+  message: Uint8Array;
 }
 
 export interface GroupMember {
@@ -61,7 +125,11 @@ export interface GroupMember {
   /** The member is removed when the current change of voters ends. */
   leaving: boolean;
   /** A ballot that it is known to have accepted. A store with a lower one is an old copy. */
-  held: Ballot | undefined;
+  held:
+    | Ballot
+    | undefined;
+  /** The newest format of a store that it could open when it last answered a leader; 0 if it did not say. */
+  storeFormat?: number | undefined;
 }
 
 /** The SuperNodes of a cluster; part of the control state. */
@@ -371,7 +439,15 @@ export const FindLeaderRequest: MessageFns<FindLeaderRequest> = {
 };
 
 function createBaseFindLeaderResponse(): FindLeaderResponse {
-  return { clusterId: "", superNodes: undefined, leads: false, term: 0, storeFormat: undefined, rejoining: undefined };
+  return {
+    clusterId: "",
+    superNodes: undefined,
+    leads: false,
+    term: 0,
+    storeFormat: undefined,
+    rejoining: undefined,
+    relayedTerm: undefined,
+  };
 }
 
 export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
@@ -393,6 +469,9 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
     }
     if (message.rejoining !== undefined) {
       writer.uint32(640).bool(message.rejoining);
+    }
+    if (message.relayedTerm !== undefined) {
+      writer.uint32(648).uint64(message.relayedTerm);
     }
     return writer;
   },
@@ -458,6 +537,14 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
             message.rejoining = reader.bool();
             continue;
           }
+          case 81: {
+            if (tag !== 648) {
+              break;
+            }
+
+            message.relayedTerm = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -483,12 +570,626 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
     message.term = object.term ?? 0;
     message.storeFormat = object.storeFormat ?? undefined;
     message.rejoining = object.rejoining ?? undefined;
+    message.relayedTerm = object.relayedTerm ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRelayRequest(): RelayRequest {
+  return { call: undefined, message: noBytes };
+}
+
+export const RelayRequest: MessageFns<RelayRequest> = {
+  encode(message: RelayRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.call !== undefined) {
+      RelayedCall.encode(message.call, writer.uint32(10).fork()).join();
+    }
+    if (message.message.length !== 0) {
+      writer.uint32(18).bytes(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelayRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelayRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.call = RelayedCall.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RelayRequest>, I>>(base?: I): RelayRequest {
+    return RelayRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RelayRequest>, I>>(object: I): RelayRequest {
+    const message = createBaseRelayRequest();
+    message.call = (object.call !== undefined && object.call !== null)
+      ? RelayedCall.fromPartial(object.call)
+      : undefined;
+    message.message = object.message ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseRelayResponse(): RelayResponse {
+  return { message: noBytes };
+}
+
+export const RelayResponse: MessageFns<RelayResponse> = {
+  encode(message: RelayResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.message.length !== 0) {
+      writer.uint32(10).bytes(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelayResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelayResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.message = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RelayResponse>, I>>(base?: I): RelayResponse {
+    return RelayResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RelayResponse>, I>>(object: I): RelayResponse {
+    const message = createBaseRelayResponse();
+    message.message = object.message ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseRelayedCall(): RelayedCall {
+  return { path: "", peer: "", headers: new Map(), handshake: undefined };
+}
+
+export const RelayedCall: MessageFns<RelayedCall> = {
+  encode(message: RelayedCall, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.peer !== "") {
+      writer.uint32(18).string(message.peer);
+    }
+    message.headers.forEach((value, key) => {
+      RelayedCall_HeadersEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
+    if (message.handshake !== undefined) {
+      RelayedHandshake.encode(message.handshake, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelayedCall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelayedCall();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.peer = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = RelayedCall_HeadersEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.headers.set(entry3.key, entry3.value);
+            }
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.handshake = RelayedHandshake.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RelayedCall>, I>>(base?: I): RelayedCall {
+    return RelayedCall.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RelayedCall>, I>>(object: I): RelayedCall {
+    const message = createBaseRelayedCall();
+    message.path = object.path ?? "";
+    message.peer = object.peer ?? "";
+    message.headers = (() => {
+      const m = new Map();
+      (object.headers as Map<string, string> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.String(value));
+        }
+      });
+      return m;
+    })();
+    message.handshake = (object.handshake !== undefined && object.handshake !== null)
+      ? RelayedHandshake.fromPartial(object.handshake)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRelayedCall_HeadersEntry(): RelayedCall_HeadersEntry {
+  return { key: "", value: "" };
+}
+
+export const RelayedCall_HeadersEntry: MessageFns<RelayedCall_HeadersEntry> = {
+  encode(message: RelayedCall_HeadersEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelayedCall_HeadersEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelayedCall_HeadersEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RelayedCall_HeadersEntry>, I>>(base?: I): RelayedCall_HeadersEntry {
+    return RelayedCall_HeadersEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RelayedCall_HeadersEntry>, I>>(object: I): RelayedCall_HeadersEntry {
+    const message = createBaseRelayedCall_HeadersEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseRelayedHandshake(): RelayedHandshake {
+  return { name: "", issuedAtMs: 0, fault: undefined, untimely: undefined };
+}
+
+export const RelayedHandshake: MessageFns<RelayedHandshake> = {
+  encode(message: RelayedHandshake, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.issuedAtMs !== 0) {
+      writer.uint32(16).int64(message.issuedAtMs);
+    }
+    if (message.fault !== undefined) {
+      writer.uint32(26).string(message.fault);
+    }
+    if (message.untimely !== undefined) {
+      UntimelyCertificate.encode(message.untimely, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelayedHandshake {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelayedHandshake();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.issuedAtMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.fault = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.untimely = UntimelyCertificate.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RelayedHandshake>, I>>(base?: I): RelayedHandshake {
+    return RelayedHandshake.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RelayedHandshake>, I>>(object: I): RelayedHandshake {
+    const message = createBaseRelayedHandshake();
+    message.name = object.name ?? "";
+    message.issuedAtMs = object.issuedAtMs ?? 0;
+    message.fault = object.fault ?? undefined;
+    message.untimely = (object.untimely !== undefined && object.untimely !== null)
+      ? UntimelyCertificate.fromPartial(object.untimely)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseUntimelyCertificate(): UntimelyCertificate {
+  return { name: "", issuedAtMs: 0, fromMs: 0, toMs: 0 };
+}
+
+export const UntimelyCertificate: MessageFns<UntimelyCertificate> = {
+  encode(message: UntimelyCertificate, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.issuedAtMs !== 0) {
+      writer.uint32(16).int64(message.issuedAtMs);
+    }
+    if (message.fromMs !== 0) {
+      writer.uint32(24).int64(message.fromMs);
+    }
+    if (message.toMs !== 0) {
+      writer.uint32(32).int64(message.toMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UntimelyCertificate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUntimelyCertificate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.issuedAtMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.fromMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.toMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UntimelyCertificate>, I>>(base?: I): UntimelyCertificate {
+    return UntimelyCertificate.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UntimelyCertificate>, I>>(object: I): UntimelyCertificate {
+    const message = createBaseUntimelyCertificate();
+    message.name = object.name ?? "";
+    message.issuedAtMs = object.issuedAtMs ?? 0;
+    message.fromMs = object.fromMs ?? 0;
+    message.toMs = object.toMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseRelayToDataNodeRequest(): RelayToDataNodeRequest {
+  return { node: 0, path: "", message: noBytes };
+}
+
+export const RelayToDataNodeRequest: MessageFns<RelayToDataNodeRequest> = {
+  encode(message: RelayToDataNodeRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.node !== 0) {
+      writer.uint32(8).uint32(message.node);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.message.length !== 0) {
+      writer.uint32(26).bytes(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelayToDataNodeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelayToDataNodeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.node = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RelayToDataNodeRequest>, I>>(base?: I): RelayToDataNodeRequest {
+    return RelayToDataNodeRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RelayToDataNodeRequest>, I>>(object: I): RelayToDataNodeRequest {
+    const message = createBaseRelayToDataNodeRequest();
+    message.node = object.node ?? 0;
+    message.path = object.path ?? "";
+    message.message = object.message ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseRelayToDataNodeResponse(): RelayToDataNodeResponse {
+  return { message: noBytes };
+}
+
+export const RelayToDataNodeResponse: MessageFns<RelayToDataNodeResponse> = {
+  encode(message: RelayToDataNodeResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.message.length !== 0) {
+      writer.uint32(10).bytes(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelayToDataNodeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelayToDataNodeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.message = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RelayToDataNodeResponse>, I>>(base?: I): RelayToDataNodeResponse {
+    return RelayToDataNodeResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RelayToDataNodeResponse>, I>>(object: I): RelayToDataNodeResponse {
+    const message = createBaseRelayToDataNodeResponse();
+    message.message = object.message ?? noBytes;
     return message;
   },
 };
 
 function createBaseGroupMember(): GroupMember {
-  return { id: 0, address: "", spare: false, leaving: false, held: undefined };
+  return { id: 0, address: "", spare: false, leaving: false, held: undefined, storeFormat: undefined };
 }
 
 export const GroupMember: MessageFns<GroupMember> = {
@@ -507,6 +1208,9 @@ export const GroupMember: MessageFns<GroupMember> = {
     }
     if (message.held !== undefined) {
       Ballot.encode(message.held, writer.uint32(42).fork()).join();
+    }
+    if (message.storeFormat !== undefined) {
+      writer.uint32(48).uint32(message.storeFormat);
     }
     return writer;
   },
@@ -564,6 +1268,14 @@ export const GroupMember: MessageFns<GroupMember> = {
             message.held = Ballot.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.storeFormat = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -586,6 +1298,7 @@ export const GroupMember: MessageFns<GroupMember> = {
     message.spare = object.spare ?? false;
     message.leaving = object.leaving ?? false;
     message.held = (object.held !== undefined && object.held !== null) ? Ballot.fromPartial(object.held) : undefined;
+    message.storeFormat = object.storeFormat ?? undefined;
     return message;
   },
 };
@@ -1773,6 +2486,31 @@ export const ControlServiceService = {
     responseSerialize: (value: ControlVoteResponse): Buffer => asBuffer(ControlVoteResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ControlVoteResponse => ControlVoteResponse.decode(value),
   },
+  /**
+   * Carries a call that a follower passes on to the leader. The first request names the call, and gets an empty
+   * response. Only then do the call's own messages follow.
+   */
+  relay: {
+    path: "/quorumfs.v1.ControlService/Relay" as const,
+    requestStream: true as const,
+    responseStream: true as const,
+    requestSerialize: (value: RelayRequest): Buffer => asBuffer(RelayRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RelayRequest => RelayRequest.decode(value),
+    responseSerialize: (value: RelayResponse): Buffer => asBuffer(RelayResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RelayResponse => RelayResponse.decode(value),
+  },
+  /** The way back: a follower makes a unary call to a DataNode for the leader. */
+  relayToDataNode: {
+    path: "/quorumfs.v1.ControlService/RelayToDataNode" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RelayToDataNodeRequest): Buffer =>
+      asBuffer(RelayToDataNodeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RelayToDataNodeRequest => RelayToDataNodeRequest.decode(value),
+    responseSerialize: (value: RelayToDataNodeResponse): Buffer =>
+      asBuffer(RelayToDataNodeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RelayToDataNodeResponse => RelayToDataNodeResponse.decode(value),
+  },
 } as const;
 
 export interface ControlServiceServer extends UntypedServiceImplementation {
@@ -1780,6 +2518,13 @@ export interface ControlServiceServer extends UntypedServiceImplementation {
   findLeader: handleUnaryCall<FindLeaderRequest, FindLeaderResponse>;
   /** One message of the vote, from another SuperNode. */
   controlVote: handleUnaryCall<ControlVoteRequest, ControlVoteResponse>;
+  /**
+   * Carries a call that a follower passes on to the leader. The first request names the call, and gets an empty
+   * response. Only then do the call's own messages follow.
+   */
+  relay: handleBidiStreamingCall<RelayRequest, RelayResponse>;
+  /** The way back: a follower makes a unary call to a DataNode for the leader. */
+  relayToDataNode: handleUnaryCall<RelayToDataNodeRequest, RelayToDataNodeResponse>;
 }
 
 export interface ControlServiceClient extends Client {
@@ -1814,6 +2559,29 @@ export interface ControlServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ControlVoteResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Carries a call that a follower passes on to the leader. The first request names the call, and gets an empty
+   * response. Only then do the call's own messages follow.
+   */
+  relay(): ClientDuplexStream<RelayRequest, RelayResponse>;
+  relay(options: Partial<CallOptions>): ClientDuplexStream<RelayRequest, RelayResponse>;
+  relay(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<RelayRequest, RelayResponse>;
+  /** The way back: a follower makes a unary call to a DataNode for the leader. */
+  relayToDataNode(
+    request: RelayToDataNodeRequest,
+    callback: (error: ServiceError | null, response: RelayToDataNodeResponse) => void,
+  ): ClientUnaryCall;
+  relayToDataNode(
+    request: RelayToDataNodeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RelayToDataNodeResponse) => void,
+  ): ClientUnaryCall;
+  relayToDataNode(
+    request: RelayToDataNodeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RelayToDataNodeResponse) => void,
   ): ClientUnaryCall;
 }
 

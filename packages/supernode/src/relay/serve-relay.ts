@@ -1,0 +1,74 @@
+/** The leader's end of a relayed call. It runs the route that a direct call would, with all its checks. */
+import { type CallContext, invalidArgument, noop, QuorumError, type Route, type ServedDuplex } from "@quorumfs/core";
+import type { RelayRequest, RelayResponse } from "@quorumfs/proto";
+import { Notifier } from "../notifier.js";
+import { contextOf } from "./relayed-call.js";
+
+type RelayStream = ServedDuplex<RelayResponse, RelayRequest>;
+
+export function serveRelay(stream: RelayStream, carrier: CallContext, routes: readonly Route[]): void {
+  let receive = ({ call }: RelayRequest): void => {
+    receive = noop;
+    stream.write({ message: new Uint8Array(0) });
+    if (!call) return stream.end();
+    const route = routes.find(({ method }) => method.path === call.path);
+    if (!route) throw new QuorumError({ code: "internal", message: "the leader does not know this call; upgrade it" });
+    const context = contextOf(call, carrier);
+    if (route.kind === "duplex") {
+      const onMessage = (listener: (request: unknown) => void): void => {
+        receive = (request) => listener(decode(route, request));
+      };
+      return route.handle({ ...unwrapped(stream, route), onMessage }, context);
+    }
+    receive = (request) => {
+      receive = noop;
+      answer(route, decode(route, request), { stream, context }).then(
+        () => stream.end(),
+        (thrown: unknown) => stream.fail(thrown),
+      );
+    };
+  };
+  stream.onMessage((request) => {
+    try {
+      receive(request);
+    } catch (thrown) {
+      stream.fail(thrown);
+    }
+  });
+}
+
+function decode({ method }: Route, { message }: RelayRequest): unknown {
+  try {
+    return method.requestDeserialize(message);
+  } catch {
+    throw invalidArgument("the request could not be decoded");
+  }
+}
+
+async function answer(
+  route: Exclude<Route, { kind: "duplex" }>,
+  request: unknown,
+  { stream, context }: { readonly stream: RelayStream; readonly context: CallContext },
+): Promise<void> {
+  const write = (response: unknown) => stream.write({ message: route.method.responseSerialize(response) });
+  if (route.kind === "unary") return void write(await route.handle(request, context));
+  const drained = new Notifier();
+  stream.onDrain(() => drained.announce());
+  for await (const response of route.handle(request, context)) {
+    if (context.signal.aborted) return;
+    if (!write(response)) await drained.next(context.signal);
+  }
+}
+
+function unwrapped(stream: RelayStream, { method }: Route): Omit<ServedDuplex<unknown, unknown>, "onMessage"> {
+  return {
+    write: (response, onSent) => stream.write({ message: method.responseSerialize(response) }, onSent),
+    end: () => stream.end(),
+    fail: (error) => stream.fail(error),
+    cancel: () => stream.cancel(),
+    pause: () => stream.pause(),
+    resume: () => stream.resume(),
+    onDrain: (listener) => stream.onDrain(listener),
+    onEnd: (listener) => stream.onEnd(listener),
+  };
+}
