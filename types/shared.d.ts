@@ -1968,7 +1968,31 @@ interface VersionOrigin {
   /** For the servers' own replicator: changes what this arriving snapshot shows, and not the file. */
   readonly snapshot?: string | undefined;
 }
+/**
+ * For calls that share a random `requestId` but may overlap or send other bytes, such as the retries of an S3 client.
+ * Each stores its chunks apart from the others', and cannot be resumed.
+ *
+ * While a DataNode runs a release before 0.6.0, this has no effect above 128 KiB, except that each call with
+ * `ciphertext` is a write of its own.
+ */
+interface OwnUpload {
+  /** The S3 storage class of the chunks. Default: none. */
+  readonly storageClass?: string | undefined;
+  /**
+   * Called after `attributes`. Calls whose results differ are different writes, so return a hash of the content. The
+   * result takes the place of the second half of `requestId`. Default: all calls are one write.
+   */
+  readonly fingerprint?: (() => string) | undefined;
+}
 interface PutOptions extends MutationOptions, ProgressOptions {
+  readonly ownUpload?: OwnUpload | undefined;
+  /**
+   * The name of the file that this put changes or renames, and from which its `attributes` come. The new version keeps
+   * that file's tags and ACL if a policy hides them from this key, and needs no right for them if they stay the same.
+   * The key must be allowed to read that file and, if it has another name, to delete it. DataNodes before 0.6.0 ignore
+   * this. Default: none, or for a copy of the current version without `attributes`, its source.
+   */
+  readonly keepTagsOf?: string | undefined;
   /** The content and attributes were read with this option; see {@link GetOptions}. Default: false. */
   readonly ciphertext?: boolean | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
@@ -2005,6 +2029,7 @@ interface PutOptions extends MutationOptions, ProgressOptions {
    */
   readonly onCommit?: () => void;
 }
+type CheckPutOptions = OperationOptions & Pick<PutOptions, "attributes" | "keepTagsOf">;
 /** Options for an upload in parts. */
 interface UploadOptions extends OperationOptions {
   /** 32 hexadecimal digits, chosen at random by the client that begins the upload; valid for one file only. */
@@ -2099,6 +2124,7 @@ interface AppendOptions extends OperationOptions, ProgressOptions {
   readonly ifVersion?: number;
   /** See {@link MutationOptions}; needs `ifVersion`. Default: a fresh random one. */
   readonly requestId?: string;
+  readonly ownUpload?: Pick<OwnUpload, "storageClass"> | undefined;
 }
 /** Which DataNodes a maintenance call goes to. */
 interface MaintenanceOptions extends OperationOptions {
@@ -4450,8 +4476,15 @@ interface QuorumFs extends AsyncDisposable {
    */
   put(name: string, content: FileContent | ByteSource, options?: PutOptions): Promise<PutResult>;
   /**
+   * Checks that the key's rights, the bucket's settings and quota, and the disks would allow a small put now. It stores
+   * and reserves nothing.
+   *
+   * @throws QuorumError what that {@link put} would be refused with
+   */
+  checkPut(name: string, options?: CheckPutOptions): Promise<void>;
+  /**
    * Appends to a file, or creates it. Concurrent appends by any clients all succeed, without interleaving; those of one
-   * client to one file take effect in call order. Keeps the file's attributes.
+   * client to one file take effect in call order. Keeps the file's attributes, except for checksums of its content.
    *
    * The first append to a file that was written by `put` reads it once, to compute its SHA-256. After
    * `unknown_outcome`, check the end of the file. Or use `ifVersion`: such an append can be repeated, and takes effect
@@ -4463,7 +4496,7 @@ interface QuorumFs extends AsyncDisposable {
   /**
    * Replaces a file's attributes. This creates a new version with the same content, without moving any data. Without a
    * condition it applies to the current version, regardless of concurrent writes. It is safe to repeat after
-   * `unknown_outcome`.
+   * `unknown_outcome`. Tags and an ACL that a policy hides from this key stay.
    *
    * @throws QuorumError `not_found`; otherwise the same errors as {@link put}
    */
@@ -5123,6 +5156,7 @@ export {
   CancelSignal,
   type ChangeBatch,
   type ChangedAccessKey,
+  type CheckPutOptions,
   type Checkup,
   type ChunkCacheOptions,
   type ChunkHolder,
@@ -5238,6 +5272,7 @@ export {
   type OperationKind,
   type OperationOptions,
   type OperationTrace,
+  type OwnUpload,
   type PartitionInfo,
   type PartitionMove,
   type PlaintextCallerInfo,

@@ -63,6 +63,7 @@ import type { OperationDeps } from "./operation/operation-deps.js";
 import type {
   ActivityOptions,
   AppendOptions,
+  CheckPutOptions,
   CopyOptions,
   DeleteOptions,
   GetOptions,
@@ -270,6 +271,15 @@ export class Client implements QuorumFs {
     return await (checkedOptions.tracer ? checkedOptions.tracer.record(putting) : putting);
   }
 
+  async checkPut(name: string, options: CheckPutOptions = {}): Promise<void> {
+    // No content has this hash, so a DataNode that knows no dry runs stores nothing either.
+    const dryRun = { ...options, ifMatch: "f".repeat(64), dryRun: true };
+    // Not empty, since a bucket that demands encryption accepts empty files.
+    await this.put(name, new Uint8Array(1), dryRun).catch((thrown: unknown) => {
+      if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
+    });
+  }
+
   #checkPut(name: string, options: PutOptions): CheckedPutOptions {
     const mutation = mutationOf(name, options, this.#options.random);
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
@@ -320,9 +330,16 @@ export class Client implements QuorumFs {
     const source = await this.#calls
       .get(from, { timeoutMs: checkTimeout(timeoutMs), versionId, ciphertext: true, ...(signal && { signal }) })
       .catch((thrown: unknown) => Promise.reject(errorOfRepeatedPut(to, QuorumError.from(thrown), options)));
-    const checkedOptions = this.#checkPut(to, { attributes: source.file.attributes, ...options });
+    const isCurrent = versionId === undefined && !(await this.#isInSnapshot(from));
+    const keepTagsOf = isCurrent && !options.attributes ? from : undefined;
+    const checkedOptions = this.#checkPut(to, { attributes: source.file.attributes, keepTagsOf, ...options });
     const copying = this.#transfers.copy(source, to, checkedOptions);
     return await (checkedOptions.tracer ? checkedOptions.tracer.record(copying) : copying);
+  }
+
+  async #isInSnapshot(name: string): Promise<boolean> {
+    const names = this.#snapshotNames;
+    return names.mayBeSnapshot(name) && (await names.resolve(parseFileName(name).bucket)) !== undefined;
   }
 
   async share(name: string, options: ShareOptions = {}): Promise<ShareLink> {

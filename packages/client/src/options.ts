@@ -142,7 +142,32 @@ export interface VersionOrigin {
   readonly snapshot?: string | undefined;
 }
 
+/**
+ * For calls that share a random `requestId` but may overlap or send other bytes, such as the retries of an S3 client.
+ * Each stores its chunks apart from the others', and cannot be resumed.
+ *
+ * While a DataNode runs a release before 0.6.0, this has no effect above 128 KiB, except that each call with
+ * `ciphertext` is a write of its own.
+ */
+export interface OwnUpload {
+  /** The S3 storage class of the chunks. Default: none. */
+  readonly storageClass?: string | undefined;
+  /**
+   * Called after `attributes`. Calls whose results differ are different writes, so return a hash of the content. The
+   * result takes the place of the second half of `requestId`. Default: all calls are one write.
+   */
+  readonly fingerprint?: (() => string) | undefined;
+}
+
 export interface PutOptions extends MutationOptions, ProgressOptions {
+  readonly ownUpload?: OwnUpload | undefined;
+  /**
+   * The name of the file that this put changes or renames, and from which its `attributes` come. The new version keeps
+   * that file's tags and ACL if a policy hides them from this key, and needs no right for them if they stay the same.
+   * The key must be allowed to read that file and, if it has another name, to delete it. DataNodes before 0.6.0 ignore
+   * this. Default: none, or for a copy of the current version without `attributes`, its source.
+   */
+  readonly keepTagsOf?: string | undefined;
   /** The content and attributes were read with this option; see {@link GetOptions}. Default: false. */
   readonly ciphertext?: boolean | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
@@ -179,6 +204,8 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
    */
   readonly onCommit?: () => void;
 }
+
+export type CheckPutOptions = OperationOptions & Pick<PutOptions, "attributes" | "keepTagsOf">;
 
 /** Options for an upload in parts. */
 export interface UploadOptions extends OperationOptions {
@@ -283,6 +310,8 @@ export interface AppendOptions extends OperationOptions, ProgressOptions {
   readonly ifVersion?: number;
   /** See {@link MutationOptions}; needs `ifVersion`. Default: a fresh random one. */
   readonly requestId?: string;
+  /** Such an append does not wait for this client's earlier ones. */
+  readonly ownUpload?: Pick<OwnUpload, "storageClass"> | undefined;
 }
 
 /** Which DataNodes a maintenance call goes to. */

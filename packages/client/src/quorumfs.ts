@@ -53,6 +53,7 @@ import type {
   AppendOptions,
   ApplyLayoutOptions,
   CompleteUploadOptions,
+  CheckPutOptions,
   CopyOptions,
   CreateBucketOptions,
   DeleteOptions,
@@ -152,8 +153,16 @@ export interface QuorumFs extends AsyncDisposable {
   put(name: string, content: FileContent | ByteSource, options?: PutOptions): Promise<PutResult>;
 
   /**
+   * Checks that the key's rights, the bucket's settings and quota, and the disks would allow a small put now. It stores
+   * and reserves nothing.
+   *
+   * @throws QuorumError what that {@link put} would be refused with
+   */
+  checkPut(name: string, options?: CheckPutOptions): Promise<void>;
+
+  /**
    * Appends to a file, or creates it. Concurrent appends by any clients all succeed, without interleaving; those of one
-   * client to one file take effect in call order. Keeps the file's attributes.
+   * client to one file take effect in call order. Keeps the file's attributes, except for checksums of its content.
    *
    * The first append to a file that was written by `put` reads it once, to compute its SHA-256. After
    * `unknown_outcome`, check the end of the file. Or use `ifVersion`: such an append can be repeated, and takes effect
@@ -166,7 +175,7 @@ export interface QuorumFs extends AsyncDisposable {
   /**
    * Replaces a file's attributes. This creates a new version with the same content, without moving any data. Without a
    * condition it applies to the current version, regardless of concurrent writes. It is safe to repeat after
-   * `unknown_outcome`.
+   * `unknown_outcome`. Tags and an ACL that a policy hides from this key stay.
    *
    * @throws QuorumError `not_found`; otherwise the same errors as {@link put}
    */

@@ -35,6 +35,10 @@ export const featureLevels = {
   envelopes: 7,
   /** Also keeps the copy of a second site read-only. */
   snapshots: 8,
+
+  // 0.6.0
+  /** Accepts a put whose upload has another id than its mutation. */
+  ownUploads: 9,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -8,9 +8,11 @@
 import type { FileHandle, FileInfo } from "@quorumfs/client";
 import {
   assert,
+  attributesAfter,
   chunkBytesMax,
   type Clock,
   inlineBytesMax,
+  keepingEnvelope,
   type Log,
   noop,
   plaintextSizeOf,
@@ -574,7 +576,13 @@ export class Inode {
   }
 
   #replace(content: Content, call: Call): Promise<FileInfo> {
-    const attributes = (): Attributes => this.attributes;
+    const attributes = (): Attributes => {
+      const { file, attributes: old } = this;
+      const hasOnlyGrown = file && file.size > 0 && this.#draft?.isUnchangedUpTo(file.size);
+      // The whole content is stored again, so it gets a new envelope even then.
+      const kept = attributesAfter(hasOnlyGrown ? "append" : "replace", old);
+      return Object.fromEntries(keepingEnvelope(Object.entries(kept), { stored: new Map() }));
+    };
     return this.#context.remote.put(this.path, { base: this.file, content, attributes }, call);
   }
 

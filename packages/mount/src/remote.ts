@@ -3,7 +3,7 @@
  * until their signal aborts.
  */
 import type { FileHandle, FileInfo, QuorumFs } from "@quorumfs/client";
-import { backOffMs, type Clock, pathBytesMax, pause, QuorumError, type Random } from "@quorumfs/core";
+import { attributesAfter, backOffMs, type Clock, pathBytesMax, pause, QuorumError, type Random } from "@quorumfs/core";
 import { type Errno, ignore, refusalOf, SystemError } from "./errno.js";
 import { type Attributes, edited, type Edits, editsOf, kindOfFile, nanoseconds } from "./metadata.js";
 
@@ -167,7 +167,7 @@ export class Remote {
     }: { base?: FileInfo | undefined; content: Content; attributes: Attributes | (() => Attributes) },
     call: Call,
   ): Promise<FileInfo> {
-    const condition = base ? { ifVersion: base.version } : { ifAbsent: true };
+    const condition = base ? { ifVersion: base.version, keepTagsOf: base.name } : { ifAbsent: true };
     const options = { ...condition, attributes, keepOnFailure: false };
     const putting = this.#mutate(call, (attemptOptions) => {
       const bytes = content();
@@ -177,24 +177,26 @@ export class Remote {
     return (await putting).file;
   }
 
-  /** Why the key's rights, the quota or the disks would refuse a put now, if they would. */
+  /** Why the key's rights, the quota or the disks would refuse new content for a file with these attributes now. */
   async refusalOfPut(path: string, attributes: Attributes, call: Call): Promise<Errno | undefined> {
-    const error = await this.#probe(path, attributes, call);
-    if (call.signal.aborted) throw new SystemError("EINTR");
-    return refusalOf(error);
+    const name = this.nameOf(path);
+    const options = { attributes: attributesAfter("replace", attributes), keepTagsOf: name };
+    try {
+      await this.#retry(call, (attemptOptions) => this.#cluster.checkPut(name, { ...options, ...attemptOptions }));
+      return undefined;
+    } catch (thrown) {
+      if (call.signal.aborted) throw new SystemError("EINTR");
+      return refusalOf(thrown);
+    }
   }
 
   /** Whether a put could replace `base` now. */
   async wouldAccept(path: string, base: FileInfo | undefined, call: Call): Promise<boolean> {
-    const error = await this.#probe(path, {}, call);
-    return error instanceof QuorumError && error.details.currentVersion === (base?.version ?? 0);
-  }
-
-  /** The error of a put whose condition cannot hold. */
-  #probe(path: string, attributes: Attributes, call: Call): Promise<unknown> {
-    return this.#retry(call, (attemptOptions) =>
-      this.#cluster.put(this.nameOf(path), "", { ...attemptOptions, attributes, ifMatch: "f".repeat(64) }),
-    ).catch((thrown: unknown) => thrown);
+    const checks = Promise.all([this.refusalOfPut(path, base?.attributes ?? {}, call), this.stat(path, call)]);
+    return checks.then(
+      ([refusal, current]) => !refusal && current?.version === base?.version,
+      () => false,
+    );
   }
 
   /** Appends to `base`. @throws QuorumError `precondition_failed` */
@@ -275,7 +277,12 @@ export class Remote {
     { ifAbsent, edits = {} }: { ifAbsent: boolean; edits?: Edits },
     call: Call,
   ): Promise<FileInfo> {
-    const options = { ifAbsent, attributes: edited(withMtime(source), edits), onProgress: call.onProgress };
+    const options = {
+      ifAbsent,
+      attributes: edited(withMtime(source), edits),
+      keepTagsOf: source.name,
+      onProgress: call.onProgress,
+    };
     const copying = this.#mutate(call, (attemptOptions) =>
       this.#cluster.copy(source.name, this.nameOf(to), { ...options, ...attemptOptions }),
     );

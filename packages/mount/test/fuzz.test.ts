@@ -70,7 +70,7 @@ function start() {
   const find = (name) =>
     name === "files/f" ? Promise.resolve({ file, read, close, [Symbol.dispose]: close }) : refusal("not_found");
   const cluster = { watch: () => ({ batches: () => new PassThrough() }), stat: find, open: find, list: () => [] };
-  cluster.put = (_name, _content, { ifMatch }) => refusal(ifMatch ? "precondition_failed" : "permission_denied");
+  cluster.checkPut = async () => {};
   const replies: Buffer[] = [];
   /** Failures that neither the request nor the cluster explains. */
   const bugs: unknown[] = [];

@@ -91,5 +91,6 @@ export {
   tagCheckOfRead,
   versionIdAskedBy,
 } from "./permissions/file-actions.js";
+export { hiddenAttributesFor, tagKeeperOfPut } from "./permissions/kept-tags.js";
 export { openKeyService } from "./adapters/open-key-service.js";
 export { parseLocalKeys } from "./kms/local-keys.js";

@@ -61,6 +61,7 @@ export class ClusterView {
   #quorums: readonly QuorumSettings[] | undefined;
   readonly acceptsOrigins: boolean;
   readonly acceptsEnvelopes: boolean;
+  readonly acceptsOwnUploads: boolean;
   /** Sorted by name. */
   readonly buckets: readonly BucketInfo[];
 
@@ -80,6 +81,7 @@ export class ClusterView {
     this.#fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
     this.acceptsOrigins = this.#fileRules >= featureLevels.origins;
     this.acceptsEnvelopes = this.#fileRules >= featureLevels.envelopes;
+    this.acceptsOwnUploads = this.#fileRules >= featureLevels.ownUploads;
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);
   }
 

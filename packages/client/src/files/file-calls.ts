@@ -64,6 +64,8 @@ export interface PutCall {
   readonly receipts?: Uint8Array | undefined;
   /** See `PutRequest.has_unused_chunks`. */
   readonly hasUnusedChunks?: boolean | undefined;
+  /** See `PutResponse.upload_may_be_unused`. */
+  readonly onUnusedUpload?: () => void;
   readonly mutation: Mutation;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -155,7 +157,8 @@ export class FileCalls {
       repair,
       tracer,
       read: (answer) => {
-        const { file, vote } = expectAnswer(answer, "put").value;
+        const { file, vote, uploadMayBeUnused } = expectAnswer(answer, "put").value;
+        if (uploadMayBeUnused) call.onUnusedUpload?.();
         const info = toFileInfo(bucket, required(file, "file"));
         this.#recordVersion(name, bucketId, info.version);
         if (lock && info.versionId === undefined) throw lockIgnoredError(name);

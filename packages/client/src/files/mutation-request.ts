@@ -19,8 +19,16 @@ const pageSizeMax = 10_000;
 
 type MutationRequestOptions = Pick<
   PutOptions,
-  keyof ConditionOptions | "ifAbsent" | "requestId" | "mayHaveRun" | "resume" | "origin" | "siteTurn"
->;
+  | keyof ConditionOptions
+  | "ifAbsent"
+  | "requestId"
+  | "mayHaveRun"
+  | "resume"
+  | "ownUpload"
+  | "origin"
+  | "siteTurn"
+  | "keepTagsOf"
+> & { readonly dryRun?: true };
 
 /**
  * Builds a mutation's request id and condition.
@@ -33,6 +41,7 @@ export function mutationOf(name: string, options: MutationRequestOptions, random
     const option = resume ? "resume" : "mayHaveRun";
     throw invalidArgument(`${option} needs the requestId of the earlier attempt to write ${name}`);
   }
+  if (resume && options.ownUpload) throw invalidArgument("a put with ownUpload cannot be resumed");
   // `mayBeRepeated` tells the DataNode that the client may retry while this attempt is still under way.
   // `seenVersion` is filled in just before the first attempt.
   return {
@@ -43,6 +52,8 @@ export function mutationOf(name: string, options: MutationRequestOptions, random
     condition: conditionOf(options),
     origin: options.origin && originOf(options.origin),
     siteTurn: options.siteTurn,
+    keepTagsOf: options.keepTagsOf,
+    dryRun: options.dryRun,
   };
 }
 

@@ -107,9 +107,11 @@ export class Transfers {
   }
 
   append(name: string, content: FileContent | ByteSource, options: CheckedAppendOptions): Promise<PutResult> {
-    return this.#context.lifetimes.run(`append ${name}`, options.signal, (lifetime) =>
-      this.#appendTurns.run(name, lifetime, () => appendContent(this.#context, name, content, { options, lifetime })),
-    );
+    return this.#context.lifetimes.run(`append ${name}`, options.signal, (lifetime) => {
+      const append = () => appendContent(this.#context, name, content, { options, lifetime });
+      // A retry must not wait for its first attempt, whose source may hang.
+      return options.ownUpload ? append() : this.#appendTurns.run(name, lifetime, append);
+    });
   }
 
   setAttributes(name: string, change: Omit<AttributeChange, "name" | "lifetime">): Promise<PutResult> {

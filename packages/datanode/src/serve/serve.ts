@@ -109,6 +109,7 @@ export class Serving {
       store,
       coordinator,
       changes,
+      history,
       versions: new VersionCalls({ history, snapshots, changes: versions, files: changes, clock, random }),
       lister,
       buckets,

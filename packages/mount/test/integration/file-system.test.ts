@@ -49,7 +49,7 @@ function recording() {
   const calls = [];
   const get =
     (target, name) =>
-    (...args) => (name !== "watch" && calls.push(args[2]?.ifMatch ? "check" : name), target[name](...args));
+    (...args) => (name !== "watch" && calls.push(name), target[name](...args));
   return { calls, cluster: new Proxy(client, { get }) };
 }
 
@@ -71,7 +71,7 @@ describe("two mounts of one folder", () => {
       await a.writeFile(name, name);
       expect(await b.text(name)).toBe(name);
     }
-    expect(calls).toEqual(["list", "check", "put", "open"]);
+    expect(calls).toEqual(["list", "checkPut", "put", "open"]);
   });
 
   test("an open does not reuse the result of an earlier stat", async () => {
@@ -303,8 +303,9 @@ describe("when the cluster refuses writes", () => {
   async function begin() {
     const disk = { isFull: false };
     const full = new QuorumError({ code: "resource_exhausted", message: "full", details: { storageFull: true } });
-    const put = (...args) => (disk.isFull ? Promise.reject(full) : client.put(...args));
-    const { a, b } = share({ cluster: intercepting("put", put) });
+    const get = (target, name) =>
+      disk.isFull && ["put", "checkPut"].includes(name) ? () => Promise.reject(full) : target[name].bind(target);
+    const { a, b } = share({ cluster: new Proxy(client, { get }) });
     await a.writeFile("latest", "good");
     return { a, b, disk };
   }
@@ -534,6 +535,25 @@ describe("in a versioned bucket", () => {
 });
 
 describe("metadata", () => {
+  test.each([
+    ["new content", "w", 0, {}],
+    ["an edit", "r+", 1, {}],
+    ["a write at the end", "r+", 3, { "content-encoding": "gzip" }],
+    ["an append", "a", undefined, { "content-encoding": "gzip" }],
+  ])("%s keeps the attributes of the file, and drops those of the old content", async (_what, flags, offset, kept) => {
+    const { a, folder } = share();
+    const ofFile = { "s3:tags": "a=b", "cache-control": "no-store", owner: "me" };
+    const ofContent = { "content-encoding": "gzip", md5chksum: "old", "s3:content": "{}" };
+    await client.put(`${folder}old`, "old", { attributes: { ...ofFile, ...ofContent } });
+    await a.rename("old", "f");
+    expect((await client.stat(`${folder}f`)).file.attributes).toMatchObject(ofContent);
+    const file = await a.open("f", flags);
+    await a.write(file, offset, "new");
+    await a.close(file);
+    const { mtime: _, ...attributes } = (await client.stat(`${folder}f`)).file.attributes;
+    expect(attributes).toEqual({ ...ofFile, ...kept });
+  });
+
   test("a log that another machine has rotated returns with its mode and owner", async () => {
     const { a, b } = share();
     const log = await a.open("log", "a");

@@ -22,7 +22,7 @@ import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import { checksumXml } from "../objects/copy-object.js";
 import { optionHeaders } from "../objects/object-options.js";
 import { newVersionHeaders } from "../objects/object-version.js";
-import { currentFile } from "../objects/stored-file.js";
+import { currentFile, storedVersion } from "../objects/stored-file.js";
 import { findEarlierWrite, runConditional } from "../objects/write-condition.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -73,6 +73,8 @@ export async function completeMultipartUpload(call: Call): Promise<Answer> {
     await uploads.close(target, uploadId).catch((thrown: unknown) => {
       log.warn("s3.upload-not-forgotten", { uploadId, error: QuorumError.from(thrown) });
     });
+    // Of two completions at once, the second finds the version of the first, which may have listed other parts.
+    if (hasOtherParts(file, { uploadId, etag: completion.facts.etag })) throw noSuchUpload(uploadId);
     const headers = { ...newVersionHeaders(file), ...optionHeaders(call, completion.upload) };
     return { headers, body: resultXml(call, completion.facts) };
   });
@@ -97,16 +99,23 @@ async function findEarlierCompletion(
 ): Promise<{ readonly file: Pick<FileInfo, "versionId">; readonly facts: ContentFacts } | undefined> {
   const file = await currentFile(fs, name);
   const facts = file && factsOf(file);
-  if (file && facts?.upload === uploadId) return { file, facts };
+  const listedEtag = () => etagOfParts(withoutDuplicates(listedParts).map(([, element]) => md5Of(element)));
+  if (file && facts?.upload === uploadId) return facts.etag === listedEtag() ? { file, facts } : undefined;
   // The upload may have completed, and its object been overwritten since. `findEarlierWrite` detects that by sending a
   // dummy write with the upload's request id. That may keep a real completion, which has the same id, from ever taking
   // effect, so call it only if the upload is already gone.
   const replaced = refusal.code === "NoSuchUpload" ? await findEarlierWrite(fs, name, uploadId) : undefined;
   if (!replaced) return undefined;
-  return {
-    file: replaced,
-    facts: { etag: etagOfParts(withoutDuplicates(listedParts).map(([, element]) => md5Of(element))) },
-  };
+  const etag = listedEtag();
+  return hasOtherParts(await storedVersion(fs, replaced), { uploadId, etag })
+    ? undefined
+    : { file: replaced, facts: { etag } };
+}
+
+/** Whether a completion with another list of parts has made this version. */
+function hasOtherParts(file: FileInfo, { uploadId, etag }: Readonly<Record<"uploadId" | "etag", string>>): boolean {
+  const stored = factsOf(file);
+  return stored.upload === uploadId && stored.etag !== etag;
 }
 
 async function chosenParts(

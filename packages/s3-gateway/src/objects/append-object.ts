@@ -3,7 +3,7 @@
  * several writers at one offset, at most one succeeds.
  */
 import { crc32 } from "node:zlib";
-import { hasEnvelope, inlineBytesMax, s3EncryptionAttribute } from "@quorumfs/core";
+import { attributesAfter, hasEnvelope, inlineBytesMax, s3EncryptionAttribute } from "@quorumfs/core";
 import type { ByteSource, FileInfo, PutResult } from "@quorumfs/client";
 import { attributeOfFacts, factsOf } from "@quorumfs/platform";
 import { factsOfBody, type RequestBody } from "../body/request-body.js";
@@ -14,6 +14,7 @@ import { S3Error } from "../s3-error.js";
 import { checksumHeaders } from "./object-headers.js";
 import { lockOfRequest } from "./object-lock.js";
 import { newVersionHeaders } from "./object-version.js";
+import { ownUploadOf } from "./own-upload.js";
 import { uploadIdFor } from "./storage-class.js";
 import { attributesOfRequest, requestedChecksum } from "./store-object.js";
 import { currentFile } from "./stored-file.js";
@@ -40,8 +41,9 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   // The appended bytes use the object's storage class. Only buckets that define classes need the lookup.
   const hasClasses = Object.keys((await call.bucketInfo()).store?.classes ?? {}).length > 0;
   const object = (hasClasses && offset > 0 ? await currentFile(fs, name) : undefined) ?? { attributes };
-  // The request id also identifies the uploaded content, and has the storage class encoded in it.
+  // Unless the attempt has its own upload, the request id names the chunks too, and so must encode the storage class.
   const mutation = { requestId: uploadIdFor(object, requestId), mayHaveRun };
+  const ownUpload = call.invocationId === undefined ? undefined : ownUploadOf(call, object);
   let isRetry = false;
   // This put writes nothing, because its condition never holds. It succeeds only if an earlier attempt with the same
   // request id has taken effect, and then returns that attempt's result.
@@ -56,14 +58,19 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
         ...attributes,
         ...attributeOfFacts(etag, factsOfBody(body.check())),
       });
-      return fs.put(name, content, { ...writeOptions, signal, attributes: withFacts });
+      return fs.put(name, content, { ...writeOptions, ownUpload, signal, attributes: withFacts });
     }
     // `runConditional` passes no version if the client is retrying and the conditions do not hold.
     if (!base || writeOptions.ifVersion === undefined) return findEarlierAttempt();
     if (hasEnvelope(base)) throw encryptedAppendError();
-    checkUnchanged(attributes, base);
+    checkUnchanged(attributesAfter("append", attributes), base);
     try {
-      return await fs.append(name, content, { ifVersion: base.version, requestId: writeOptions.requestId, signal });
+      return await fs.append(name, content, {
+        ifVersion: base.version,
+        requestId: writeOptions.requestId,
+        ownUpload,
+        signal,
+      });
     } catch (thrown) {
       // The conflicting writer may be an earlier attempt of this same request.
       if (isConditionFailure(thrown) && mutation.mayHaveRun) return findEarlierAttempt();

@@ -24,7 +24,7 @@ import { onFile, onVersionId } from "../auth/authorize.js";
 import { bodyOfPieces } from "../body/checked-body.js";
 import { type ContentHashes, contentHashes } from "../body/content-hashes.js";
 import { factsOfBody } from "../body/request-body.js";
-import { customerKeyOf, encryptionHeader } from "../encryption/headers.js";
+import { encryptionHeader } from "../encryption/headers.js";
 import { keyOfObject, ObjectKey } from "../encryption/object-key.js";
 import { requestedKey, type WrappingKey } from "../encryption/requested.js";
 import type { Answer } from "../http/answer.js";
@@ -41,8 +41,9 @@ import { attributesOfHeaders } from "./metadata.js";
 import { type Lock, lockOfRequest } from "./object-lock.js";
 import { optionAttributes, optionHeaders } from "./object-options.js";
 import { newVersionHeaders, type ObjectVersion } from "./object-version.js";
+import { ownUploadOf } from "./own-upload.js";
 import { storageClassOf, uploadIdFor } from "./storage-class.js";
-import { findEncryptedAttempt, putEncrypted, type Written } from "./store-encrypted.js";
+import { putEncrypted, type Written } from "./store-encrypted.js";
 import { requestedChecksum } from "./store-object.js";
 import { tagsAttribute, tagsOf, tagsOfHeader, tagsToHeader } from "./tags.js";
 import { checkWriteConditions, runConditional, type WriteOptions } from "./write-condition.js";
@@ -225,15 +226,11 @@ async function putCopy(
         "The specified copy source is larger than the maximum allowable size for a copy source: 5368709120";
       throw new S3Error("InvalidRequest", message);
     }
-    // If the source changed since an earlier attempt, this is a different copy, and their chunks must not mix.
-    const mutation = call.mutation(source.name, source.versionId, file.version);
-    const { requestId } = mutation;
+    // If the source changed since an earlier attempt, this is a different copy.
+    const { requestId } = call.mutation(source.name, source.versionId, file.version);
     const hashedBody = () =>
       bodyOfPieces(body, { size: length, checksum: algorithm ?? sourceFacts.checksum?.algorithm });
     if (wrapping) {
-      const earlier = await findEncryptedAttempt(call, name, mutation);
-      if (earlier)
-        return { file: earlier, facts: (await ObjectKey.unwrap(call, earlier, customerKeyOf(call))).factsOf(earlier) };
       const key = await ObjectKey.wrap(call, wrapping);
       return await putEncrypted(call, name, {
         ...writeOptions,
@@ -253,6 +250,7 @@ async function putCopy(
       ...writeOptions,
       ...(lock && { lock }),
       requestId: uploadIdFor({ attributes }, requestId),
+      ownUpload: call.invocationId === undefined ? undefined : ownUploadOf(call, { attributes }),
       size: length,
       keepOnFailure: false,
       signal,

@@ -1,24 +1,23 @@
 /** Stores an uploaded object, whichever way the client sends it. */
 import { crc32 } from "node:zlib";
 import type { ByteSink, FileInfo } from "@quorumfs/client";
-import { inlineBytesMax, noop } from "@quorumfs/core";
+import { inlineBytesMax } from "@quorumfs/core";
 import { attributeOfFacts, type ChecksumAlgorithm, type ContentFacts } from "@quorumfs/platform";
 import { factsOfHeaders } from "../auth/authorize.js";
 import { algorithmOf } from "../body/claimed-digests.js";
 import { factsOfBody, type RequestBody } from "../body/request-body.js";
-import { customerKeyOf } from "../encryption/headers.js";
 import { ObjectKey } from "../encryption/object-key.js";
 import { requestedKey, type WrappingKey } from "../encryption/requested.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call, RepeatableMutation } from "../operations/call.js";
-import { S3Error } from "../s3-error.js";
 import { attributesOfHeaders } from "./metadata.js";
 import { type Lock, lockOfRequest } from "./object-lock.js";
 import { optionAttributes, optionHeaders } from "./object-options.js";
 import { newVersionHeaders } from "./object-version.js";
+import { ownUploadOf } from "./own-upload.js";
 import { uploadIdFor } from "./storage-class.js";
-import { findEncryptedAttempt, putEncrypted, type Written } from "./store-encrypted.js";
+import { putEncrypted, type Written } from "./store-encrypted.js";
 import { tagsAttribute, tagsOfHeader } from "./tags.js";
 import { runConditional } from "./write-condition.js";
 
@@ -54,12 +53,15 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
   const { size } = body;
   const isSmall = size !== undefined && size <= inlineBytesMax;
   const inlineContent = isSmall ? await body.readAll(inlineBytesMax) : undefined;
-  // Different content must not share a request id, so small content adds its checksum to the id. For chunked content
-  // the size is enough, because the cluster itself rejects different chunks under the same id.
+  // Different content must not share a request id, so small content adds its checksum to the id. Chunked content
+  // adds its hash when it has been read.
   const { requestId, mayHaveRun } = object.mutation ?? call.mutation(key, inlineContent ? crc32(inlineContent) : size);
-  // The request id also identifies the uploaded content, and has the storage class encoded in it.
+  // Unless the attempt has its own upload, the request id names the chunks too, and so must encode the storage class.
   const mutation = { requestId: uploadIdFor({ attributes }, requestId), mayHaveRun };
   let facts: ContentFacts | undefined;
+  let hash = "";
+  const ownUpload =
+    isSmall || call.invocationId === undefined ? undefined : ownUploadOf(call, { attributes }, () => hash);
   const { file } = await runConditional(call, {
     name,
     ifMatch: headers["if-match"],
@@ -70,11 +72,13 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
       call.fs.put(name, inlineContent ?? body, {
         // A plain field comes first, since Node.js 20 is slow to add fields to an object that begins with a spread.
         keepOnFailure: false,
+        ownUpload,
         ...writeOptions,
         ...lock,
         ...(!isSmall && { signal: call.signal, ...(size !== undefined && { size }) }),
         // The last chance to reject the content before the vote.
         attributes: ({ etag }) => {
+          hash = etag;
           facts = factsOfBody(body.check(etag));
           return { ...attributes, ...attributeOfFacts(etag, facts) };
         },
@@ -92,46 +96,22 @@ async function storeEncrypted(
   const { headers } = object;
   const name = `${call.bucket}/${object.key}`;
   const mutation = object.mutation ?? call.mutation(object.key);
-  const earlier = await findEncryptedAttempt(call, name, mutation);
-  const keyOf = (file: FileInfo) => ObjectKey.unwrap(call, file, customerKeyOf(call, headers));
-  const key = await (earlier ? keyOf(earlier) : ObjectKey.wrap(call, wrapping));
+  const key = await ObjectKey.wrap(call, wrapping);
   const body = object.openBody({ isSha256Given: false });
-  if (earlier) {
-    await body.writeTo(noop);
-    return asEarlierAttempt(earlier, key, body);
-  }
   const content = (body.size ?? Infinity) <= inlineBytesMax ? await body.readAll(inlineBytesMax) : undefined;
   const repeatable = content && {
     size: content.length,
     check: () => body.check(),
     writeTo: async (sink: ByteSink) => sink(content),
   };
-  let isBodyRead = content !== undefined;
   return runConditional(call, {
     name,
     ifMatch: headers["if-match"],
     ifNoneMatch: headers["if-none-match"],
-    mutation: { ...mutation, mayHaveRun: false },
+    mutation,
     isRepeatable: repeatable !== undefined,
-    run: (writeOptions) => {
-      isBodyRead = true;
-      return putEncrypted(call, name, { key, body: repeatable ?? body, ...writeOptions, ...options });
-    },
-  }).catch(async (thrown: unknown) => {
-    // The writer that has won may be an earlier attempt, which was still under way when this one began.
-    const hasLost = ["PreconditionFailed", "ConditionalRequestConflict"].includes(S3Error.from(thrown).code);
-    const winner = hasLost && (await findEncryptedAttempt(call, name, mutation));
-    if (!winner) throw thrown;
-    if (!isBodyRead) await body.writeTo(noop);
-    return asEarlierAttempt(winner, await keyOf(winner), body);
+    run: (writeOptions) => putEncrypted(call, name, { key, body: repeatable ?? body, ...writeOptions, ...options }),
   });
-}
-
-/** @param body must have been read to its end */
-function asEarlierAttempt(file: FileInfo, key: ObjectKey, body: RequestBody): Written {
-  const facts = key.factsOf(file);
-  if (facts.etag === key.etagOf(body.check().md5)) return { file, facts };
-  throw new S3Error("InvalidRequest", "An earlier request with this amz-sdk-invocation-id had other content.");
 }
 
 /**

@@ -31,3 +31,20 @@ export async function storedTags(
     throw thrown;
   }
 }
+
+/**
+ * What a write has really stored. If another attempt has made its version, and that is no longer the current one, the
+ * write's result repeats its own request instead.
+ *
+ * @returns `written` if that version cannot be read any more
+ */
+export async function storedVersion(fs: Pick<QuorumFs, "stat">, written: FileInfo): Promise<FileInfo> {
+  const { name, versionId } = written;
+  if (versionId === undefined || versionId === "null") return written;
+  try {
+    return (await fs.stat(name, { versionId })).file;
+  } catch (thrown) {
+    if (QuorumError.from(thrown).code === "not_found") return written;
+    throw thrown;
+  }
+}

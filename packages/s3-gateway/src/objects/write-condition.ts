@@ -98,7 +98,7 @@ export async function findEarlierWrite(
   fs: Pick<QuorumFs, "put">,
   name: string,
   requestId: string,
-): Promise<Pick<FileInfo, "versionId"> | undefined> {
+): Promise<FileInfo | undefined> {
   try {
     return (await fs.put(name, "", { ...onlyIfAlreadyApplied, requestId })).file;
   } catch (thrown) {

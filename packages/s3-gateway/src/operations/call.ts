@@ -162,7 +162,7 @@ export class Call {
    * invocation ids would lose data
    */
   mutation(...distinguishers: readonly (string | number | undefined)[]): RepeatableMutation {
-    const invocation = this.header("amz-sdk-invocation-id");
+    const invocation = this.invocationId;
     if (invocation === undefined) return { requestId: this.requestId, mayHaveRun: false };
     const { name, session } = this.identity;
     const caller = session ? [name, session.person] : name;
@@ -174,6 +174,11 @@ export class Call {
   /** For one of many changes that a request makes, if a retry can simply make them again. */
   step(number: number): RepeatableMutation {
     return { requestId: hash("md5", `${this.requestId} ${number}`), mayHaveRun: false };
+  }
+
+  /** Without one, each attempt has a request id of its own. */
+  get invocationId(): string | undefined {
+    return this.header("amz-sdk-invocation-id");
   }
 
   get isRetry(): boolean {

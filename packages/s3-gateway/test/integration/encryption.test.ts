@@ -293,7 +293,21 @@ test("a retry finds the write of its first attempt, unless it has other content"
     const { $metadata: _, ...first } = await attempt(1)(...request);
     expect(await attempt(2)(...request)).toMatchObject(first);
   }
-  await expect(attempt(2)("PutObject", { ...put, Body: randomBytes(segment) })).rejects.toThrow("other content");
+  await expect(attempt(2)("PutObject", { ...put, Body: randomBytes(segment) })).rejects.toMatchObject({
+    name: "PreconditionFailed",
+  });
+});
+
+test.each([100, segment])("a retry of %d bytes gets its first answer, and does not undo an overwrite", async (size) => {
+  const object = { Bucket: "history", Key: `overwritten-${size}` };
+  const put = { ...object, Body: randomBytes(size), ...kms };
+  const attempt = (number) =>
+    sending({ ...https, "amz-sdk-invocation-id": "one", "amz-sdk-request": `attempt=${number}` })("PutObject", put);
+  const { $metadata: _, ...first } = await attempt(1);
+  await s3("PutObject", { ...object, Body: "newer" });
+  expect(await attempt(2)).toMatchObject(first);
+  await expectContent(object, Buffer.from("newer"));
+  await expectContent({ ...object, VersionId: first.VersionId }, put.Body);
 });
 
 test.each([

@@ -1,4 +1,5 @@
 /** Retried requests must not be lost, nor treat the effect of their first attempt as another client's write. */
+import { PassThrough } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import {
   AbortMultipartUploadCommand,
@@ -14,7 +15,7 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
+import { buildTimeoutMs, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { changing } from "../support/changed-requests.js";
 
 const Bucket = "files";
@@ -44,20 +45,54 @@ const repeating = (id: string) => {
 };
 
 describe("invocation IDs", () => {
-  test("a client that reuses an invocation ID loses no writes", async () => {
+  test.each([5, 200_000])("a client that reuses an invocation ID loses no write of %d bytes", async (size) => {
     const by = repeating("one");
-    await by.send(new PutObjectCommand({ Bucket, Key: "same-id", Body: "first" }));
-    await by.send(new PutObjectCommand({ Bucket, Key: "same-id", Body: "second" }));
-    expect(await text("same-id")).toBe("second");
+    for (const letter of "ab")
+      await by.send(new PutObjectCommand({ Bucket, Key: "same-id", Body: letter.repeat(size) }));
+    expect(await text("same-id")).toBe("b".repeat(size));
   });
 
-  test("a retry does not undo later writes by others", async () => {
+  test.each([5, 200_000])("a retry of %d bytes succeeds, and undoes no later write or delete", async (size) => {
     const by = repeating("two");
-    const put = () => by.send(new PutObjectCommand({ Bucket, Key: "late", Body: "mine" }));
-    await put();
+    const put = () => by.send(new PutObjectCommand({ Bucket, Key: "late", Body: "a".repeat(size) }));
+    const { ETag } = await put();
     await client.send(new PutObjectCommand({ Bucket, Key: "late", Body: "theirs" }));
-    await put();
-    expect(await text("late")).toBe("theirs");
+    expect([(await put()).ETag, await text("late")]).toEqual([ETag, "theirs"]);
+    await cluster.admin.delete(`${Bucket}/late`);
+    expect((await put()).ETag).toBe(ETag);
+    await expect(text("late")).rejects.toMatchObject({ name: "NoSuchKey" });
+  });
+
+  test.each([
+    ["put", {}],
+    ["append", { WriteOffsetBytes: 1 }],
+  ])("a retried %s may have other bytes, and outlasts the end of its first attempt", async (Key, more) => {
+    const by = repeating("overlapping");
+    const size = 6 * 2 ** 20;
+    const begin = (letter: string) => {
+      const [Body, broken] = [new PassThrough(), new AbortController()];
+      Body.write(letter.repeat(size - 1));
+      const request = new PutObjectCommand({ Bucket, Key, Body, ContentLength: size, ...more });
+      const answer = by.send(request, { abortSignal: broken.signal }).then(
+        () => "stored",
+        ({ name }) => name,
+      );
+      return { Body, broken, answer };
+    };
+    const untilUploads = (count: number) =>
+      waitUntil(`${count} uploads have a chunk`, async () => {
+        return (await cluster.admin.uploads.list(Bucket, { prefix: Key })).uploads.length === count;
+      });
+    await client.send(new PutObjectCommand({ Bucket, Key, Body: "b" }));
+    const first = begin("a");
+    await untilUploads(1);
+    const retry = begin("b");
+    await untilUploads(2);
+    first.broken.abort();
+    await untilUploads(1);
+    retry.Body.end("b");
+    expect(await retry.answer).toBe("stored");
+    expect((await text(Key)) === "b".repeat(size + (more.WriteOffsetBytes ?? 0))).toBe(true);
   });
 
   test("a copy that is repeated after its source has changed takes the new content", async () => {
@@ -89,6 +124,29 @@ describe("a multipart upload", () => {
       expect(first.ETag).toMatch(/-1"$/);
       expect(second.ETag).toBe(first.ETag);
     }
+  });
+
+  test.each([5, 200_000])("accepts only one of two completions with other parts of %d bytes", async (size) => {
+    const Key = `rivals-${size}`;
+    const { UploadId } = await client.send(new CreateMultipartUploadCommand({ Bucket, Key }));
+    const target = { Bucket, Key, UploadId };
+    const parts = [];
+    for (const PartNumber of [1, 2]) {
+      const Body = String(PartNumber).repeat(size);
+      parts.push({
+        PartNumber,
+        ETag: (await client.send(new UploadPartCommand({ ...target, PartNumber, Body }))).ETag,
+      });
+    }
+    const complete = (part) =>
+      client.send(new CompleteMultipartUploadCommand({ ...target, MultipartUpload: { Parts: [part] } })).then(
+        () => "stored",
+        // Until the winner has closed the upload, the loser may only find its part gone.
+        ({ $metadata }) => ($metadata.httpStatusCode < 500 ? "refused" : "failed"),
+      );
+    const atOnce = await Promise.all(parts.map(complete));
+    const expected = (await text(Key))?.[0] === "1" ? ["stored", "refused"] : ["refused", "stored"];
+    expect([atOnce, await Promise.all(parts.map(complete))]).toEqual([expected, expected]);
   });
 
   test("can be completed again if a gateway crashed before removing the upload's record", async () => {

@@ -99,7 +99,7 @@ function tagCheckOf(principal: Principal | undefined, requests: readonly ActionR
 }
 
 /** Keeps the bucket's policy that holds now. A later one may not have arrived yet when the operation ends. */
-function withPresentPolicy(principal: Principal | undefined, bucket: string): Principal | undefined {
+export function withPresentPolicy(principal: Principal | undefined, bucket: string): Principal | undefined {
   if (!principal || !("rules" in principal) || !principal.surroundings) return principal;
   const policy = principal.surroundings.bucketPolicy(bucket);
   return { ...principal, surroundings: { ...principal.surroundings, bucketPolicy: () => policy } };
@@ -157,9 +157,11 @@ export function listActions({ bucket, prefix, delimiter, limit }: Omit<ListReque
 export function putActions({ bucket, path, attributes, lock, mutation }: PutRequest): ActionRequest[] {
   const facts = factsOf(attributes, { retention: lock?.retention, legalHold: lock?.legalHold || undefined });
   const requests: ActionRequest[] = [{ action: "s3:PutObject", bucket, path, facts }, ...originActions(mutation)];
+  // Otherwise `tagKeeperOfPut` decides on these two, when it has seen whether they change.
+  const { tags, acl }: RequestFacts = mutation?.keepTagsOf === undefined ? facts : {};
   const further = [
-    [facts.tags, "s3:PutObjectTagging"],
-    [facts.acl, "s3:PutObjectAcl"],
+    [tags, "s3:PutObjectTagging"],
+    [acl, "s3:PutObjectAcl"],
     [facts.lockMode, "s3:PutObjectRetention"],
     [facts.legalHold, "s3:PutObjectLegalHold"],
   ] as const;
@@ -253,7 +255,7 @@ const guardedAttributes = [
 export function attributeFilterFor(
   principal: Principal | undefined,
   bucket: string,
-): ((file: FileInfo, versionId?: string) => FileInfo) | undefined {
+): (<File extends Pick<FileInfo, "path" | "attributes">>(file: File, versionId?: string) => File) | undefined {
   if (!principal || !("rules" in principal) || !isUnderPolicies(principal, bucket)) return undefined;
   const { rules, policies = [], limits = [], surroundings } = principal;
   const policy = surroundings?.bucketPolicy(bucket) ?? [];

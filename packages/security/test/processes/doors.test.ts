@@ -336,6 +336,82 @@ describe.each([
   });
 });
 
+describe.each([undefined, "enabled"])("without rights on tags, with versioning %s,", (versioning) => {
+  const guarded = { [s3TagsAttribute]: "level=secret", [s3AclAttribute]: "public-read" };
+  const refused = { code: "permission_denied" };
+  let bucket, key, fs;
+  const store = async (path) =>
+    (await cluster.admin.put(`${bucket}/${path}`, contentOf(path), { attributes: guarded })).file.name;
+  const attributesOf = async (name) => (await cluster.admin.stat(name)).file.attributes;
+
+  beforeAll(async () => {
+    const user = [
+      allow(["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"], "*"),
+      allow(["s3:GetObjectTagging", "s3:GetObjectAcl"], arn("BUCKET/seen/*")),
+      allow(["s3:Put*", "s3:Delete*", "s3:GetObjectVersion"], arn("BUCKET/own/*")),
+      deny("s3:DeleteObject", arn("BUCKET/fixed/*")),
+    ];
+    const policies = { user, group: user, session: user, bucket: [] };
+    ({ bucket, key } = await install({ policies, requests: [] }, { versioning }));
+    fs = await open(key);
+  });
+
+  afterAll(() => fs?.close());
+
+  test.each(["a.txt", "a.bin", "seen/a.txt"])("changes and renames of %s keep its tags and its ACL", async (path) => {
+    const name = await store(path);
+    const { file } = await fs.append(name, "more");
+    expect(file.attributes).toEqual(path.startsWith("seen/") ? guarded : {});
+    await fs.setAttributes(name, { ...file.attributes, owner: "me" });
+    expect(await cli.run(["mv", name, `${name}.1`], { connectTo: () => open(key) })).toMatchObject({ code: 0 });
+    const { rename, logOut } = await consoleDoor(cluster.consoleUrl, key);
+    expect(await rename(bucket, { path: `${path}.1`, to: `${path}.2` })).toMatchObject({ status: 200 });
+    await logOut();
+    await fs.copy(`${name}.2`, `files/${name}`);
+    expect(await attributesOf(`files/${name}`)).toEqual({ ...guarded, owner: "me" });
+  });
+
+  (canMount ? test : test.skip)("so do the programs that use a real mount", async () => {
+    const paths = ["m/a.txt", "m/a.bin", "seen/m.txt"];
+    for (const path of paths) await store(path);
+    const output = await inMount(
+      { bucket, key },
+      `set -e; for f in ${paths.join(" ")}; do
+        touch $f; chmod 600 $f; echo more >> $f; mv $f $f.1; echo new > $f.1; chmod 640 $f.1; cat $f.1
+      done; mv m n; mv n m`,
+    );
+    expect(output).toBe("new\n".repeat(3));
+    for (const path of paths) expect(await attributesOf(`${bucket}/${path}.1`)).toMatchObject(guarded);
+  });
+
+  test("a change in place keeps what is hidden, even from a caller that could replace it", async () => {
+    const name = await store("own/in-place");
+    await fs.setAttributes(name, { owner: "me" }, { inPlace: true });
+    expect(await attributesOf(name)).toEqual({ ...guarded, owner: "me" });
+  });
+
+  test("tags can be neither set, nor guessed, nor brought from elsewhere", async () => {
+    const target = `${bucket}/target`;
+    await expect(fs.setAttributes(await store("seen/b"), tagged("level=open").attributes)).rejects.toMatchObject(
+      refused,
+    );
+    await expect(fs.setAttributes(await store("b"), guarded)).rejects.toMatchObject(refused);
+    await expect(fs.put(target, "", { attributes: guarded, keepTagsOf: target })).rejects.toMatchObject(refused);
+    await expect(fs.copy(await store("own/b"), target)).rejects.toMatchObject(refused);
+    await fs.copy(await store("fixed/b"), target);
+    expect(await attributesOf(target)).toEqual({});
+  });
+});
+
+/** Runs a script in a real mount, and returns its output. */
+async function inMount({ bucket, key: { accessKey, secretKey } }, commands) {
+  await writeFile(cli.path("login"), formatLogin({ ...login, key: { accessKey, secretKey } }), { mode: 0o600 });
+  const script = `mkdir -p mount; "$0" "$1" mount ${bucket} mount --daemon >&2; cd mount; ${commands}`;
+  const env = { PATH: process.env.PATH, HOME: cli.directory, QUORUMFS_LOGIN: cli.path("login") };
+  const args = [...namespaces, "sh", "-c", script, process.execPath, commandScript("quorumfs")];
+  return (await promisify(execFile)("unshare", args, { cwd: cli.directory, env })).stdout;
+}
+
 (canMount ? test : test.skip)("a Deny reaches the programs that use a real mount", async () => {
   const { admin } = cluster;
   await admin.buckets.create("mounted");
@@ -350,16 +426,11 @@ describe.each([
   const key = await admin.keys.create("mounter", { allow: ["all:mounted"], policies: ["mounted"] });
   await using fs = await open(key);
   await waitUntil("the DataNode knows the key", () => sdkDoor(fs).get({ bucket: "mounted", path: "open" }));
-  const { accessKey, secretKey } = key;
-  await writeFile(cli.path("login"), formatLogin({ ...login, key: { accessKey, secretKey } }), { mode: 0o600 });
-  const script = `mkdir mount; "$0" "$1" mount mounted mount --daemon >&2; cd mount
+  const script = `if echo unchecked > new.exe; then echo redirected; fi
     for command in "cat open" "cat secret" "cp open new" "cp open new.exe" "rm open" "rm new"; do
       $command >&2 && echo "$command"
     done`;
-  const env = { PATH: process.env.PATH, HOME: cli.directory, QUORUMFS_LOGIN: cli.path("login") };
-  const args = [...namespaces, "sh", "-c", script, process.execPath, commandScript("quorumfs")];
-  const { stdout } = await promisify(execFile)("unshare", args, { cwd: cli.directory, env });
-  expect(stdout).toBe("cat open\ncp open new\nrm new\n");
+  expect(await inMount({ bucket: "mounted", key }, script)).toBe("cat open\ncp open new\nrm new\n");
   await expect(admin.stat("mounted/new.exe")).rejects.toMatchObject({ code: "not_found" });
 });
 

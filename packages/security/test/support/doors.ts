@@ -144,7 +144,13 @@ export async function consoleDoor(url: string, { accessKey, secretKey }: KeyPair
         throw Object.assign(new Error("only a part is listed"), { status: 403 });
     },
   });
-  return { door, logOut: () => send("POST", "logout", {}) };
+  const rename = (bucket: string, file: { path: string; to: string }) =>
+    ask(url, "/api/files/move", {
+      method: "POST",
+      headers: { ...headers, "Content-Type": "application/json" },
+      body: JSON.stringify({ bucket, files: [file] }),
+    });
+  return { door, rename, logOut: () => send("POST", "logout", {}) };
 }
 
 /** Mounts the file's folder anew for each attempt, and makes the calls that the kernel would make. */

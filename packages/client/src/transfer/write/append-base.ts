@@ -1,4 +1,4 @@
-import { type Extent, isContentHash, QuorumError, chunkBytesMax } from "@quorumfs/core";
+import { attributesAfter, type Extent, isContentHash, QuorumError, chunkBytesMax } from "@quorumfs/core";
 import type { Condition } from "@quorumfs/proto";
 import type { IHasher } from "hash-wasm";
 import type { FoundFile } from "../../files/file-calls.js";
@@ -63,7 +63,7 @@ export class AppendBase {
   }
 
   get attributes(): Map<string, string> {
-    return attributesOf(this.current?.file.attributes);
+    return attributesOf(this.current && attributesAfter("append", this.current.file.attributes));
   }
 
   async extents(): Promise<readonly Extent[]> {

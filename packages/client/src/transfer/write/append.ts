@@ -5,7 +5,7 @@
  *
  * Content that fits into one chunk stays in memory meanwhile. It is merged with short chunks at the end of the file, so
  * that small appends do not pile up tiny chunks. Larger content is stored once, in chunks of its own. All attempts use
- * the first one's request id, which is also the upload id, unless that id is refused for good. Their conditions name
+ * the first one's request id and upload, unless that id is refused for good. Their conditions name
  * different versions, so at most one takes effect.
  */
 import {
@@ -33,6 +33,7 @@ import { AppendBase, type AppendScope, mergeableTail, type SavedSha256 } from ".
 import { commit, contentionError, backOffAfterConflict } from "./commit.js";
 import { Content } from "./content.js";
 import { StagedChunk } from "./staging.js";
+import { uploadIdsOf } from "./upload-ids.js";
 import { Upload, withRequestId } from "./upload.js";
 
 // The chunk index for a file's former inline content when the appended bytes are already in chunks. It is above any
@@ -54,11 +55,13 @@ export async function appendContent(
   if (options.requestId !== undefined && ifVersion === undefined) {
     throw invalidArgument(`an append to ${name} can have a requestId only together with ifVersion`);
   }
-  const { requestId } = mutationOf(name, options, context.random);
+  const mutation = mutationOf(name, options, context.random);
+  const { requestId } = mutation;
+  const { upload: uploadId } = uploadIdsOf(context, { mutation, ownUpload: options.ownUpload });
   const source = new Content(name, content, { size: options.size, lifetime });
   const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: source.size, lifetime });
   const scope = { name, timeoutMs, signal, lifetime };
-  const result = await new Append(context, scope, { progress, requestId, ifVersion }).run(source);
+  const result = await new Append(context, scope, { progress, requestId, uploadId, ifVersion }).run(source);
   progress.finish();
   return result;
 }
@@ -66,6 +69,7 @@ export async function appendContent(
 interface AppendParams {
   readonly progress: Progress;
   readonly requestId: Uint8Array;
+  readonly uploadId: Uint8Array;
   readonly ifVersion: number | undefined;
 }
 
@@ -75,18 +79,24 @@ class Append {
   readonly #progress: Progress;
   readonly #ifVersion: number | undefined;
   #requestId: Uint8Array;
+  #uploadId: Uint8Array;
   /** The index of the upload's next chunk. */
   #nextChunkIndex = 0;
-  /** By request id. */
+  /** By upload id. */
   readonly #uploads = new Map<Uint8Array, Upload>();
   #hasLostRace = false;
 
-  constructor(context: TransferContext, scope: AppendScope, { progress, requestId, ifVersion }: AppendParams) {
+  constructor(
+    context: TransferContext,
+    scope: AppendScope,
+    { progress, requestId, uploadId, ifVersion }: AppendParams,
+  ) {
     this.#context = context;
     this.#scope = scope;
     this.#progress = progress;
     this.#ifVersion = ifVersion;
     this.#requestId = requestId;
+    this.#uploadId = uploadId;
   }
 
   async run(content: Content): Promise<PutResult> {
@@ -101,12 +111,12 @@ class Append {
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       // An append cannot be resumed.
-      const upload = this.#uploads.get(this.#requestId);
+      const upload = this.#uploads.get(this.#uploadId);
       if (upload) await freeFailedUpload(this.#context, upload.options, error);
       throw withRequestId(error, toHex(this.#requestId));
     } finally {
       for (const [id, { options }] of this.#uploads)
-        if (id !== this.#requestId) await freeUpload(this.#context, options);
+        if (id !== this.#uploadId) await freeUpload(this.#context, options);
     }
   }
 
@@ -171,6 +181,7 @@ class Append {
 
   #renewRequestId(): void {
     this.#requestId = this.#context.random.bytes(16);
+    this.#uploadId = this.#requestId;
     this.#nextChunkIndex = 0;
   }
 
@@ -218,7 +229,7 @@ class Append {
       readChunks(this.#context, { ...this.#scope, owner, extents: [extent], range: { offset: 0, length: size } }, sink);
     return this.#retryOnConflict(async (base) => {
       // The request id has been renewed since the content was stored, so copy the content to the new upload.
-      if (upload.options.upload !== this.#requestId) {
+      if (upload.options.upload !== this.#uploadId) {
         upload = this.#newUpload(owner, undefined);
         const copy = await upload.write(readAgain, { first: 0, size });
         assert(copy !== undefined, "copying the appended content produced no extent");
@@ -248,8 +259,8 @@ class Append {
 
   /** @param progress undefined if the upload includes old content, or is a resend */
   #newUpload(owner: ChunkOwner, progress: Progress | undefined): Upload {
-    const upload = new Upload(this.#context, { ...this.#scope, owner, upload: this.#requestId, progress });
-    this.#uploads.set(this.#requestId, upload);
+    const upload = new Upload(this.#context, { ...this.#scope, owner, upload: this.#uploadId, progress });
+    this.#uploads.set(this.#uploadId, upload);
     return upload;
   }
 
@@ -264,10 +275,10 @@ class Append {
   }
 
   #putOptions({ condition, attributes }: AppendBase) {
-    const { timeoutMs, signal } = this.#scope;
+    const { name: keepTagsOf, timeoutMs, signal } = this.#scope;
     const requestId = this.#requestId;
-    const mutation = { requestId, mayHaveRun: false, mayBeRepeated: true, seenVersion: 0, condition };
-    const hasUnusedChunks = (this.#hasLostRace && this.#uploads.has(requestId)) || undefined;
+    const mutation = { requestId, keepTagsOf, mayHaveRun: false, mayBeRepeated: true, seenVersion: 0, condition };
+    const hasUnusedChunks = (this.#hasLostRace && this.#uploads.has(this.#uploadId)) || undefined;
     return { mutation, attributes, hasUnusedChunks, timeoutMs, signal };
   }
 }

@@ -63,7 +63,14 @@ async function putAgain(context: TransferContext, currentFile: FoundFile, change
   const requestId = context.random.bytes(16);
   const condition = { test: { $case: "ifVersion", value: version } } as const;
   // `mayBeRepeated`: the client may retry while an attempt is still under way. `seenVersion` is set before sending.
-  const mutation: Mutation = { requestId, mayHaveRun: false, mayBeRepeated: true, seenVersion: 0, condition };
+  const mutation: Mutation = {
+    requestId,
+    mayHaveRun: false,
+    mayBeRepeated: true,
+    seenVersion: 0,
+    condition,
+    keepTagsOf: name,
+  };
   const etag = etagOf(etagText);
   const call = { attributes, keepModifiedAt: change.inPlace, mutation, timeoutMs, signal };
   if (currentFile.kind === "inline") {

@@ -5,6 +5,7 @@ import {
   manifestBytesMax,
   type Clock,
   noop,
+  sameBytes,
   Semaphore,
   QuorumError,
 } from "@quorumfs/core";
@@ -16,6 +17,7 @@ import type { OperationTracer } from "../../tracing/operation-tracer.js";
 import type { TransferContext, TransferScope } from "../context.js";
 import type { Lifetime } from "../lifetime.js";
 import { repairChunks } from "./repair.js";
+import { freeUpload } from "./unfinished.js";
 import type { Upload } from "./upload.js";
 
 export interface CommitOptions extends Pick<PutCall, "hasUnusedChunks"> {
@@ -55,6 +57,7 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     bytes = encodeManifest({ extents: [], pages, hashState });
     ownExtents.push(pages);
   }
+  let mayBeUnused = false;
   const call: PutCall = {
     body: { kind: "manifest", bytes, size, etag },
     attributes,
@@ -62,13 +65,16 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     keepModifiedAt: options.keepModifiedAt,
     receipts: upload.receipts,
     hasUnusedChunks: options.hasUnusedChunks,
-    mutation,
+    mutation: sameBytes(id, mutation.requestId) ? mutation : { ...mutation, upload: id },
+    onUnusedUpload: () => (mayBeUnused = true),
     timeoutMs,
     signal,
     tracer,
     repair: () => repair(ownExtents),
   };
-  return await context.commitTurns.run({ lifetime, timeoutMs }, () => context.calls.put(name, call));
+  const result = await context.commitTurns.run({ lifetime, timeoutMs }, () => context.calls.put(name, call));
+  if (mayBeUnused) await freeUpload(context, upload.options);
+  return result;
 }
 
 /** Well below the queue length at which the client starts refusing operations, so that reads still get in. */

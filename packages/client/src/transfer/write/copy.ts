@@ -16,6 +16,7 @@ import { hasQuorum } from "../../cluster/chunk-placement.js";
 import { freeFailedUpload } from "./unfinished.js";
 import { commit } from "./commit.js";
 import { attributesToCommit, type CheckedPutOptions, needsPrecheck, putContent, precheckCondition } from "./put.js";
+import { uploadIdsOf } from "./upload-ids.js";
 import { Upload } from "./upload.js";
 import { downloadChunk } from "./repair.js";
 
@@ -34,7 +35,7 @@ export async function copyFile(
   // Small content has already arrived with the answer.
   if (sourceFile.kind === "inline") return putContent(context, name, sourceFile.bytes, call);
   const { options, lifetime } = call;
-  const { mutation, timeoutMs, signal, tracer } = options;
+  const { timeoutMs, signal, tracer } = options;
   const {
     file: { name: from, size },
     manifest,
@@ -45,7 +46,8 @@ export async function copyFile(
   const sourceLease = new LeaseRenewal(context, { ...source, lifetime });
   const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: size, lifetime });
   const owner = await ownerOf(context, name, lifetime);
-  const upload = new Upload(context, { name, owner, upload: mutation.requestId, timeoutMs, lifetime, progress });
+  const ids = uploadIdsOf(context, options);
+  const upload = new Upload(context, { name, owner, upload: ids.upload, timeoutMs, lifetime, progress });
 
   const sinceMs = context.clock.nowMs();
   const remainingChunks = withIndices(chunksOf(source.extents, { offset: 0, length: size }));
@@ -65,11 +67,12 @@ export async function copyFile(
     const content = { size, etag: fromHex(sourceFile.file.etag, { what: "etag", byteLength: 32 }) };
     const version = {
       ...content,
-      extents: renumbered(source.extents, mutation.requestId),
+      extents: renumbered(source.extents, ids.upload),
       hashState: manifest.hashState,
       lock: options.lock,
     };
     const attributes = attributesToCommit(options, content);
+    const mutation = ids.finalMutation();
     const result = await commit(context, upload, { ...version, attributes, mutation, timeoutMs, signal, tracer });
     progress.finish();
     return result;

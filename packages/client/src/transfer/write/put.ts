@@ -25,6 +25,7 @@ import { Progress } from "../progress.js";
 import { freeFailedUpload } from "./unfinished.js";
 import { commit } from "./commit.js";
 import { Content } from "./content.js";
+import { uploadIdsOf, withFingerprint } from "./upload-ids.js";
 import { Upload } from "./upload.js";
 
 /** The validated options of a put. */
@@ -60,7 +61,7 @@ export function putBytes(
     attributes,
     lock,
     hasUnusedChunks,
-    mutation,
+    mutation: withFingerprint(mutation, options.ownUpload),
     timeoutMs,
     signal,
     tracer,
@@ -106,7 +107,7 @@ export async function putContent(
   call: { readonly options: CheckedPutOptions; readonly lifetime: Lifetime },
 ): Promise<PutResult> {
   const { options, lifetime } = call;
-  const { mutation, timeoutMs, signal, onProgress, tracer } = options;
+  const { timeoutMs, signal, onProgress, tracer } = options;
   parseFileName(name);
   const source = new Content(name, content, { size: options.size, lifetime });
   const bytes = (source.size ?? 0) > inlineBytesMax ? undefined : await source.readIfSmall();
@@ -120,7 +121,8 @@ export async function putContent(
   lifetime.check();
   if (needsPrecheck(options)) await precheckCondition(context, name, options);
   const owner = await ownerOf(context, name, lifetime);
-  const scope = { name, owner, upload: mutation.requestId, timeoutMs, lifetime, progress, resume: options.resume };
+  const ids = uploadIdsOf(context, options);
+  const scope = { name, owner, upload: ids.upload, timeoutMs, lifetime, progress, resume: options.resume };
   const upload = new Upload(context, scope);
   try {
     using hash = streamingHash("sha256", context.hashOnThreads ? source.size : undefined);
@@ -135,6 +137,7 @@ export async function putContent(
     );
     const etag = await hash.digest();
     const attributes = attributesToCommit(options, { size, etag });
+    const mutation = ids.finalMutation();
     const version = { extents, size, etag, hashState: new Uint8Array(0), lock: options.lock };
     const result = await commit(context, upload, { ...version, attributes, mutation, timeoutMs, signal, tracer });
     progress.finish();
@@ -150,7 +153,11 @@ export async function putContent(
  * Whether a failed put keeps its chunks for resuming. By default it does, unless the disks are full or its condition
  * has failed.
  */
-function keepsChunksAfter({ code }: QuorumError, { keepOnFailure, resume = false }: CheckedPutOptions): boolean {
+function keepsChunksAfter(
+  { code }: QuorumError,
+  { keepOnFailure, ownUpload, resume = false }: CheckedPutOptions,
+): boolean {
+  if (ownUpload) return false;
   return keepOnFailure ?? (code !== "precondition_failed" && (resume || code !== "resource_exhausted"));
 }
 

@@ -9,6 +9,7 @@
 import {
   type Clock,
   findMark,
+  isOwnUpload,
   isRefusal,
   type Log,
   type NodeId,
@@ -40,7 +41,7 @@ const watchedUploadsMax = 65_536;
 const readTimeoutMs = 10_000;
 
 export interface EndedUploadsOptions {
-  readonly chunks: Pick<ChunkStore, "leasedUploads" | "onAbortDeferred" | "release">;
+  readonly chunks: Pick<ChunkStore, "abortUpload" | "leasedUploads" | "onAbortDeferred" | "release">;
   readonly ownerWalks: Pick<OwnerWalks, "settle">;
   readonly history: Pick<VersionHistory, "read">;
   readonly replica: Pick<LocalReplica, "earlierMarks">;
@@ -56,10 +57,12 @@ export interface EndedUploadsOptions {
 
 type AbortedUpload = UploadEnd & { readonly owner: FileOwner };
 
+/** How many searches for marks a leased upload has outlasted at its present size. */
+type Age = Pick<LeasedUpload, "bytes"> & { readonly searches: number };
+
 export class EndedUploads {
   readonly #options: EndedUploadsOptions;
-  /** How many searches for marks each leased upload has outlasted. */
-  #ages = new Map<string, number>();
+  #ages = new Map<string, Age>();
 
   constructor(options: EndedUploadsOptions) {
     this.#options = options;
@@ -128,13 +131,14 @@ export class EndedUploads {
   /** Finds the uploads whose KEEP was lost, or came before their chunk. Most others are open, so the pauses double. */
   async #searchMarks(signal: AbortSignal): Promise<void> {
     const { chunks, jobs } = this.#options;
-    const ages = new Map<string, number>();
+    const ages = new Map<string, Age>();
     for await (const leased of chunks.leasedUploads()) {
       if (signal.aborted || ages.size === watchedUploadsMax) break;
       if (leased.isRetired) continue;
       const name = uploadName(leased.upload);
-      const age = this.#ages.get(name) ?? 0;
-      ages.set(name, age + 1);
+      const last = this.#ages.get(name);
+      const age = last && last.bytes === leased.bytes ? last.searches : 0;
+      ages.set(name, { bytes: leased.bytes, searches: age + 1 });
       if (!Number.isInteger(Math.log2(age))) continue;
       await jobs.get("owner-checks").spend(0, signal);
       await this.#closeIfMarked(leased, signal).catch((thrown: unknown) => this.#onFailed(leased.owner, thrown));
@@ -153,6 +157,11 @@ export class EndedUploads {
     const { marks } = withEarlier(head.value.ring, replica.earlierMarks(bucket.id, owner.path));
     const mark = findMark({ ring: marks }, upload);
     if (mark && !isRefusal(mark)) await ownerWalks.settle(owner, signal, [{ kind: "closed", upload }]);
+    else if (marks.some((one) => !isRefusal(one) && isOwnUpload({ upload, requestId: one.requestId }))) {
+      // The mark may be that of another attempt, while this one can still be voted on. An abort is safe even then.
+      await ownerWalks.settle(owner, signal, []);
+      await chunks.abortUpload(owner, upload);
+    }
   }
 
   #onFailed({ bucket, path }: FileOwner, thrown: unknown): void {

@@ -56,6 +56,8 @@ export class FileAudit {
     return (error, result) => {
       // Refused for overload or lack of space: nothing happened, and the client retries.
       if (error?.code === "resource_exhausted") return;
+      const isDryRun = operation.$case === "put" && operation.value.mutation?.dryRun === true;
+      if (isDryRun && error?.code === "precondition_failed") return;
       // The bucket may have just been created, and be known by now.
       const auditedBucket = bucket ?? this.#options.view().bucketNamed(operation.value.bucket);
       if (!auditedBucket || !isRecorded(auditedBucket, operation.$case)) return;

@@ -29,6 +29,7 @@ export interface OperationSubject {
   /** For a mutation: the outcome of an earlier attempt is unknown. */
   readonly mayHaveRun?: boolean | undefined;
   /** For a mutation by the replicator of a second site. */
+  readonly isDryRun?: boolean | undefined;
   readonly siteTurn?: number | undefined;
 }
 
@@ -70,6 +71,8 @@ export class AdmittedCalls {
       if (result && call.kind === "write" && this.#siteRefusal(subject))
         return finish(demotedMeanwhile(subject), undefined);
       const tookMs = admission.leave(call);
+      // A dry run is no write, and does not show that writes succeed.
+      if (subject.isDryRun) return done(error, result);
       const isDecided = result !== undefined || error?.code === "precondition_failed";
       if (isDecided && call.kind === "write") this.#lastWriteAtMs = call.atMs + tookMs;
       this.#count(subject, tookMs, { error, result, contentBytes: call.contentBytes });

@@ -1,3 +1,4 @@
+import type { Principal } from "@quorumfs/core";
 import type { FileRequest, FileResponse } from "@quorumfs/proto";
 import type { TagCheck } from "@quorumfs/security";
 import type { OperationTracer } from "../../observe/tracing/operation-tracer.js";
@@ -21,6 +22,7 @@ export interface CallOptions {
   readonly operationId: Uint8Array;
   readonly tracer: OperationTracer | undefined;
   readonly checkTags: TagCheck | undefined;
+  readonly principal: Principal | undefined;
 }
 
 /** An operation from arrival to completion. A class gives it a fixed shape, which keeps the hot path fast. */
@@ -31,19 +33,25 @@ export class Call implements AdmittedOperation {
   readonly deadlineMs: number;
   readonly tracer: OperationTracer | undefined;
   readonly checkTags: TagCheck | undefined;
+  readonly principal: Principal | undefined;
   /** Identifies the operation on all nodes. A mutation without a client-supplied id gets one when it starts. */
   requestId: Uint8Array;
   contentBytes = 0;
   /** Set on admission: the node was nearly idle when the operation arrived. */
   isUnloaded = false;
 
-  constructor(kind: OperationKind, atMs: number, { timeoutMs, caller, operationId, tracer, checkTags }: CallOptions) {
+  constructor(
+    kind: OperationKind,
+    atMs: number,
+    { timeoutMs, caller, operationId, tracer, checkTags, principal }: CallOptions,
+  ) {
     this.kind = kind;
     this.caller = caller;
     this.atMs = atMs;
     this.deadlineMs = atMs + Math.min(timeoutMsMax, timeoutMs === 0 ? timeoutMsDefault : timeoutMs);
     this.tracer = tracer;
     this.checkTags = checkTags;
+    this.principal = principal;
     this.requestId = checkOperationId(operationId);
   }
 }

@@ -25,14 +25,19 @@ import type { KeepNotices } from "../../content/files/keep-notices.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
 import type { KeepNotice } from "../../content/pieces/piece-peers.js";
 import type { LargePuts } from "../large-files/large-puts.js";
+import { uploadOf } from "../large-files/manifest-uploads.js";
 import type { VersionHistory } from "../../content/files/history.js";
 
 /** A put or a delete. `manifest` is the decoded content of a large file. */
 export type ChangeRequest = MutateRequest & {
   readonly manifest?: Manifest | undefined;
+  /** See `Mutation.upload`. */
+  readonly upload?: Uint8Array | undefined;
   readonly receipts?: Uint8Array | undefined;
   /** See `PutRequest.has_unused_chunks`. */
   readonly hasUnusedChunks?: boolean | undefined;
+  /** See `Mutation.dry_run`. */
+  readonly isDryRun?: boolean | undefined;
   readonly checkBase?: TagCheck | undefined;
   /** The put fails with this, unless an earlier attempt has taken effect. */
   readonly refusal?: QuorumError | undefined;
@@ -40,6 +45,12 @@ export type ChangeRequest = MutateRequest & {
 
 /** The result of the mutation, and all chunks that the new version references, if known. */
 type ChangeResult = MutateResult & { readonly ranges?: readonly ChunkRange[] | undefined };
+
+interface ChangedFile extends MutateResult {
+  readonly versionId?: string | undefined;
+  /** See `PutResponse.upload_may_be_unused`. */
+  readonly uploadMayBeUnused?: true;
+}
 
 type StoredManifest = ReturnType<LocalReplica["manifestOf"]>;
 
@@ -59,17 +70,16 @@ export class FileChanges {
    * Works like {@link Coordinator.mutate}; a put may be refused as `resource_exhausted` for lack of space on this node.
    * In a full bucket, a put succeeds only if an earlier attempt has taken effect.
    */
-  change(
-    request: ChangeRequest,
-    done: Done<MutateResult & { readonly versionId?: string | undefined }>,
-  ): CancelOperation {
+  change(request: ChangeRequest, done: Done<ChangedFile>): CancelOperation {
     const { mutate, largePuts, chunks, history, replica } = this.#options;
     const { bucket, path, intent, manifest } = request;
     // Votes do not carry the replaced manifest, so take it from the local replica now. Small puts rarely need it.
     const needsOld = !bucket.versioning && (manifest !== undefined || intent.kind === "delete");
     const oldManifest = needsOld ? replica.manifestOf(bucket.id, path) : undefined;
-    const finish: Done<ChangeResult> = (error, result) => {
-      if (result) this.#sendKeepNotices(request, result, oldManifest);
+    const finish: Done<ChangeResult> = (error, voted) => {
+      if (voted) this.#sendKeepNotices(request, voted, oldManifest);
+      const result: ChangedFile | undefined =
+        voted && request.upload && !isOwnValue(request, voted) ? { ...voted, uploadMayBeUnused: true } : voted;
       if (!result || !(bucket.versioning || hasVersions(result.value))) return done(error, result);
       history.idOfCreated(request, result, new CancelSource()).then(
         (versionId) => done(undefined, { ...result, versionId }),
@@ -84,6 +94,10 @@ export class FileChanges {
     }
     // A large file's own chunks may have filled the disk.
     if (manifest ? chunks.isReserveSpent : chunks.isFull) return this.#refuseForSpace(request, finish);
+    if (request.isDryRun) {
+      done(new QuorumError({ code: "precondition_failed", message: "a dry run stores nothing" }), undefined);
+      return noop;
+    }
     return manifest ? largePuts.put({ ...request, intent, manifest }, finish) : mutate(request, finish);
   }
 
@@ -99,7 +113,7 @@ export class FileChanges {
   #sendKeepNotices(request: ChangeRequest, result: ChangeResult, oldManifest: StoredManifest): void {
     const { notices, ownerWalks } = this.#options;
     const { value, version, replaced } = result;
-    const { bucket, path, manifest, requestId, mayHaveRun, hasUnusedChunks } = request;
+    const { bucket, path, manifest, mayHaveRun, hasUnusedChunks } = request;
     const owner = { bucket: bucket.id, path };
     const hasUpload = manifest !== undefined || hasUnusedChunks === true;
     const keepsPast = bucket.versioning !== undefined || hasBlock(value);
@@ -107,14 +121,17 @@ export class FileChanges {
     const mayHaveReplacedChunks = replaced ? replaced.size > inlineBytesMax : mayHaveRun;
     if (!hasUpload && (keepsPast || !mayHaveReplacedChunks || value.version.counter !== version)) return;
     // A copy, since the id is a view into the request.
-    const closed = hasUpload ? [new Uint8Array(requestId)] : undefined;
+    const closed = hasUpload ? [new Uint8Array(uploadOf(request))] : undefined;
     const { ranges = [] } = result;
     const isOwn = isOwnValue(request, result);
     const send = (notice: KeepNotice, replacedRanges: readonly ChunkRange[] | undefined) =>
       void (replacedRanges && !hasUnusedChunks
         ? notices.notifyHolders(notice, replacedRanges)
         : notices.notifyAll(notice));
-    if (!isOwn && (hasUnusedChunks || !keepsPast)) {
+    if (!isOwn && request.upload) {
+      // The mark may be that of another attempt, which proves nothing about this upload. Its client aborts it.
+      ownerWalks.announce(owner, { isRemoval: false, signal: new CancelSource() }).catch(noop);
+    } else if (!isOwn && (hasUnusedChunks || !keepsPast)) {
       // If this fails, the replicas still owe the notice, and the holders find the upload's mark.
       ownerWalks.announce(owner, { isRemoval: false, closed, signal: new CancelSource() }).catch(noop);
     } else if (keepsPast) {

@@ -30,6 +30,7 @@ import type { CancelOperation, Done, ReadResult } from "../../vote/coordinator/o
 import type { Lister } from "../../content/listing/lister.js";
 import { AdmittedCalls, type AdmittedCallsOptions } from "./admitted-calls.js";
 import { Call, type CallOptions, type FileOperationMessage, type FileResult } from "./call.js";
+import { type KeptTagsOptions, putKeepingTags } from "./kept-tags.js";
 import { contentFields, readUnlessKnown } from "./known-manifest.js";
 import { checkFile, consistencyOf, parseDelete, listQuery, parsePut } from "./requests.js";
 import { ciphertextRefusal, fileInfo, listResponse, voteOf, withRequestId } from "./responses.js";
@@ -39,6 +40,7 @@ export interface FileDispatcherOptions extends AdmittedCallsOptions {
   readonly store: Pick<ClusterStore, "view" | "hasEnvelopes">;
   readonly coordinator: Coordinator;
   readonly changes: FileChanges;
+  readonly history: KeptTagsOptions["history"];
   readonly versions: VersionCalls;
   readonly lister: Lister;
   readonly clock: Clock;
@@ -135,8 +137,10 @@ export class FileDispatcher {
         tracer,
         intent: keepsModifiedAt ? { ...intent, keepsModifiedAt } : intent,
         manifest,
+        upload: params.upload,
         receipts: request.receipts,
         hasUnusedChunks: request.hasUnusedChunks,
+        isDryRun: subject.isDryRun,
         checkBase: call.checkTags,
         refusal:
           isPlaintext && subject.siteTurn === undefined
@@ -150,19 +154,22 @@ export class FileDispatcher {
         origin,
         lock: request.lock && checkLockable(bucket, lockFromWire(request.lock)),
       };
-      return this.#options.changes.change(change, (error, result) => {
+      return putKeepingTags(this.#options, { request, principal: call.principal, change }, (error, result) => {
         if (!result) {
           finish(withRequestId(error, requestId), undefined);
           return;
         }
-        const { value, version, acknowledged, place } = result;
+        const { value, version, acknowledged, place, uploadMayBeUnused } = result;
         const { size, etag, attributes } = intent;
         // The file may have been overwritten since an earlier attempt; report the version that this request wrote.
         const isCurrent = version === value.version.counter;
         const file = fileInfo(path, isCurrent ? value : { ...value, size, etag, attributes });
         file.version = version;
         if (result.versionId !== undefined) file.versionId = result.versionId;
-        finish(undefined, { $case: "put", value: { file, vote: voteOf(bucket, place, acknowledged) } });
+        finish(undefined, {
+          $case: "put",
+          value: { file, vote: voteOf(bucket, place, acknowledged), uploadMayBeUnused },
+        });
       });
     });
   }
@@ -286,5 +293,12 @@ export function hasOtherWriter(
 }
 
 function mutationSubject(kind: "put" | "delete", { bucket, path, mutation }: PutRequest | DeleteRequest) {
-  return { kind, bucket, path, mayHaveRun: mutation?.mayHaveRun, siteTurn: mutation?.siteTurn };
+  return {
+    kind,
+    bucket,
+    path,
+    mayHaveRun: mutation?.mayHaveRun,
+    siteTurn: mutation?.siteTurn,
+    isDryRun: mutation?.dryRun,
+  };
 }

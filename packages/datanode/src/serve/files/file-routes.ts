@@ -93,7 +93,7 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
     unaryRoute(service.listVersions, (value, context) => checkAndRunUnary({ $case: "listVersions", value }, context)),
     duplexRoute(service.session, (stream: Duplex<SessionResponse, SessionRequest>, call) => {
       const { signal } = call;
-      const sessionDeps = { dispatcher, audit, tracer, clock, caller: new Caller() };
+      const sessionDeps = { call, dispatcher, audit, tracer, clock, caller: new Caller() };
       const auditedCaller = new AuditedCaller(call);
       const floorUpdates = new FloorUpdates(floors, clock);
       // A request without an operation is a client's probe. It is refused, but the answer tells it `lastWriteAgoMs`.
@@ -168,7 +168,7 @@ interface OperationDeps {
 }
 
 function dispatch(
-  deps: OperationDeps,
+  deps: OperationDeps & { readonly call: CallContext },
   auditedCaller: AuditedCaller,
   request: FileRequest,
   reply: Reply,
@@ -186,7 +186,7 @@ function dispatch(
   const operationTracer = request.trace || tracer.enabled ? traceOperation(deps, operation, request) : undefined;
   const cancel = dispatcher.dispatch(
     operation,
-    { timeoutMs, caller, operationId, tracer: operationTracer, checkTags },
+    { timeoutMs, caller, operationId, tracer: operationTracer, checkTags, principal: deps.call.principal },
     (error, result) => {
       ended = true;
       operationTracer?.ended(error);
@@ -241,9 +241,9 @@ function runUnary<Case extends keyof Responses>(
   call: CallContext,
 ): Promise<Responses[Case]> {
   const { dispatcher, audit, tracer, caller, checkTags } = deps;
-  const { signal } = call;
+  const { signal, principal } = call;
   const operationTracer = tracer.enabled ? traceOperation(deps, operation, untraced) : undefined;
-  const callOptions = { timeoutMs: 0, caller, operationId: noBytes, tracer: operationTracer, checkTags };
+  const callOptions = { timeoutMs: 0, caller, operationId: noBytes, tracer: operationTracer, checkTags, principal };
   return new Promise((resolve, reject) => {
     const filter = resultFilterFor(call.principal, operation);
     const auditedCaller = new AuditedCaller(call);

@@ -10,6 +10,7 @@ import {
   inlineBytesMax,
   type Intent,
   invalidArgument,
+  isOwnUpload,
   type ListQuery,
   type Manifest,
   manifestBytesMax,
@@ -47,6 +48,8 @@ export interface PutParams extends MutationParams {
   readonly intent: Extract<Intent, { kind: "put" }>;
   /** The manifest of a large file, checked to reference only uploads that this mutation may use. */
   readonly manifest?: Manifest;
+  /** See `Mutation.upload`. */
+  readonly upload?: Uint8Array | undefined;
 }
 
 const etagBytes = 32;
@@ -89,9 +92,12 @@ function parseLargePut(request: PutRequest, random: Random): PutParams {
   if (!request.mutation || request.mutation.requestId.byteLength === 0) {
     throw invalidArgument("a manifest requires a request id, which names its upload");
   }
+  const upload = request.mutation.upload && new Uint8Array(request.mutation.upload);
+  if (upload && !isOwnUpload({ upload, requestId: request.mutation.requestId }))
+    throw invalidArgument("the id of the upload is not derived from the request id");
   // Always assume that the put may be repeated, whatever the caller claims: chunk deletion relies on it being applied
   // only once.
-  const params = { ...parseMutation(request.mutation, random), mayBeRepeated: true };
+  const params = { ...parseMutation(request.mutation, random), mayBeRepeated: true, upload };
   const manifest = manifestOf(request.manifest, size);
   checkUploads(manifest, params);
   const bytes = request.manifest;
@@ -115,6 +121,7 @@ function manifestOf(bytes: Uint8Array, size: number): Manifest {
 }
 
 export function parseDelete(request: DeleteRequest, random: Random, bucket?: BucketView): MutationParams {
+  refuseDryRun(request);
   const params = parseMutation(request.mutation, random);
   if (params.condition.kind === "absent" && !(params.origin && request.evenIfAbsent)) {
     throw invalidArgument("if_absent cannot be used with a delete");
@@ -123,6 +130,10 @@ export function parseDelete(request: DeleteRequest, random: Random, bucket?: Buc
   // Deleting a missing file fails, unless the caller wants a delete marker for it.
   if (request.evenIfAbsent === true && bucket?.versioning) return params;
   return params.condition.kind === "none" ? { ...params, condition: { kind: "exists" } } : params;
+}
+
+export function refuseDryRun({ mutation }: Pick<DeleteRequest, "mutation">): void {
+  if (mutation?.dryRun) throw invalidArgument("only a put can be a dry run");
 }
 
 export function parseMutation(message: MutationMessage | undefined, random: Random): MutationParams {

@@ -30,6 +30,7 @@ import {
   RetentionMode,
 } from "@quorumfs/proto";
 import { retentionFromWire } from "@quorumfs/rpc";
+import { hiddenAttributesFor } from "@quorumfs/security";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type {
@@ -44,7 +45,7 @@ import type { OperationSubject } from "./admitted-calls.js";
 import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault } from "./call.js";
 import type { FileChanges } from "./file-changes.js";
 import { contentFields, manifestTagOf } from "./known-manifest.js";
-import { checkFile, listQuery, type MutationParams, parseMutation } from "./requests.js";
+import { checkFile, listQuery, type MutationParams, parseMutation, refuseDryRun } from "./requests.js";
 import { ciphertextRefusal, fileInfo, voteOf, withRequestId } from "./responses.js";
 import { snapshotFileInfo, type SnapshotReads } from "./snapshot-reads.js";
 import { asPromise } from "../../content/files/current-file.js";
@@ -134,14 +135,16 @@ export class VersionCalls {
   async #change(request: ChangeVersionRequest, scope: CallScope): Promise<ChangeVersionResponse> {
     const { bucket, call, signal } = scope;
     const { changes, history, snapshots, random } = this.#options;
+    refuseDryRun(request);
     const params = parseMutation(request.mutation, random);
     if (params.origin) checkRestoredOrigin(request, bucket, params.origin);
     call.requestId = params.requestId;
     // A version from elsewhere gets the lock that it has there.
-    const change = changeOf(request, bucket, params.origin ? undefined : changes.lockOfNewVersion(bucket));
+    let change = changeOf(request, bucket, params.origin ? undefined : changes.lockOfNewVersion(bucket));
     if (change.kind === "restore") checkQuota(bucket);
     const file = { ...fileOf(request.path, scope), ...params };
     try {
+      if (change.kind === "amend") change = await this.#keepingHiddenTags(change, request, scope);
       const snapshot = request.snapshot === undefined ? undefined : await snapshots.toRestore(file, request.snapshot);
       const changed =
         bucket.versioning || snapshot
@@ -155,6 +158,23 @@ export class VersionCalls {
     } catch (thrown) {
       throw withRequestId(QuorumError.from(thrown), params.requestId);
     }
+  }
+
+  /** New attributes cannot be meant to remove the tags or the ACL if the caller may not see those. */
+  async #keepingHiddenTags(
+    change: Extract<TargetedChange, { kind: "amend" }>,
+    request: ChangeVersionRequest,
+    scope: CallScope,
+  ): Promise<TargetedChange> {
+    const { call, signal } = scope;
+    const hiddenIn = hiddenAttributesFor(call.principal, request);
+    if (!change.attributes || !hiddenIn) return change;
+    const file = fileOf(request.path, scope);
+    const found = await this.#options.history.version(file, change.version, { withContent: false, signal });
+    if (!found) return change;
+    const attributes = new Map([...hiddenIn(found.value.attributes), ...change.attributes]);
+    checkAttributes(attributes);
+    return { ...change, attributes };
   }
 
   /** In an unversioned bucket every file is a null version, so purging it is an ordinary delete. */

@@ -11,11 +11,18 @@ export function resultFilterFor(
   principal: Principal | undefined,
   operation: FileOperationMessage,
 ): ((result: FileResult) => FileResult) | undefined {
-  if (operation.$case === "put" || operation.$case === "delete") return undefined;
-  const filter = isBlindChange(principal, operation)
+  if (operation.$case === "delete") return undefined;
+  const filter: FileFilter | undefined = isBlindChange(principal, operation)
     ? onlyIdAndLock
     : attributeFilterFor(principal, operation.value.bucket);
   if (!filter) return undefined;
+  if (operation.$case === "put") {
+    // The version may have kept hidden tags. What the caller has sent itself is no secret.
+    const sent = operation.value.attributes;
+    const isSent = ([name, value]: [string, string]): boolean => sent.get(name) === value;
+    return (result) =>
+      filtered(result, (file) => ([...file.attributes].every(isSent) ? file : filter(file)), undefined);
+  }
   // Packed files could not be filtered.
   if (operation.$case === "list") operation.value.takesPackedFiles = false;
   const versionId = "versionId" in operation.value ? versionIdAskedBy(operation.value) : undefined;
@@ -37,7 +44,6 @@ function onlyIdAndLock(file: FileInfo): FileInfo {
 
 function filtered(result: FileResult, filter: FileFilter, versionId: string | undefined): FileResult {
   switch (result.$case) {
-    case "put":
     case "delete":
       return result;
     case "list":
@@ -49,6 +55,7 @@ function filtered(result: FileResult, filter: FileFilter, versionId: string | un
       }));
       return { ...result, value: { ...result.value, versions } };
     }
+    case "put":
     case "get":
     case "stat":
     case "readVersion":

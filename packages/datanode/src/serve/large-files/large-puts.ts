@@ -27,9 +27,10 @@ import type {
 } from "../../vote/coordinator/operations.js";
 import { conditionError } from "../../vote/coordinator/outcome-errors.js";
 import { asPromise, startCancellable } from "../../content/files/current-file.js";
+import { type UploadNames, uploadOf } from "./manifest-uploads.js";
 import type { UploadCheck, UploadVerdict } from "./upload-check.js";
 
-export interface LargePutRequest extends MutateRequest {
+export interface LargePutRequest extends MutateRequest, UploadNames {
   readonly intent: Extract<MutateRequest["intent"], { kind: "put" }>;
   readonly manifest: Manifest;
   /** See `PutRequest.receipts`. */
@@ -55,7 +56,7 @@ export class LargePuts {
 
   /** The uploads whose chunks this node may have counted, and on which it may still begin a vote. */
   get runningUploads(): Uint8Array[] {
-    return Array.from(this.#running, ({ requestId }) => requestId);
+    return Array.from(this.#running, uploadOf);
   }
 
   put(request: LargePutRequest, onEnd: Done<LargePut>): CancelOperation {
@@ -90,8 +91,9 @@ export class LargePuts {
       request.tracer?.waited(this.#options.clock.nowMs() - sinceMs, "to check that its chunks are on W replicas");
     } catch (thrown) {
       const error = QuorumError.from(thrown);
-      // The version whose tags refuse this put may be the work of its own earlier attempt.
-      const mayBeApplied = request.mayHaveRun || error.code === "permission_denied";
+      // The version whose tags refuse this put may be the work of its own earlier attempt. And holders abort an
+      // attempt's own upload once another attempt has taken effect.
+      const mayBeApplied = request.mayHaveRun || request.upload !== undefined || error.code === "permission_denied";
       if (!mayBeApplied || error.code === "cancelled") throw error;
       return await this.#outcomeOfOtherAttempt(request, error, signal);
     }

@@ -26,14 +26,13 @@ import type { CurrentFiles } from "../../content/files/current-file.js";
 import type { DurabilityCheck } from "./durability-check.js";
 import type { ManifestPages } from "../../content/files/manifest-pages.js";
 import { receiptsIn } from "../../store/chunks/retention/receipt.js";
-import { checkUploads } from "./manifest-uploads.js";
+import { checkUploads, type UploadNames, uploadOf } from "./manifest-uploads.js";
 import { uploadName } from "../../store/chunks/chunk-key.js";
 
-export interface UploadCheckRequest extends FileRequest {
+export interface UploadCheckRequest extends FileRequest, UploadNames {
   readonly manifest: Manifest;
   /** Size of the file. */
   readonly size: number;
-  readonly requestId: Uint8Array;
   readonly condition: Condition;
   /** Decides whether the caller may reuse chunks of an existing version. */
   readonly checkBase?: TagCheck | undefined;
@@ -76,10 +75,10 @@ export class UploadCheck {
    * @returns its chunk; undefined if {@link check} has to decide
    */
   checkReceipts(request: Omit<UploadCheckRequest, "size">, receipts: Uint8Array): readonly ChunkRange[] | undefined {
-    const { manifest, requestId } = request;
+    const { manifest } = request;
     const [extent] = manifest.extents;
     if (request.checkBase) return undefined;
-    if (!extent || manifest.extents.length > 1 || manifest.pages || !sameBytes(extent.upload, requestId))
+    if (!extent || manifest.extents.length > 1 || manifest.pages || !sameBytes(extent.upload, uploadOf(request)))
       return undefined;
     return this.#options.durability.isProved(request, extent, receiptsIn(receipts))
       ? chunkRangesOf(manifest)
@@ -87,13 +86,13 @@ export class UploadCheck {
   }
 
   async #check(request: UploadCheckRequest, signal: CancelSignal): Promise<UploadVerdict> {
-    const { manifest, size, requestId, bucket, path, condition } = request;
+    const { manifest, size, bucket, path } = request;
     const { durability, pages } = this.#options;
     const owner = { bucket: bucket.id, path };
     if (manifest.pages) await durability.check(request, [manifest.pages], signal);
     const extents = manifest.pages ? await pages.extentsOf(owner, { manifest, size }, signal) : manifest.extents;
-    if (manifest.pages) checkUploads({ ...manifest, extents }, { requestId, condition });
-    const ownExtents = extents.filter(({ upload }) => sameBytes(upload, requestId));
+    if (manifest.pages) checkUploads({ ...manifest, extents }, request);
+    const ownExtents = extents.filter(({ upload }) => sameBytes(upload, uploadOf(request)));
     const verdict = ownExtents.length < extents.length && (await this.#checkReusedChunks(request, extents, signal));
     if (verdict) return verdict;
     await durability.check(request, ownExtents, signal);
@@ -108,7 +107,7 @@ export class UploadCheck {
       const refusal = version && checkTags(version);
       if (!refusal) return;
       const { ranges } = await current.open(request, version, signal);
-      if (ranges.some(({ upload }) => sameBytes(upload, request.requestId))) throw refusal;
+      if (ranges.some(({ upload }) => sameBytes(upload, uploadOf(request)))) throw refusal;
     };
     const head = (await history.read(request, { withContent: true, signal }))?.value;
     await check(head);
@@ -122,7 +121,7 @@ export class UploadCheck {
     extents: readonly Extent[],
     signal: CancelSignal,
   ): Promise<UploadVerdict | undefined> {
-    const { condition, requestId: own } = request;
+    const { condition } = request;
     if (condition.kind !== "version") return undefined;
     const current = await this.#options.current.read(request, signal);
     const currentVersion = current?.value.version.counter ?? 0;
@@ -130,7 +129,7 @@ export class UploadCheck {
     if (!current || currentVersion < condition.counter) return { kind: "base_missing", currentVersion };
     const refusal = request.checkBase?.(current.value);
     if (refusal) throw refusal;
-    const foreignExtent = foreignExtentIn(extents, { own, current: current.extents });
+    const foreignExtent = foreignExtentIn(extents, { own: uploadOf(request), current: current.extents });
     if (!foreignExtent) return undefined;
     throw invalidArgument(
       `chunks ${foreignExtent.first} to ${foreignExtent.first + foreignExtent.checksums.length - 1} of upload ` +

@@ -508,7 +508,7 @@ export class ChunkStore {
   async *leasedUploads(): AsyncGenerator<LeasedUpload, void, undefined> {
     for await (const { key, value } of this.#index.scan(this.#index.tables.leases, wholeTable)) {
       const [upload, lease] = [uploadKeyOf(key), openLeaseRow(key, value)];
-      if (upload) yield { ...upload, abortId: lease?.abortId, isRetired: lease?.bytes === 0 };
+      if (upload) yield { ...upload, abortId: lease?.abortId, bytes: lease?.bytes, isRetired: lease?.bytes === 0 };
     }
   }
 

@@ -122,6 +122,8 @@ export interface LeasedUpload {
   readonly upload: Uint8Array;
   /** See `UploadStanding`. */
   readonly abortId: number | undefined;
+  /** The size of its chunks here; undefined if its lease is damaged. */
+  readonly bytes: number | undefined;
   /** All its chunks here are retired. */
   readonly isRetired: boolean;
 }

@@ -1,7 +1,7 @@
 /** Hand-written ends of uploads (PROTOCOL.md, "When an upload ends"). */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { silentLog } from "@quorumfs/core";
+import { newOwnUpload, silentLog } from "@quorumfs/core";
 import { fixture } from "@quorumfs/test-support/datanode-fixtures";
 import { EndedUploads, Jobs } from "@quorumfs/test-support/datanode-internals";
 import { failing, withKeys } from "../receipts/stories.js";
@@ -70,7 +70,54 @@ async function staysDespiteAbort(answer): Promise<void> {
   assert(isHere, retired);
 }
 
+/** A chunk in an upload of its own, and the fields of the mutation that names it. */
+function attemptOf(chunk, number: number) {
+  const upload = newOwnUpload(chunk.upload, { bytes: (count) => Buffer.alloc(count, number) });
+  return { chunk: { ...chunk, upload }, mutation: { requestId: chunk.upload, upload } };
+}
+
 export const stories = {
+  "an attempt that comes second frees its own upload, and leaves that of the first": () =>
+    withBox({ versioning: "enabled" }, async (disaster, fs) => {
+      const attempt = () => fs.put("box/a", large("one"), { requestId: uploadId, ownUpload: {} });
+      const { versionId } = (await attempt()).file;
+      assert.equal((await attempt()).file.versionId, versionId);
+      await fs.put("box/a", "newer");
+      assert.equal((await attempt()).file.versionId, versionId);
+      await untilCopies(disaster, 3);
+      assert.equal(await disaster.read("box/a"), "newer");
+      assert(large("one").equals((await fs.get("box/a", { versionId })).content));
+    }),
+
+  "holders abort an idle attempt once another has taken effect, and it still gets that success": () =>
+    withBox({ retireAfterMs: 1000 }, async (disaster, _fs, bucket) => {
+      const user = await Uploader.connect(disaster.cluster);
+      const chunk = user.newChunk(bucket);
+      const [idle, other] = [attemptOf(chunk, 1), attemptOf(chunk, 2)];
+      await Promise.all([user.write(idle.chunk), user.write(other.chunk)]);
+      assert.equal(
+        await user.put(1, other.chunk, noReceipts, { ...other.mutation, requestId: idle.chunk.upload }),
+        "invalid_argument",
+      );
+      assert.equal(await user.put(1, other.chunk, noReceipts, other.mutation), "done");
+      await untilCopies(disaster, 3, 40_000);
+      await disaster.world.sleep(3000);
+      assert.equal(await user.put(2, idle.chunk, noReceipts, idle.mutation), "done", retired);
+    }),
+
+  "an attempt that is still growing keeps its chunks": () =>
+    withBox({ nodes: 1 }, async (disaster, _fs, bucket) => {
+      const user = await Uploader.connect(disaster.cluster);
+      const chunk = user.newChunk(bucket);
+      const [first, slow] = [attemptOf(chunk, 1), attemptOf(chunk, 2)];
+      assert.equal(await user.put(1, first.chunk, await user.write(first.chunk, [1]), first.mutation), "done");
+      for (let index = 0; index < 8; index += 1) {
+        await disaster.world.sleep(10_000);
+        await user.write({ ...slow.chunk, index }, [1]);
+      }
+      await untilCopies(disaster, 9);
+    }),
+
   "quick overwrites and deletes leave only the last version": () =>
     withBox({}, async (disaster, fs) => {
       for (let count = 0; count < 12; count += 1) {

@@ -158,7 +158,28 @@ export interface Mutation {
     | Origin
     | undefined;
   /** For the replicator of a second site: BucketSite.turn of the copy that it writes. Only an operator may set it. */
-  siteTurn?: number | undefined;
+  siteTurn?:
+    | number
+    | undefined;
+  /**
+   * For a put with a manifest, once all DataNodes have file rules 9: the upload that holds this attempt's chunks, if that
+   * is not request_id. It has 16 bytes: the first 8 of request_id, each XOR 0xa5, and 8 that no other attempt uses.
+   */
+  upload?:
+    | Uint8Array
+    | undefined;
+  /**
+   * For a put that changes or renames a file: that file, as `bucket/path`. The new version keeps the tags and the ACL
+   * that are hidden from the caller, and needs no right for those that stay as they are. Ignored before 0.6.0.
+   */
+  keepTagsOf?:
+    | string
+    | undefined;
+  /**
+   * A put that passes the checks of rights, quota and space fails as PRECONDITION_FAILED, without a vote. Nodes before
+   * 0.6.0 ignore this, so also send a condition that cannot hold.
+   */
+  dryRun?: boolean | undefined;
 }
 
 /**
@@ -284,7 +305,11 @@ export interface PutRequest_AttributesEntry {
 
 export interface PutResponse {
   file: FileInfo | undefined;
-  vote: Vote | undefined;
+  vote:
+    | Vote
+    | undefined;
+  /** The version may have the chunks of another attempt, so the caller should abort Mutation.upload. */
+  uploadMayBeUnused?: boolean | undefined;
 }
 
 export interface GetRequest {
@@ -1300,6 +1325,9 @@ function createBaseMutation(): Mutation {
     mayBeRepeated: false,
     origin: undefined,
     siteTurn: undefined,
+    upload: undefined,
+    keepTagsOf: undefined,
+    dryRun: undefined,
   };
 }
 
@@ -1325,6 +1353,15 @@ export const Mutation: MessageFns<Mutation> = {
     }
     if (message.siteTurn !== undefined) {
       writer.uint32(480).uint64(message.siteTurn);
+    }
+    if (message.upload !== undefined) {
+      writer.uint32(58).bytes(message.upload);
+    }
+    if (message.keepTagsOf !== undefined) {
+      writer.uint32(66).string(message.keepTagsOf);
+    }
+    if (message.dryRun !== undefined) {
+      writer.uint32(72).bool(message.dryRun);
     }
     return writer;
   },
@@ -1398,6 +1435,30 @@ export const Mutation: MessageFns<Mutation> = {
             message.siteTurn = reader.safeUint64();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.upload = reader.bytes();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.keepTagsOf = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1426,6 +1487,9 @@ export const Mutation: MessageFns<Mutation> = {
       ? Origin.fromPartial(object.origin)
       : undefined;
     message.siteTurn = object.siteTurn ?? undefined;
+    message.upload = object.upload ?? undefined;
+    message.keepTagsOf = object.keepTagsOf ?? undefined;
+    message.dryRun = object.dryRun ?? undefined;
     return message;
   },
 };
@@ -2301,7 +2365,7 @@ export const PutRequest_AttributesEntry: MessageFns<PutRequest_AttributesEntry> 
 };
 
 function createBasePutResponse(): PutResponse {
-  return { file: undefined, vote: undefined };
+  return { file: undefined, vote: undefined, uploadMayBeUnused: undefined };
 }
 
 export const PutResponse: MessageFns<PutResponse> = {
@@ -2311,6 +2375,9 @@ export const PutResponse: MessageFns<PutResponse> = {
     }
     if (message.vote !== undefined) {
       Vote.encode(message.vote, writer.uint32(18).fork()).join();
+    }
+    if (message.uploadMayBeUnused !== undefined) {
+      writer.uint32(24).bool(message.uploadMayBeUnused);
     }
     return writer;
   },
@@ -2344,6 +2411,14 @@ export const PutResponse: MessageFns<PutResponse> = {
             message.vote = Vote.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.uploadMayBeUnused = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2363,6 +2438,7 @@ export const PutResponse: MessageFns<PutResponse> = {
     const message = createBasePutResponse();
     message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
     message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
+    message.uploadMayBeUnused = object.uploadMayBeUnused ?? undefined;
     return message;
   },
 };
