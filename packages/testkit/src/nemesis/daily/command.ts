@@ -27,7 +27,7 @@ export function runDailyCommand(): Promise<void> {
   return runBinary({
     name: "nemesis daily",
     description: [
-      "Uses quorumfs-server as people do every day: without faults, with default settings, on volumes of",
+      "Uses quorumfs-server as people do every day: on healthy servers, with default settings, on volumes of",
       "256 MiB. Every answer must match a model, df must add up, nothing but open uploads may wait for a",
       "lease, and doctor must be content exactly when everything works. It needs permission to mount.",
       "",

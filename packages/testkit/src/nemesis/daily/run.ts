@@ -1,5 +1,5 @@
 /**
- * A run without faults, and with default settings: a timer that a test shortens hides what waits for it. It goes in
+ * A run on healthy servers with default settings: a timer that a test shortens hides what waits for it. It goes in
  * rounds, each of which has all operations in a new order. At the end, it deletes everything, and the space must return.
  */
 import { pause, QuorumError } from "@quorumfs/core";

@@ -62,9 +62,13 @@ export class User {
     return this.#cluster.servers;
   }
 
-  /** Any gateway, as behind a load balancer. */
+  /** Any machine that runs, as behind a load balancer. */
+  get server(): Server {
+    return this.random.pick(this.servers.filter(({ isStarted }) => isStarted));
+  }
+
   get s3(): S3 {
-    return this.random.pick(this.servers.filter(({ isStarted }) => isStarted)).s3;
+    return this.server.s3;
   }
 
   /** Any bucket, if possible one that suits. */

@@ -25,6 +25,19 @@ interface Output {
   readonly stderr: string;
 }
 
+export function s3ClientOf(address: string, { maxAttempts }: { readonly maxAttempts: number }): S3 {
+  return new S3({
+    endpoint: `http://${address}`,
+    region: "us-east-1",
+    forcePathStyle: true,
+    credentials,
+    defaultsMode: "legacy",
+    maxAttempts,
+    // No attempt is to spare for a connection that is reused while the server closes it.
+    requestHandler: { httpAgent: { keepAlive: false }, socketTimeout: patienceMs },
+  });
+}
+
 export class Server {
   readonly name: string;
   readonly volume: string;
@@ -53,16 +66,8 @@ export class Server {
       ...["--host", host, "--port", String(port), "--machine", name, ...args],
       ...["--data-dir", join(this.volume, "data"), "--kms-key-file", this.keyFile],
     ];
-    this.s3 = new S3({
-      endpoint: `http://${serverAddress(port, "s3")}`,
-      region: "us-east-1",
-      forcePathStyle: true,
-      credentials,
-      defaultsMode: "legacy",
-      // A retry would hide a wrong answer. Without retries, a connection must not be reused while the server closes it.
-      maxAttempts: 1,
-      requestHandler: { httpAgent: { keepAlive: false }, socketTimeout: patienceMs },
-    });
+    // A retry would hide a wrong answer.
+    this.s3 = s3ClientOf(serverAddress(port, "s3"), { maxAttempts: 1 });
   }
 
   /** Stays true if it crashes, so that the next request fails. */

@@ -29,6 +29,7 @@ import {
   race,
   remove,
 } from "./objects.js";
+import { dropConnection, loseCopyAnswer, losePutAnswer } from "./retries.js";
 import { checkCopy, switchSites } from "./sites.js";
 import { deleteSnapshot, restoreSnapshot, takeSnapshot } from "./snapshots.js";
 import { abortUpload, beginUpload, completeUpload, failCompletion, repeatPart } from "./uploads.js";
@@ -53,6 +54,9 @@ export const operations: readonly Operation[] = [
   { name: "race", times: 3, run: race },
   { name: "wrong-checksum", times: 2, run: putWithWrongChecksum },
   { name: "cancel-put", times: 1, run: cancelPut },
+  { name: "drop-connection", times: 2, run: dropConnection },
+  { name: "lose-put-answer", times: 8, run: losePutAnswer },
+  { name: "lose-copy-answer", times: 2, run: loseCopyAnswer },
   { name: "begin-upload", times: 4, run: beginUpload },
   { name: "repeat-part", times: 3, run: repeatPart },
   { name: "fail-completion", times: 2, run: failCompletion },
