@@ -78,6 +78,16 @@ export function quorumSize(group: VoterGroup, kind: QuorumKind): number {
   }
 }
 
+/** The same voters, but a round proposes a value only after a write quorum has promised. More promises are always safe. */
+export function cautiousVoters(voters: Electorate): Electorate {
+  if (voters.groups.every((group) => quorumSize(group, "promise") >= group.write)) return voters;
+  const groups = voters.groups.map((group) => ({
+    ...group,
+    promise: Math.max(quorumSize(group, "promise"), group.write),
+  }));
+  return { ...voters, groups };
+}
+
 /** Whether the nodes for which `votes` holds make a quorum in every group. */
 export function hasQuorum(voters: Electorate, kind: QuorumKind, votes: (node: NodeId) => boolean): boolean {
   for (const group of voters.groups) {

@@ -5,6 +5,16 @@ import { type Electorate, type QuorumKind, quorumShortfall, quorumSize } from ".
 
 export type TallyResult = "pending" | "won" | "lost";
 
+export interface MissingQuorum {
+  /** What the answers were needed for. A read may have to finish a write. */
+  readonly quorum?: "read" | "write";
+  readonly needed: number;
+  readonly got: number;
+  /** `got` includes nodes that were not waited for. */
+  readonly isAtMost?: true;
+  readonly nodes: readonly NodeFailure[];
+}
+
 /** Counts the replies to one request that was sent to every voter. Only the first reply of each node counts. */
 export class Tally {
   readonly #voters: Electorate;
@@ -75,6 +85,14 @@ export class Tally {
 
   get failures(): readonly NodeFailure[] {
     return [...this.#noes];
+  }
+
+  /** Why there is no quorum. A tally may be lost before the live nodes answer, so those count in its favor then. */
+  get missingQuorum(): MissingQuorum {
+    const quorum = this.#kind === "read" ? "read" : "write";
+    if (this.result !== "lost" || this.allAnswered) return { quorum, ...this.shortfall, nodes: this.failures };
+    const atBest = quorumShortfall(this.#voters, this.#kind, (node) => !this.#saidNo(node));
+    return { quorum, ...atBest, isAtMost: true, nodes: this.failures };
   }
 
   get shortfall(): { readonly needed: number; readonly got: number } {

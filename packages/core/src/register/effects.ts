@@ -1,5 +1,5 @@
-import type { NodeFailure } from "../errors.js";
 import type { NodeId } from "../ids.js";
+import type { MissingQuorum } from "../quorum/tally.js";
 import type { ReplicaReply, ReplicaRequest, ReplicaState } from "./messages.js";
 import type { Value } from "./value.js";
 import type { Ballot } from "./ballot.js";
@@ -44,12 +44,7 @@ export interface RegisterOperation<Outcome> {
 /** Outcomes that reads and mutations share. */
 export type CommonOutcome =
   /** Too few nodes answered; nothing was changed by this attempt. */
-  | {
-      readonly kind: "quorum_unavailable";
-      readonly needed: number;
-      readonly got: number;
-      readonly nodes: readonly NodeFailure[];
-    }
+  | ({ readonly kind: "quorum_unavailable" } & MissingQuorum)
   /** Other coordinators kept preempting this one with higher ballots; this attempt changed nothing. */
   | { readonly kind: "contended" }
   /** A replica follows a newer layout; nothing is known to have been changed unless `mayHaveRun`. */

@@ -421,8 +421,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #giveUp(reason: string): Effects<MutationOutcome> {
     if (this.#inDoubt) return this.#finish({ kind: "unknown", reason, contended: this.#overtaken });
     if (this.#overtaken) return this.#finish({ kind: "contended" });
-    const { shortfall, failures } = this.#tally;
-    return this.#finish({ kind: "quorum_unavailable", ...shortfall, nodes: failures });
+    return this.#finish({ kind: "quorum_unavailable", ...this.#tally.missingQuorum });
   }
 
   #decideFromKept(current: Value): Effects<MutationOutcome> {

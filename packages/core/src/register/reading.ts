@@ -120,7 +120,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
 
   onDeadline(): Effects<ReadingOutcome> {
     if (this.#phase === "done") return [];
-    return this.#finish({ kind: "quorum_unavailable", ...this.#tally.shortfall, nodes: this.#tally.failures });
+    return this.#finish({ kind: "quorum_unavailable", ...this.#tally.missingQuorum });
   }
 
   #askAgain(): Effects<ReadingOutcome> {
@@ -168,7 +168,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
       case "pending":
         return [];
       case "lost":
-        return this.#finish({ kind: "quorum_unavailable", ...this.#tally.shortfall, nodes: this.#tally.failures });
+        return this.#finish({ kind: "quorum_unavailable", ...this.#tally.missingQuorum });
       case "won":
         return this.#onQuorum();
     }
@@ -271,7 +271,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
         return this.#answerWrittenBack();
       case "lost":
         if (this.#overtakenBy > 0) return this.#startIdentity();
-        return this.#finish({ kind: "quorum_unavailable", ...this.#tally.shortfall, nodes: this.#tally.failures });
+        return this.#finish({ kind: "quorum_unavailable", ...this.#tally.missingQuorum });
     }
   }
 

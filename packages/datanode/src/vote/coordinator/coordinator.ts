@@ -3,6 +3,7 @@
  * outcome. It uses callbacks throughout, since a promise per step would cost as much as the step.
  */
 import {
+  cautiousVoters,
   Collection,
   type CollectionOutcome,
   hasQuorum,
@@ -261,8 +262,10 @@ export class Coordinator {
     const seemsNew = !attempt.mayHaveRun && this.#seemsNew(attempt.file, place);
     const isRepair = request.via === "repair" && place.voters.members.includes(self.id);
     const voters = isRepair ? repairVoters(place.voters, self.id) : place.voters;
+    // A proposal that cannot win makes the file unreadable until W nodes are back. So if in doubt, ask them first.
+    const mayWin = isRepair || hasQuorum(voters, "write", this.#seemsUp);
     return new Mutation({
-      voters: isTransfer ? transferVoters(place.voters) : voters,
+      voters: isTransfer ? transferVoters(place.voters) : mayWin ? voters : cautiousVoters(voters),
       lostVoters: this.#lostVoters(place),
       self: self.proposer,
       intent:
@@ -280,13 +283,18 @@ export class Coordinator {
       earlierMarks: replica.earlierMarks(bucket.id, path),
       counterHint,
       // A kept promise is for proposing a new value. An identity round must read the current one first.
-      kept: intent.kind === "identity" ? undefined : kept,
-      seemsNew,
-      seemsUnanimous: intent.kind === "delete" && this.#seemsUnanimous(request, place),
+      kept: intent.kind === "identity" || !mayWin ? undefined : kept,
+      seemsNew: seemsNew && mayWin,
+      seemsUnanimous: intent.kind === "delete" && mayWin && this.#seemsUnanimous(request, place),
       nowMs: Math.trunc(nowMs),
       originMs: request.origin?.modifiedAtMs,
     });
   }
+
+  readonly #seemsUp = (node: NodeId): boolean => {
+    const { links, store } = this.#options;
+    return links.isConnected(node) && store.view.nodes.get(node)?.state !== "down";
+  };
 
   #lostVoters({ voters }: FilePlace): readonly NodeId[] | undefined {
     if (!isJoint(voters)) return undefined;

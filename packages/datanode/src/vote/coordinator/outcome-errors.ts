@@ -6,7 +6,6 @@ import {
   type FailedCondition,
   isDeleteMarker,
   type MutationOutcome,
-  type NodeFailure,
   type NodeId,
   QuorumError,
   quorumShortfall,
@@ -63,18 +62,15 @@ export function errorOfOutcome(outcome: FailedOutcome, file: string): QuorumErro
   }
 }
 
-function quorumUnavailable(outcome: {
-  readonly needed: number;
-  readonly got: number;
-  readonly nodes: readonly NodeFailure[];
-}): QuorumError {
-  const { needed, got, nodes } = outcome;
+function quorumUnavailable(outcome: Extract<FailedOutcome, { kind: "quorum_unavailable" }>): QuorumError {
+  const { quorum, needed, got, isAtMost, nodes } = outcome;
   const nodeReasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
+  const need = `needed ${needed} ${needed === 1 ? "answer" : "answers"}`;
   // At its deadline, an operation may have a quorum of answers but still be waiting for a later round.
   const summary =
     got < needed
-      ? `needed ${needed} ${needed === 1 ? "answer" : "answers"}, got ${got}`
-      : `needed ${needed} ${needed === 1 ? "answer" : "answers"} and got ${got}, but could not finish in time`;
+      ? `${quorum ? `no ${quorum} quorum: ` : ""}${need}, got ${isAtMost ? "at most " : ""}${got}`
+      : `${need} and got ${got}, but could not finish in time`;
   return failure("quorum_unavailable", `${summary}${nodeReasons === "" ? "" : ` (${nodeReasons})`}`, {
     needed,
     got,

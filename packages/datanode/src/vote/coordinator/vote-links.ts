@@ -55,6 +55,10 @@ export class VoteLinks {
     return this.#options.self.member?.nodeId === node;
   }
 
+  isConnected(node: NodeId): boolean {
+    return this.#options.peers.find(node)?.votes.up ?? this.isLocal(node);
+  }
+
   /** Whether all of these nodes are connected and understand CREATE, or REPLACE. */
   allSupport(vote: "takesCreates" | "takesReplaces", nodes: readonly NodeId[]): boolean {
     return nodes.every((node) => {
