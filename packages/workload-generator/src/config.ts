@@ -3,6 +3,7 @@ import { parsePortOrOff } from "@quorumfs/service/http";
 import { stampBytesMax } from "./content/unique-content.js";
 import { type DistributionName, distributionNames } from "./plan/distribution.js";
 import { type Mode, modes, readRatioOf } from "./plan/mix.js";
+import { parseQuorumChoices, type QuorumChoices } from "./plan/quorums.js";
 import { parseSizeRange, type SizeRange } from "./plan/size-range.js";
 
 export const outputs = ["table", "json", "csv"] as const;
@@ -19,6 +20,8 @@ export interface WorkloadConfig {
   /** The URLs of an S3 store, which takes the place of the cluster. */
   readonly s3?: readonly string[];
   readonly bucket: string;
+  /** Set if all modes run, on buckets of their own. */
+  readonly compare?: QuorumChoices;
   readonly mode: Mode;
   /** The fraction of operations that are reads; 1 for state queries. */
   readonly readRatio: number;
@@ -60,6 +63,10 @@ export const settings = {
     choices: modes,
     default: "balanced" as const,
     describe: "What to run: 95 % reads, 5 % reads, half and half, or queries about files and nodes",
+  },
+  compare: {
+    type: "string",
+    describe: "Run all four modes on new buckets with these quorums R/W: 1/3,2/2,3/1, or all",
   },
   "read-ratio": { type: "number", describe: "Share of reads, 0 to 1, instead of that of the mode" },
   ops: { type: "number", describe: "Number of operations", defaultDescription: "10000 unless --duration" },
@@ -145,6 +152,7 @@ export const settings = {
 /** The parsed flags. */
 export interface SettingValues {
   readonly mode: Mode;
+  readonly compare?: string | undefined;
   readonly "read-ratio"?: number | undefined;
   readonly ops?: number | undefined;
   readonly duration?: string | undefined;
@@ -212,6 +220,7 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
     endpoints: values.endpoint.flatMap((text) => text.split(",")).map((text) => text.trim()),
     ...(values.s3 !== undefined && { s3: values.s3.split(",").map(requireStoreUrl) }),
     bucket: checkBucketName(values.bucket),
+    ...(values.compare !== undefined && { compare: comparisonOf(values.compare, values) }),
     mode,
     readRatio: ratio ?? (mode === "state-query" ? 1 : readRatioOf(mode)),
     operations:
@@ -238,6 +247,15 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
     report: values.report,
     metrics: metricsAddressOf(values),
   };
+}
+
+function comparisonOf(text: string, values: SettingValues): QuorumChoices {
+  const conflict =
+    (["read-ratio", "s3"] as const).find((flag) => values[flag] !== undefined) ??
+    (["mode", "bucket"] as const).find((flag) => values[flag] !== settings[flag].default);
+  if (conflict)
+    throw invalidArgument(`--${conflict} cannot be used with --compare, which runs all modes on new buckets`);
+  return parseQuorumChoices(text);
 }
 
 function requireStoreUrl(url: string): string {

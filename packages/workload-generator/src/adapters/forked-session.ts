@@ -35,7 +35,7 @@ export class ForkedSession implements Session {
 
   async run(): Promise<SessionResult> {
     const answer = await this.#request({ kind: "run" });
-    if (answer.kind === "done") return { measurements: answer.measurements, history: this.#history };
+    if (answer.kind === "done") return { ...answer.result, history: this.#history };
     throw new QuorumError({ code: "internal", message: `a worker process answered run with ${answer.kind}` });
   }
 

@@ -12,7 +12,7 @@ import { reportAsTable } from "../report/table.js";
 import { cleanUp } from "../run/clean-up.js";
 import { FileSpace } from "../run/file-space.js";
 import type { Share } from "../run/share.js";
-import { Workload } from "../run/workload.js";
+import { Workload, type WorkloadResult } from "../run/workload.js";
 import { connectTarget } from "./connect-target.js";
 import { ForkedSession } from "./forked-session.js";
 import { localSession } from "./local-session.js";
@@ -23,9 +23,59 @@ import { requireWritable, writePage } from "./write-page.js";
 /** The time to check the history and write the report after a signal. */
 const reportTimeoutMs = 15_000;
 
-/** Starts a run that prints its results when it ends, or when it is closed. */
-export function startWorkload(config: WorkloadConfig, version: string): Running {
-  const runId = Buffer.from(systemRandom().bytes(4)).toString("hex");
+export interface RunContext {
+  readonly version: string;
+  /** Ends the run early; it then reports the results so far. */
+  readonly stop: AbortSignal;
+}
+
+/** Starts work that prints its results when it ends, or when it is closed. */
+export function startRun(config: WorkloadConfig, work: (stop: AbortSignal) => Promise<void>): Running {
+  const stop = new AbortController();
+  let hasEnded = false;
+  const run = async (): Promise<void> => {
+    if (config.report !== undefined) await requireWritable(config.report);
+    await work(stop.signal);
+  };
+  const ended = run().finally(() => {
+    hasEnded = true;
+  });
+  // `close` reports the failure; until then, it must not be an unhandled rejection.
+  ended.catch(() => undefined);
+  return {
+    ended,
+    closeTimeoutMs: config.stopGraceMs + reportTimeoutMs,
+    close: async () => {
+      if (hasEnded) return;
+      stop.abort();
+      await ended;
+      throw new QuorumError({ code: "cancelled", message: "stopped by a signal" });
+    },
+  };
+}
+
+export async function runWorkload(config: WorkloadConfig, context: RunContext): Promise<void> {
+  const runId = newRunId();
+  const result = await measure(config, runId, context);
+  if (result) {
+    await print(formatReport(result.report, config.output));
+    if (config.report !== undefined) await writePage(config.report, result);
+    requireLinearizable(result.report);
+  }
+  await cleanUpUnlessStopped(config, runId, context.stop.aborted);
+}
+
+export function newRunId(): string {
+  return Buffer.from(systemRandom().bytes(4)).toString("hex");
+}
+
+/** @returns undefined if it was stopped before it ran */
+export async function measure(
+  config: WorkloadConfig,
+  runId: string,
+  { version, stop }: RunContext,
+): Promise<WorkloadResult | undefined> {
+  if (stop.aborted) return undefined;
   const clock = machineClock();
   const shares = Array.from({ length: config.processes }, (_, process): Share => ({ config, runId, process }));
   const workload = new Workload({
@@ -38,43 +88,16 @@ export function startWorkload(config: WorkloadConfig, version: string): Running 
   });
   const metricsServer = config.metrics && startMetricsServer(config, workload, version);
   const hideProgress = showProgress({ config, progress: () => ({ ...workload.progress, runId }), clock });
-  let stopped = false;
-  let hasEnded = false;
-
-  async function run(): Promise<void> {
-    let result;
-    try {
-      if (config.report !== undefined) await requireWritable(config.report);
-      await metricsServer;
-      result = await workload.run();
-    } finally {
-      hideProgress();
-      await metricsServer?.then((serving) => serving.close()).catch(() => undefined);
-    }
-    if (result) {
-      await print(formatReport(result.report, config.output));
-      if (config.report !== undefined) await writePage(config.report, result);
-      requireLinearizable(result.report);
-    }
-    await cleanUpUnlessStopped(config, new FileSpace({ bucket: config.bucket, runId, files: config.files }), stopped);
+  const onStop = () => workload.stop();
+  stop.addEventListener("abort", onStop);
+  try {
+    await metricsServer;
+    return await workload.run();
+  } finally {
+    stop.removeEventListener("abort", onStop);
+    hideProgress();
+    await metricsServer?.then((serving) => serving.close()).catch(() => undefined);
   }
-
-  const ended = run().finally(() => {
-    hasEnded = true;
-  });
-  // `close` reports the failure; until then, it must not be an unhandled rejection.
-  ended.catch(() => undefined);
-  return {
-    ended,
-    closeTimeoutMs: config.stopGraceMs + reportTimeoutMs,
-    close: async () => {
-      if (hasEnded) return;
-      stopped = true;
-      workload.stop();
-      await ended;
-      throw new QuorumError({ code: "cancelled", message: "stopped by a signal" });
-    },
-  };
 }
 
 async function startMetricsServer(config: WorkloadConfig, workload: Workload, version: string): Promise<HttpServing> {
@@ -106,11 +129,11 @@ function formatReport(report: Report, output: Output): string {
 }
 
 /** Waits until the pipe has drained, because the process exits soon after. */
-async function print(text: string): Promise<void> {
+export async function print(text: string): Promise<void> {
   if (!process.stdout.write(text)) await once(process.stdout, "drain");
 }
 
-function requireLinearizable({ verification, config, runId }: Report): void {
+export function requireLinearizable({ verification, config, runId }: Report): void {
   if (!verification || verification.verdict.ok) return;
   throw new QuorumError({
     code: "internal",
@@ -119,7 +142,8 @@ function requireLinearizable({ verification, config, runId }: Report): void {
 }
 
 /** A user who stops a run does not want to wait for thousands of deletes, and the measurements do not need them. */
-async function cleanUpUnlessStopped(config: WorkloadConfig, files: FileSpace, stopped: boolean): Promise<void> {
+export async function cleanUpUnlessStopped(config: WorkloadConfig, runId: string, stopped: boolean): Promise<void> {
+  const files = new FileSpace({ bucket: config.bucket, runId, files: config.files });
   const place = `${files.bucket}/${files.prefix}`;
   const advice = config.s3 ? `they are under ${place}\n` : `to delete them: quorumfs rm -r ${place}\n`;
   const keptNotice = `the files were kept; ${advice}`;

@@ -47,12 +47,12 @@ function reportProgress(source: Session): void {
   );
 }
 
-async function finish({ measurements, history }: SessionResult): Promise<void> {
+async function finish({ history, ...result }: SessionResult): Promise<void> {
   clearInterval(progressTimer);
   for (let offset = 0; offset < history.length; offset += operationsPerMessage) {
     send({ kind: "history", operations: history.slice(offset, offset + operationsPerMessage) });
   }
-  send({ kind: "done", measurements });
+  send({ kind: "done", result });
   await session?.close();
 }
 

@@ -1,7 +1,6 @@
 import type { Operation } from "../history/operation.js";
 import type { LiveSnapshot } from "../measure/live-counts.js";
-import type { EncodedMeasurements } from "../measure/measurements.js";
-import type { SessionProgress } from "../run/session.js";
+import type { SessionProgress, SessionResult } from "../run/session.js";
 import type { Share } from "../run/share.js";
 
 /** Messages from the parent process to a worker. */
@@ -16,5 +15,5 @@ export type FromWorker =
   | { readonly kind: "progress"; readonly progress: SessionProgress; readonly live: LiveSnapshot }
   /** A part of the history; all parts come before `done`. */
   | { readonly kind: "history"; readonly operations: readonly Operation[] }
-  | { readonly kind: "done"; readonly measurements: EncodedMeasurements }
+  | { readonly kind: "done"; readonly result: Omit<SessionResult, "history"> }
   | { readonly kind: "failed"; readonly code: string; readonly message: string };

@@ -8,6 +8,12 @@ export interface PlotLibrary {
   readonly style: string;
 }
 
+export const pageStyle = `:root { color-scheme: light; }
+body { font: 15px/1.5 system-ui, sans-serif; margin: 2rem auto; max-width: 1000px; padding: 0 1rem; color: #1a1a1a; }
+h1 { font-size: 1.3rem; } h2 { font-size: 1.05rem; margin-top: 2rem; }
+pre { overflow-x: auto; background: #f5f5f5; padding: 1rem; font-size: 12px; line-height: 1.3; }
+footer { color: #666; margin-top: 2rem; }`;
+
 /** The results as a self-contained HTML page with plots. */
 export function reportAsHtml(report: Report, plots: readonly Plot[], library: PlotLibrary): string {
   return `<!doctype html>
@@ -17,11 +23,7 @@ export function reportAsHtml(report: Report, plots: readonly Plot[], library: Pl
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>QuorumFS workload ${escapeHtml(report.config.mode)}</title>
 <style>${library.style}
-:root { color-scheme: light; }
-body { font: 15px/1.5 system-ui, sans-serif; margin: 2rem auto; max-width: 1000px; padding: 0 1rem; color: #1a1a1a; }
-h1 { font-size: 1.3rem; } h2 { font-size: 1.05rem; margin-top: 2rem; }
-pre { overflow-x: auto; background: #f5f5f5; padding: 1rem; font-size: 12px; line-height: 1.3; }
-footer { color: #666; margin-top: 2rem; }
+${pageStyle}
 </style>
 </head>
 <body>

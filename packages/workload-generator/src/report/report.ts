@@ -1,4 +1,5 @@
 import type { Histogram } from "hdr-histogram-js";
+import type { QuorumSettings } from "@quorumfs/core";
 import type { WorkloadConfig } from "../config.js";
 import type { Verdict } from "../history/check.js";
 import { latencyHistogram, type LatencySummary, summarize } from "../measure/latency.js";
@@ -36,6 +37,8 @@ export interface Report {
   readonly startedAt: string;
   readonly runId: string;
   readonly config: WorkloadConfig;
+  /** N, R and W of the bucket. An S3 store does not tell them. */
+  readonly quorums?: QuorumSettings | undefined;
   /** False if the run was interrupted. */
   readonly complete: boolean;
   readonly elapsedMs: number;
@@ -56,6 +59,7 @@ export interface ReportOptions {
   readonly runId: string;
   readonly config: WorkloadConfig;
   readonly complete: boolean;
+  readonly quorums?: Report["quorums"];
   readonly measurements: Measurements;
   readonly verification: Verification | undefined;
 }

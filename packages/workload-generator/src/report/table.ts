@@ -19,21 +19,28 @@ export function reportAsTable(report: Report): string {
 }
 
 function headline(report: Report): string {
-  const { config } = report;
+  const { config, quorums } = report;
   // The last group is `all`.
   const total = report.groups.at(-1);
-  const sizes = [config.size.minBytes, config.size.maxBytes].map(formatBytes);
-  const size = sizes[0] === sizes[1] ? sizes[0] : sizes.join(" to ");
   const mixDescription =
     config.mode === "state-query" ? "state queries" : `${(config.readRatio * 100).toFixed(0)} % reads`;
-  const processes = config.processes === 1 ? "" : ` from ${config.processes} processes`;
   return [
-    `${config.mode}: ${mixDescription}, ${formatCount(config.files)} files of ${size}, ${config.distribution}, ` +
-      `${config.concurrency} in flight${processes}, seed ${config.seed}`,
+    `${config.mode}: ${mixDescription}, ${loadText(config)}`,
+    `bucket ${config.bucket}${quorums ? `: N=${quorums.replicas}, R=${quorums.read}, W=${quorums.write}` : ""}`,
     `${formatCount(total?.latency.count ?? 0)} operations in ${formatSeconds(report.elapsedMs)}` +
       `${report.complete ? "" : " (stopped early)"}: ` +
       `${formatCount(total?.operationsPerSecond ?? 0)} operations/s, ${formatBytes(Math.round(report.bytesPerSecond))}/s`,
   ].join("\n");
+}
+
+export function loadText(config: Report["config"]): string {
+  const sizes = [config.size.minBytes, config.size.maxBytes].map(formatBytes);
+  const size = sizes[0] === sizes[1] ? sizes[0] : sizes.join(" to ");
+  const processes = config.processes === 1 ? "" : ` from ${config.processes} processes`;
+  return (
+    `${formatCount(config.files)} files of ${size}, ${config.distribution}, ` +
+    `${config.concurrency} in flight${processes}, seed ${config.seed}`
+  );
 }
 
 const columns = ["per s", "mean", "p50", "p90", "p95", "p99", "p99.9", "max"];
@@ -67,7 +74,7 @@ function kindTable({ kinds }: Report): string {
   return table.toString();
 }
 
-function plainTable(head: string[]): Table.Table {
+export function plainTable(head: string[]): Table.Table {
   const colAligns = head.map((_, index) => (index === 0 ? ("left" as const) : ("right" as const)));
   return new Table({ head, colAligns, style: { head: [], border: [], compact: true } });
 }

@@ -107,6 +107,8 @@ export class LocalSession implements Session {
     const { config } = share;
     const executor = this.#executor;
     if (!executor) throw new QuorumError({ code: "internal", message: "a session must be prepared before it runs" });
+    const bucket = this.#target?.buckets?.known().find(({ name }) => name === config.bucket);
+    const quorums = bucket && { replicas: bucket.replicas, read: bucket.readQuorum, write: bucket.writeQuorum };
     const plan = new Plan({
       mix: mixOf(config),
       chooseFile: fileChooser(config.distribution, config.files),
@@ -131,7 +133,7 @@ export class LocalSession implements Session {
         clock,
       }),
     );
-    return { measurements: measurements.encode(), history: this.#recorder?.operations ?? [] };
+    return { quorums, measurements: measurements.encode(), history: this.#recorder?.operations ?? [] };
   }
 
   async #runDrive(running: Drive): Promise<void> {

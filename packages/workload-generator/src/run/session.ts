@@ -1,3 +1,4 @@
+import type { QuorumSettings } from "@quorumfs/core";
 import type { Operation } from "../history/operation.js";
 import type { LiveSnapshot } from "../measure/live-counts.js";
 import type { EncodedMeasurements } from "../measure/measurements.js";
@@ -11,6 +12,8 @@ export interface SessionProgress {
 
 export interface SessionResult {
   readonly measurements: EncodedMeasurements;
+  /** N, R and W of the bucket. An S3 store does not tell them. */
+  readonly quorums?: QuorumSettings | undefined;
   /** Empty without --verify. */
   readonly history: readonly Operation[];
 }

@@ -14,6 +14,8 @@ export interface StoredFile {
 export interface FileStore {
   /** Whether deleting a file that does not exist succeeds, as in S3. */
   readonly deletesMissing?: boolean;
+  /** Absent in an S3 store. */
+  readonly buckets?: Pick<QuorumFs["buckets"], "known">;
   get(name: string, call: Call): Promise<{ readonly content: Uint8Array; readonly file: StoredFile }>;
   put(
     name: string,

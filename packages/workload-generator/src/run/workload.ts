@@ -47,7 +47,16 @@ export class Workload {
       const history = results.flatMap((result) => result.history);
       const verification = config.verify ? verify(history, clock) : undefined;
       const complete = !this.#stopped;
-      const report = makeReport({ version, startedAt, runId, config, complete, measurements, verification });
+      const report = makeReport({
+        version,
+        startedAt,
+        runId,
+        config,
+        quorums: results[0]?.quorums,
+        complete,
+        measurements,
+        verification,
+      });
       const points = measurements.series.points(measurements.endedMs);
       return { report, plots: plotsOf(points, groupLatencies(measurements)) };
     } finally {
