@@ -455,6 +455,9 @@ importers:
       '@quorumfs/rpc':
         specifier: workspace:*
         version: link:../rpc
+      '@quorumfs/s3-gateway':
+        specifier: workspace:*
+        version: link:../s3-gateway
       '@quorumfs/service':
         specifier: workspace:*
         version: link:../service

@@ -9,6 +9,7 @@ export type {
   PartitionOptions,
   ReplacedDisk,
 } from "./cluster/local-cluster.js";
+export type { ClusterS3 } from "./cluster/gateway.js";
 export type { DelayOptions, Direction, DropOptions, Fault } from "./faults/fault-table.js";
 export type { Party, SuperNodeParty } from "./faults/party.js";
 export { freePorts } from "./adapters/free-ports.js";

@@ -7,6 +7,7 @@ import type { DelayOptions, DropOptions, Fault } from "../faults/fault-table.js"
 import { FaultyNetwork } from "../faults/faulty-network.js";
 import { type Party, partyName, type SuperNodeParty, superNodeParty } from "../faults/party.js";
 import { Power } from "../faults/power.js";
+import type { ClusterS3, LocalGateway } from "./gateway.js";
 import type { Member, MemberDeps } from "./member.js";
 import type { ClusterConsoleOptions } from "./start-cluster.js";
 import { waitUntil } from "./wait-until.js";
@@ -86,6 +87,7 @@ export class LocalCluster implements AsyncDisposable {
   /** The client that this class uses to query the SuperNode. */
   #admin: Promise<QuorumFs> | undefined;
   #console: Console | undefined;
+  #gateway: LocalGateway | undefined;
   #closing: Promise<void> | undefined;
 
   /** Use `startCluster`. */
@@ -139,6 +141,23 @@ export class LocalCluster implements AsyncDisposable {
   async openConsole(options: ClusterConsoleOptions = {}): Promise<string> {
     this.#console ??= await this.#parts.startConsole(options);
     return this.#console.url;
+  }
+
+  /**
+   * The S3 endpoint, and a key with all rights, as the AWS SDK takes them: `new S3Client(cluster.s3)`.
+   *
+   * @throws QuorumError `invalid_argument` if the cluster was started without `s3: true`
+   */
+  get s3(): ClusterS3 {
+    if (this.#gateway) return this.#gateway.s3;
+    throw invalidArgument("this cluster serves no S3; start it with s3: true");
+  }
+
+  /** Starts the S3 gateway, as `startCluster({ s3: true })` does. Faults that name "client" apply to it. */
+  async openS3(): Promise<ClusterS3> {
+    const { startLocalGateway } = await import("./gateway.js");
+    this.#gateway ??= await startLocalGateway(await this.client(), { ...this.#parts.deps, dataDir: this.dataDir });
+    return this.#gateway.s3;
   }
 
   get dataDir(): string {
@@ -296,6 +315,7 @@ export class LocalCluster implements AsyncDisposable {
     const { superNodes, removeData } = this.#parts;
     this.heal();
     await this.#console?.close();
+    await this.#gateway?.close();
     await Promise.all(this.#clients.map((client) => client.close()));
     this.#clientPower.cut();
     await Promise.all(this.#dataNodes.map((node) => node.stop()));

@@ -49,6 +49,8 @@ export interface StartClusterOptions {
   readonly zones?: readonly string[];
   /** Serves the console on a free port, even while the SuperNode is down; see `cluster.consoleUrl`. Default: off. */
   readonly console?: boolean | ClusterConsoleOptions;
+  /** Serves S3 over plain HTTP on a free port; see `cluster.s3`. Default: off. */
+  readonly s3?: boolean;
   /** Timeout for the whole start; default 20,000. */
   readonly timeoutMs?: number;
 }
@@ -162,6 +164,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
     await Promise.all(nodesToStart.map((node) => node.start()));
     if (nodesToStart.length === nodes) await cluster.ready(timeoutMs);
     if (consoleOptions) await cluster.openConsole(consoleOptions);
+    if (options.s3) await cluster.openS3();
     return cluster;
   } catch (error) {
     await cluster.close();

@@ -8,6 +8,7 @@ import { freePorts, isPortFree } from "../adapters/free-ports.js";
 import { checkSuperNodeCount } from "../adapters/super-node-ports.js";
 import { waitUntil } from "../cluster/wait-until.js";
 import { type Party, partyName, type SuperNodeParty, superNodeParty } from "../faults/party.js";
+import { localAccessKey } from "../local-key.js";
 import { binaryScript } from "./binary-script.js";
 import { ProcessMember } from "./process-member.js";
 import type { ProcessEvent } from "./progress.js";
@@ -190,7 +191,7 @@ export class ProcessCluster implements AsyncDisposable {
       this.#emit({ kind: "checking" });
       await this.ready(timeoutMs);
       if (!this.gateway) return;
-      this.#s3Key = await localAccessKey(this.endpoints);
+      this.#s3Key = await localAccessKeyAt(this.endpoints);
       await this.#supervise([this.gateway]);
     };
     await Promise.race([startMembers(), exitedEarly]);
@@ -354,26 +355,9 @@ export class ProcessCluster implements AsyncDisposable {
   }
 }
 
-/**
- * The access key that `npm start` prints, so that S3 clients work at once. Reuses the key from an earlier start, or
- * creates one with full access.
- */
-async function localAccessKey(endpoints: readonly string[]): Promise<KeyPair> {
-  const name = "local";
-  const client = await connect({ endpoints });
-  try {
-    for await (const { credentials } of client.keys.watch()) {
-      const existingKey = credentials.find(
-        (credential) => credential.name === name && credential.expiresAtMs === undefined,
-      );
-      if (existingKey) return existingKey;
-      // The first update lists all keys, so there is no need to wait for more.
-      break;
-    }
-    return await client.keys.create(name, { allow: ["all:*"] });
-  } finally {
-    await client.close();
-  }
+async function localAccessKeyAt(endpoints: readonly string[]): Promise<KeyPair> {
+  await using client = await connect({ endpoints });
+  return await localAccessKey(client);
 }
 
 function startError(member: ProcessMember, cause: QuorumError): QuorumError {

@@ -46,6 +46,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "datanode",
     "platform",
     "rpc",
+    "s3-gateway",
     "service",
     "storage",
     "supernode",

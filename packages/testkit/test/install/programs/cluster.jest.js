@@ -2,7 +2,8 @@ const { QuorumError } = require("quorumfs");
 const { startCluster } = require("quorumfs/local-cluster");
 
 test("a cluster runs inside the test's process", async () => {
-  const cluster = await startCluster({ nodes: 3 });
+  const cluster = await startCluster({ nodes: 3, s3: true });
+  expect((await fetch(`${cluster.s3.endpoint}/files/a`)).status).toBe(403);
   const fs = await cluster.client();
   await fs.put("files/a", "hello");
   const { content } = await fs.get("files/a");
