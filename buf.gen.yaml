@@ -14,6 +14,8 @@ plugins:
       # Leaves DeepPartial and its kind unexported, so that one index can re-export every file.
       - exportCommonSymbols=false
       - outputPartialMethods=true
+      # TypeScript 7.1 rejects the type that this would add to our declarations.
+      - useExactTypes=false
       # Enums as constant objects: TypeScript's own enums are not erasable syntax.
       - enumsAsLiterals=true
   - local: [node, packages/proto/protoc-gen-descriptors.mjs]

@@ -10,6 +10,8 @@ import { rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
 import { root } from "./setup.mjs";
 
+// Since version 6, TypeScript loads them only on request.
+const nodeTypes = '/// <reference types="node" />\n';
 const target = join(root, "types");
 const temporary = mkdtempSync(join(tmpdir(), "quorumfs-types-"));
 try {
@@ -53,7 +55,7 @@ async function gathered(directory) {
       output.map(async ({ fileName, code }) => {
         // Strip the bundler's source markers, which name a temporary folder.
         const text = code.replace(/^\/\/(#region|#endregion| \.\.\/).*\n/gm, "");
-        return [fileName, (await format(fileName, text, { printWidth: 120 })).code];
+        return [fileName, (await format(fileName, nodeTypes + text, { printWidth: 120 })).code];
       }),
     ),
   );

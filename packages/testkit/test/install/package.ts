@@ -111,6 +111,11 @@ export function describePackage(installation: Installation): void {
       },
     );
 
+    test("type-checks the same program with the defaults of TypeScript 7.1", async () => {
+      const compiler = ["--yes", "--package", "typescript@7.1", "tsc"];
+      expect(await folder.run("npx", [...compiler, "--noEmit", "--skipDefaultLibCheck", "typed.ts"])).toBe("");
+    });
+
     test("works in Jest's default setup, which cannot load ES modules", async () => {
       await folder.run("jest", ["--testMatch", "**/*.jest.js"]);
     });
