@@ -348,3 +348,24 @@ test.each([
   const { s3 } = await configOf("server ~/data", `${user} ${variables}`);
   expect(s3.filter((arg) => arg.startsWith("--console-url"))).toEqual(expected);
 });
+
+test.each([
+  "MINIO_ROOT_USER: boss",
+  "- MINIO_ROOT_USER=boss",
+  "minio_root_user=boss",
+  "MINIO_ROOT_USER=",
+  "M\0I\0N\0I\0O\0",
+  "QUORUMFS_ENCRYPT_WHIT=boss",
+  "QUORUMFS_DATA_DIR=boss",
+])("the line %j of an environment file is refused by its number, and not quoted", async (line) => {
+  write("wrong", `\r\n# MINIO_ROOT_USER: comment\r\n${line}\r\n`);
+  await expect(configOf("server ~/data", `${user} CONFIG_ENV_FILE=~/wrong`)).rejects.toThrow(/^line 3 of (?!.*boss)/);
+});
+
+test("our own variables count in an environment file, and other lines are named", async () => {
+  write("mixed", "\uFEFFQUORUMFS_ENCRYPT_WITH=node.key\nTZ=UTC\nQUORUMFS_MINIO_RULES=true\n");
+  const { passedOn, minio } = await configOf("server ~/data", `${user} CONFIG_ENV_FILE=~/mixed`);
+  expect(passedOn.datanode).toContain("--encrypt-with=node.key");
+  expect(passedOn.supernode).toContain("--minio-rules=true");
+  expect(minio.notices).toEqual([expect.stringMatching(/^line 2 of .* is ignored/)]);
+});

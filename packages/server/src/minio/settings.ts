@@ -6,6 +6,7 @@ import { environmentName } from "@quorumfs/service/settings";
 import type { MinioCommand } from "./command.js";
 import { type DefaultBucket, parseDefaultBuckets } from "./default-buckets.js";
 import { drivesOf, peersToRebuildMin } from "./drives.js";
+import { flags as serverFlags } from "../flags.js";
 import type { LocalFiles } from "./local-files.js";
 import { mentionsOpenId, openIdNotices, type OpenIdRole, openIdRolesOf } from "./openid.js";
 import { type RootUser, rootUserOf } from "./root-user.js";
@@ -55,6 +56,8 @@ export function translateMinio(
   const { flags } = command;
   const { files, anyHost } = context;
   const variables = new Variables(context.environment, files);
+  const environment = { ...context.environment };
+  for (const [name, { value }] of variables.ours) environment[name] = value;
   if (flags.config ?? variables.take("CONFIG")) {
     throw invalidArgument("MinIO's YAML file cannot be read; put its drives and addresses on the command line");
   }
@@ -95,7 +98,7 @@ export function translateMinio(
     // Elsewhere, the console answers to every name unless some are listed.
     "console-name": isLoopback(consoleHost) ? consoleUrl?.hostname : undefined,
     domain: variables.take("DOMAIN")?.replaceAll(" ", ""),
-    "cors-origin": corsOriginsOf(origins, context.environment).join(","),
+    "cors-origin": corsOriginsOf(origins, environment).join(","),
     region: variables.take("SITE_REGION", "REGION_NAME", "REGION"),
     "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
     "minio-metrics": metricsAuth === "jwt" ? "token" : metricsAuth,
@@ -107,7 +110,7 @@ export function translateMinio(
   const hasPeers =
     drives.peers.length > 0 ||
     command.ourArgs.some((arg) => /^--peers(=|$)/.test(arg)) ||
-    Boolean(context.environment[environmentName("peers")]);
+    Boolean(environment[environmentName("peers")]);
   const root = rootUserOf(variables, { hasPeers });
   const [roles, webhooks] = [openIdRolesOf(variables), webhookTargetsOf(variables)];
   const buckets = parseDefaultBuckets([...drives.buckets, variables.take("DEFAULT_BUCKETS") ?? ""].join(","));
@@ -127,9 +130,10 @@ export function translateMinio(
   const added = Object.entries(ours).flatMap(([flag, value]) =>
     value ? [[environmentName(flag), value] as const] : [],
   );
+  requireEffect(variables, new Map(added));
   const scheme = certificate ? "https" : "http";
   return {
-    environment: { ...context.environment, ...Object.fromEntries(added) },
+    environment: { ...environment, ...Object.fromEntries(added) },
     minio: {
       s3Host,
       console: { host: consoleHost, port: consolePort },
@@ -210,4 +214,14 @@ function certificatesOf({ flags }: MinioCommand, { files, homeDirectory }: Minio
   });
   if (found.length === 0 && flags["certs-dir"]) notices.push(`${directory} has no public.crt, so S3 uses plain HTTP`);
   return { directory, pair: found.length > 0 ? pair : undefined, notices };
+}
+
+/** @throws QuorumError `invalid_argument` if one of our variables in the environment file would change nothing */
+function requireEffect({ ours }: Variables, translated: ReadonlyMap<string, string>): void {
+  const known = new Set([...Object.keys(serverFlags), "config"].map(environmentName));
+  for (const [name, { value, place }] of ours) {
+    if (!known.has(name)) throw invalidArgument(`${place} sets ${name}, which is no setting of quorumfs-server`);
+    if ((translated.get(name) ?? value) === value) continue;
+    throw invalidArgument(`${place} sets ${name}, which MinIO's command and variables decide; use those, or a flag`);
+  }
 }

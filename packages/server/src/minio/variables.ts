@@ -1,6 +1,7 @@
 /** The `MINIO_*` variables. Each that is read counts as honored, so that all others can be named at the start. */
 import { isAbsolute, join } from "node:path";
 import { invalidArgument } from "@quorumfs/core";
+import { environmentPrefix } from "@quorumfs/service/settings";
 import type { LocalFiles } from "./local-files.js";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -21,6 +22,8 @@ export function isOff(value: string | undefined): boolean {
 export class Variables {
   /** Warnings about the environment file. */
   readonly notices: string[] = [];
+  /** The `QUORUMFS_*` variables in that file, by their full names. `place` names the line. */
+  readonly ours = new Map<string, { readonly value: string; readonly place: string }>();
   readonly #files: LocalFiles;
   readonly #values = new Map<string, string>();
   readonly #taken = new Set<string>();
@@ -30,7 +33,9 @@ export class Variables {
     this.#files = files;
     for (const [name, value = ""] of Object.entries(environment)) this.#set(name, value);
     // As in MinIO, this file overrides the environment.
-    for (const line of this.takeFile("CONFIG_ENV_FILE")?.split("\n") ?? []) this.#readLine(line.trim());
+    const file = this.findFile("CONFIG_ENV_FILE");
+    const lines = (file && files.read(file.path))?.split(/\r\n?|\n/) ?? [];
+    for (const [index, line] of lines.entries()) this.#readLine(line.trim(), `line ${index + 1} of ${file?.path}`);
   }
 
   get names(): readonly string[] {
@@ -89,15 +94,29 @@ export class Variables {
     return isOff(this.peek(enable + id));
   }
 
-  #readLine(line: string): void {
-    const [, name = "", text = ""] = /^(?:export\s+)?(\w+)\s*=(.*)$/.exec(line) ?? [];
+  /** Messages never quote the line, which may have a secret. */
+  #readLine(line: string, place: string): void {
+    if (line === "" || /^[#;]/.test(line)) return;
+    if (line.includes("\0")) throw invalidArgument(`${place} is not text in UTF-8; save the file in that encoding`);
+    const [, name = "", text = ""] = /^(?:export\s+)?(\w[\w.-]*)\s*=(.*)$/s.exec(line) ?? [];
+    if (!name.startsWith(prefix) && !name.startsWith(environmentPrefix)) {
+      const meant = /\b(MINIO|QUORUMFS)_\w+/i.exec(name || line)?.[0];
+      if (meant) throw invalidArgument(`${place} must have the form ${meant.toUpperCase()}=VALUE`);
+      this.notices.push(`${place} is ignored, because it sets no variable of MinIO or QuorumFS`);
+      return;
+    }
     const whole = /^\s*(["']?)(.*)\1$/.exec(text)?.[2] ?? "";
     const withoutComment = /^\s*(["'])(.*?)\1(?:\s+#.*)?$/.exec(text)?.[2] ?? text.replace(/\s#.*/, "").trim();
     // MinIO takes the whole line, so clients may be using the secret with what looks like a comment.
     const keepsComment = withoutComment !== whole && freeSecret.test(name);
     if (keepsComment)
       this.notices.push(`the # in ${name} and what follows are part of the secret; give a comment a line of its own`);
-    this.#set(name, keepsComment ? whole : withoutComment);
+    const value = keepsComment ? whole : withoutComment;
+    if (name.startsWith(environmentPrefix)) this.ours.set(name, { value, place });
+    // To take the other value away could bring back the default password.
+    else if (value === "" && this.#values.has(name.slice(prefix.length)))
+      throw invalidArgument(`${place} leaves ${name} empty, which is also set to a value; remove one of the two`);
+    else this.#set(name, value);
   }
 
   #set(name: string, value: string): void {
