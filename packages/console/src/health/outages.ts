@@ -1,4 +1,4 @@
-/** How down and full DataNodes affect each bucket, given its quorums. */
+/** How down and full DataNodes affect each bucket, given its quorums, and whether it has reached its quota. */
 import type { ClusterStatus, NodeInfo, PartitionInfo } from "@quorumfs/client";
 import { isInternalBucket } from "@quorumfs/core";
 import type { BucketOutage, Condition } from "../api/index.js";
@@ -6,6 +6,7 @@ import { quorumMeaning } from "../views/quorum-meaning.js";
 
 /** More names do not fit a headline; the conditions list them all. */
 const namesInHeadlineMax = 4;
+const quotaText = "cannot be written: the quota is reached";
 
 export interface Availability {
   readonly outages: readonly BucketOutage[];
@@ -20,21 +21,24 @@ export function availabilityOf(status: ClusterStatus, partitions: readonly Parti
   const buckets = status.buckets.filter(({ name }) => !isInternalBucket(name));
   const runningNodes = nodes.filter(({ state }) => state !== "down");
   const nodesWithRoom = runningNodes.filter(({ load }) => load?.full !== true);
-  if (nodesWithRoom.length === nodes.length) return { outages: [], conditions: [], headline: undefined };
+  if (nodesWithRoom.length === nodes.length && !buckets.some(({ full }) => full))
+    return { outages: [], conditions: [], headline: undefined };
   const shareWithoutQuorum = shortfall(partitions, runningNodes);
   const shareWithoutRoom = shortfall(partitions, nodesWithRoom);
-  const outages = buckets.flatMap(({ name, readQuorum: read, writeQuorum: write, durability }) => {
+  const outages = buckets.flatMap(({ name, readQuorum: read, writeQuorum: write, durability, full }) => {
     const { writesTolerate } = quorumMeaning({ replicas, read, write }, durability);
     const unreadable = shareWithoutQuorum(read);
     // A write needs enough running replicas for its vote, and W of them with room for its content.
     const unwritable = Math.max(shareWithoutQuorum(replicas - writesTolerate), shareWithoutRoom(write));
+    if (full && unreadable === 0) return [{ bucket: name, unreadable, unwritable: 1, text: quotaText }];
     return unwritable === 0 ? [] : [{ bucket: name, unreadable, unwritable, text: outageText(unreadable, unwritable) }];
   });
   if (outages.length === 0) return { outages, conditions: [], headline: undefined };
 
   // A bucket that requires more than a majority is meant to stop early, so that does not count as a cluster failure.
   const healthyCount = buckets.length - outages.length;
-  const level = healthyCount === 0 || shareWithoutRoom(Math.floor(replicas / 2) + 1) > 0 ? "error" : "warning";
+  const haveAllFailed = healthyCount === 0 && outages.every(({ text }) => text !== quotaText);
+  const level = haveAllFailed || shareWithoutRoom(Math.floor(replicas / 2) + 1) > 0 ? "error" : "warning";
   const healthyText = healthyCount === 1 ? "The other bucket works." : `The other ${healthyCount} buckets work.`;
   return {
     outages,

@@ -315,6 +315,12 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await submit("Save");
     await see("stage: a & b");
     expect((await admin.stat(name)).file.attributes).toEqual({ owner: "finance", "s3:tags": "stage=a+%26+b" });
+    // New tags make no new version.
+    await press("Edit metadata and tags");
+    await field("Value").fill("final");
+    await submit("Save");
+    await see("stage: final");
+    await see(new RegExp(`^version ${(await admin.stat(name)).file.versionId} ·`), panel("History"));
     const oldest = panel("History").locator("li").nth(3);
     const [download] = await Promise.all([page.waitForEvent("download"), activate(oldest.getByRole("link"))]);
     expect(await readFile(await download.path(), "utf8")).toBe("first");

@@ -2,6 +2,7 @@ import { expect, test } from "@jest/globals";
 import { clusterConditions } from "../../src/health/conditions.js";
 import { machinesOf } from "../../src/health/machines.js";
 import { NodeTrends } from "../../src/health/node-trends.js";
+import { availabilityOf } from "../../src/health/outages.js";
 
 /** Three machines with two DataNodes, a SuperNode and a gateway each. @param down the addresses of what is down */
 function messages(down: RegExp, condition: string): readonly string[] {
@@ -39,4 +40,13 @@ test("processes that fail on a machine that still runs, or on different machines
     "The S3 gateway at n2:9000 is down.",
     "The S3 gateway at n3:9000 is down.",
   ]);
+});
+
+test("a bucket at its quota is not said to work", () => {
+  const buckets = [true, false].map((full) => ({ name: full ? "logs" : "files", full, readQuorum: 1, writeQuorum: 1 }));
+  const status = { nodes: [{ id: 1, state: "up" }], replicas: 1, buckets };
+  expect(availabilityOf(status, [{ nodes: [1], joining: [] }]).headline).toEqual({
+    level: "warning",
+    text: "Bucket logs cannot be written: the quota is reached. The other bucket works.",
+  });
 });

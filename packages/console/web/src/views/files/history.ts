@@ -56,7 +56,7 @@ interface Shown {
 function item(shown: Shown): HTMLElement {
   const { file, version, onChanged } = shown;
   const { versionId, isLatest, isDeleteMarker, size, modifiedAtMs, legalHold, retention } = version;
-  const name = isDeleteMarker ? `the deletion of ${formatTime(modifiedAtMs)}` : `version ${version.version}`;
+  const name = isDeleteMarker ? `the deletion of ${formatTime(modifiedAtMs)}` : `version ${versionId}`;
   const remove = may("purge", file) && !legalHold && iconButton("trash", `Remove ${name}`, () => purgeVersion(shown));
   if (isDeleteMarker) return listItem(formatTime(modifiedAtMs), "deleted", remove);
   const title = [formatTime(modifiedAtMs), " ", isLatest && h("span", { class: "tag tone-good" }, "current")];
