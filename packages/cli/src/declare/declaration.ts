@@ -2,7 +2,7 @@
  * A file that declares buckets, notification targets, and who may do what. All of it is read, and compared with the cluster, before
  * anything changes, so that a mistake near its end does not leave the cluster half changed.
  */
-import { anonymousName, checkTargetName, isInternalBucket } from "@quorumfs/core";
+import { anonymousName, checkTargetName, isInternalBucket, QuorumError } from "@quorumfs/core";
 import { stringify } from "yaml";
 import { declaredBucket, type DeclaredBucket, planBucket, readBucket } from "./buckets.js";
 import {
@@ -239,7 +239,12 @@ export async function describe(
 ): Promise<{ readonly value: object; readonly yaml: string }> {
   const buckets = [];
   for (const bucket of await fs.buckets.list(options)) {
-    buckets.push(declaredBucket(bucket, (await fs.buckets.settings(bucket.name, options)).settings));
+    try {
+      buckets.push(declaredBucket(bucket, (await fs.buckets.settings(bucket.name, options)).settings));
+    } catch (thrown) {
+      // It may have been deleted since the listing.
+      if (QuorumError.from(thrown).code !== "not_found") throw thrown;
+    }
   }
   const notificationTargets = await fs.notificationTargets.list(options);
   const { policies = [], groups = [], keys = undefined } = withKeys ? await currentAccess({ fs, options }) : {};

@@ -129,3 +129,17 @@ test("key create and key set accept an expiry, and a backup without secrets keep
   expect(await key("set guest --allow list:uploads")).toMatchObject({ allow: ["list:uploads"], expiresAt });
   expect(await key("set guest --expires never")).not.toHaveProperty("expiresAt");
 });
+
+test("an export leaves out a bucket that is deleted meanwhile", async () => {
+  await fs.buckets.create("fleeting");
+  const client = await cluster.client();
+  jest.spyOn(client.buckets, "list").mockResolvedValue(await fs.buckets.list());
+  await fs.buckets.delete("fleeting");
+  const ended = await bench.run(["export"], { connectTo: async () => client });
+  expect(ended).toMatchObject({ code: 0, out: expect.not.stringContaining("fleeting") });
+});
+
+test("empty tags in a lifecycle rule are refused for what they are", async () => {
+  const text = "buckets:\n- name: logs\n  lifecycle:\n  - id: old\n    expireDays: 1\n    tags:\n";
+  expect(await apply(text)).toMatch(/^exit 2: .*for none, leave the field out/);
+});

@@ -19,7 +19,8 @@ export function isListOf(value: unknown, isValid: (text: string) => boolean): va
 }
 
 export function checkTags(tags: unknown, { countMax, owner }: { countMax: number; owner: string }): void {
-  ensure(isRecord(tags) && Object.keys(tags).length <= countMax, `${owner} can have at most ${countMax} tags`);
+  ensure(isRecord(tags), `the tags of ${owner} must be pairs like { team: web }; for none, leave the field out`);
+  ensure(Object.keys(tags).length <= countMax, `${owner} can have at most ${countMax} tags`);
   for (const [key, value] of Object.entries(tags)) {
     const isWithinLimits = key.length > 0 && key.length <= 128 && typeof value === "string" && value.length <= 256;
     ensure(isWithinLimits, "a tag needs a key of 1 to 128 characters, and a value of at most 256");
