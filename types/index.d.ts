@@ -1,3 +1,4 @@
+/// <reference types="node" />
 import {
   AbortedUpload,
   AcceptedAuditFinding,

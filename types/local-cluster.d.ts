@@ -1,3 +1,4 @@
+/// <reference types="node" />
 import {
   BinaryReader,
   BinaryWriter,
@@ -229,15 +230,11 @@ type DeepPartial<T> = T extends Builtin
         : T extends {}
           ? { [K in keyof T]?: DeepPartial<T[K]> }
           : Partial<T>;
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin
-  ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }
 interface Exit {
   readonly code: number | null;
@@ -911,6 +908,8 @@ interface SuperNodeConfig {
   readonly initialNodes: number;
   /** Whether a new cluster has the bucket `files`. Default: true. */
   readonly hasFirstBucket?: boolean;
+  /** New buckets treat policies and leading slashes as MinIO does. Default: false. */
+  readonly hasMinioRules?: boolean;
   /** A DataNode that is silent for this long is suspect. */
   readonly suspectAfterMs: number;
   /** A DataNode that is silent for this long is down. */
@@ -1074,6 +1073,17 @@ declare class Member {
    */
   kill(): Promise<void>;
 }
+/** What an S3 client needs, under the names of the AWS SDK's configuration. */
+interface ClusterS3 {
+  /** `http://127.0.0.1:PORT`. */
+  readonly endpoint: string;
+  readonly region: string;
+  readonly credentials: {
+    readonly accessKeyId: string;
+    readonly secretAccessKey: string;
+  };
+  readonly forcePathStyle: true;
+}
 /** One of the cluster's DataNodes. */
 interface LocalNode {
   /** The number that `kill`, `restart` and other methods take. Nodes are numbered from 1, in order of creation. */
@@ -1150,6 +1160,14 @@ declare class LocalCluster implements AsyncDisposable {
   get consoleUrl(): string | undefined;
   /** Starts the console, as `startCluster({ console: true })` does, and returns its URL. */
   openConsole(options?: ClusterConsoleOptions): Promise<string>;
+  /**
+   * The S3 endpoint, and a key with all rights, as the AWS SDK takes them: `new S3Client(cluster.s3)`.
+   *
+   * @throws QuorumError `invalid_argument` if the cluster was started without `s3: true`
+   */
+  get s3(): ClusterS3;
+  /** Starts the S3 gateway, as `startCluster({ s3: true })` does. Faults that name "client" apply to it. */
+  openS3(): Promise<ClusterS3>;
   get dataDir(): string;
   /** The seed for random faults. Pass it to `startCluster` to reproduce them. */
   get seed(): number;
@@ -1224,6 +1242,8 @@ interface StartClusterOptions {
   readonly zones?: readonly string[];
   /** Serves the console on a free port, even while the SuperNode is down; see `cluster.consoleUrl`. Default: off. */
   readonly console?: boolean | ClusterConsoleOptions;
+  /** Serves S3 over plain HTTP on a free port; see `cluster.s3`. Default: off. */
+  readonly s3?: boolean;
   /** Timeout for the whole start; default 20,000. */
   readonly timeoutMs?: number;
 }
@@ -1327,6 +1347,7 @@ declare class ProcessMember {
 export {
   type AddNodeOptions,
   type ClusterConsoleOptions,
+  type ClusterS3,
   type DelayOptions,
   type Direction,
   type DiskSnapshot,

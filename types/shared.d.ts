@@ -1,3 +1,4 @@
+/// <reference types="node" />
 import { ReadableStream } from "node:stream/web";
 import { BinaryReader as BinaryReader$1, BinaryWriter as BinaryWriter$1 } from "@bufbuild/protobuf/wire";
 
@@ -1328,6 +1329,8 @@ interface BucketSettings {
   readonly notifications?: readonly NotificationRule[];
   /** Gateways take the key `/a/b` for `a/b`, as MinIO does. An import from MinIO sets it. */
   readonly leadingSlash?: "drop";
+  /** A policy that is saved through S3 applies only to callers without a key, as in MinIO. */
+  readonly policyMeaning?: "minio";
   /** Gateways with `--website-port` or `--website-domain` serve the bucket's public files to browsers. */
   readonly website?: WebsiteSettings;
   /** Removing it deletes no snapshot. It rests while the bucket is a read-only copy from another site. */
@@ -1541,15 +1544,11 @@ type DeepPartial<T> = T extends Builtin
         : T extends {}
           ? { [K in keyof T]?: DeepPartial<T[K]> }
           : Partial<T>;
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin
-  ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }
 /** The SDK uses dates only to report times. No code reads the current time through this type. */
 type WallDate = Date;
@@ -2182,6 +2181,8 @@ interface ListBucketsOptions extends OperationOptions {
 interface CreateBucketOptions extends OperationOptions {
   /** For gateways: the requesting access key's name, which is recorded in the event. */
   readonly actsFor?: string;
+  /** For a copy of another bucket: it does not get the settings of the server's `--minio-rules`. */
+  readonly ignoresMinioRules?: boolean;
   /** R; default: a majority of N or, if W is given, the smallest that overlaps with it. */
   readonly readQuorum?: number;
   /** W; default: the smallest that overlaps with R. */

@@ -377,6 +377,8 @@ export interface ListBucketsOptions extends OperationOptions {
 export interface CreateBucketOptions extends OperationOptions {
   /** For gateways: the requesting access key's name, which is recorded in the event. */
   readonly actsFor?: string;
+  /** For a copy of another bucket: it does not get the settings of the server's `--minio-rules`. */
+  readonly ignoresMinioRules?: boolean;
   /** R; default: a majority of N or, if W is given, the smallest that overlaps with it. */
   readonly readQuorum?: number;
   /** W; default: the smallest that overlaps with R. */

@@ -46,6 +46,7 @@ export * from "./policy/decide.js";
 export { dependsOnTags, withExistingTags } from "./policy/existing-tags.js";
 export * from "./policy/ip-range.js";
 export * from "./access/admin-task.js";
+export * from "./policy/minio-bucket-policy.js";
 export * from "./policy/minio-policies.js";
 export { compilePolicy, compileStoredPolicy } from "./policy/policy.js";
 export * from "./policy/question.js";

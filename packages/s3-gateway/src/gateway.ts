@@ -70,7 +70,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const service = config.kms && (await openKeyService(config.kms, parts));
   const accepted = service && new AcceptedKeys(service, record);
   const kms = accepted && withS3Errors(accepted);
-  const context = { ...parts, kms, encryptsByDefault, region, anonymousRefusals: new FailureLog(parts) };
+  const context = { ...parts, kms, encryptsByDefault, region, refusalReasons: new FailureLog(parts) };
   // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());

@@ -31,6 +31,8 @@ export interface SuperNodeConfig {
   readonly initialNodes: number;
   /** Whether a new cluster has the bucket `files`. Default: true. */
   readonly hasFirstBucket?: boolean;
+  /** New buckets treat policies and leading slashes as MinIO does. Default: false. */
+  readonly hasMinioRules?: boolean;
   /** A DataNode that is silent for this long is suspect. */
   readonly suspectAfterMs: number;
   /** A DataNode that is silent for this long is down. */
@@ -163,6 +165,11 @@ export const flags = {
       "Number of DataNodes to wait for before the cluster starts storing files; a machine counts once, and with 1 its disks hold the copies",
   },
   "first-bucket": { type: "boolean", default: true, describe: "Give a new cluster the bucket `files`" },
+  "minio-rules": {
+    type: "boolean",
+    default: false,
+    describe: "New buckets behave as in MinIO: their policy binds only anonymous callers, and the key /a means a",
+  },
   "dead-after": {
     type: "string",
     default: "15m",
@@ -256,6 +263,7 @@ export function binaryConfigOf(values: SuperNodeFlags): BinaryConfig {
       generation: values.generation,
       replicas: values.replicas,
       initialNodes: values["initial-nodes"],
+      hasMinioRules: values["minio-rules"],
       hasFirstBucket: values["first-bucket"],
       deadAfterMs: values["dead-after"] === "0" ? 0 : parseDuration(values["dead-after"]),
       lifecycleDayMs: parseDuration(values["lifecycle-day"]),

@@ -203,6 +203,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     heartbeats,
     changes,
     initialNodes,
+    hasMinioRules: config.hasMinioRules,
     hasFirstBucket: config.hasFirstBucket ?? true,
     partitions,
     silences: silencesFor(deadAfterMs, config.movedAfterMs),
@@ -273,7 +274,17 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   // What is needed to refuse a new feature until every process of the cluster runs a release that supports it.
   const upgradeGate = { state, roster, gateways, network, hasTls };
   const onEnvelopes = envelopeGate({ ...upgradeGate, changes, clock, log });
-  const buckets = new Buckets({ ...upgradeGate, auditModes, changes, requests, initialNodes, notice, clock, log });
+  const buckets = new Buckets({
+    ...upgradeGate,
+    hasMinioRules: config.hasMinioRules,
+    auditModes,
+    changes,
+    requests,
+    initialNodes,
+    notice,
+    clock,
+    log,
+  });
   const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
   const usage = new BucketUsage({ ...quotas, disk });
   const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });

@@ -77,6 +77,11 @@ export const set = command({
       describe: "drop: gateways take the key /a/b for a/b, as MinIO does",
       requiresArg: true,
     },
+    "policy-meaning": {
+      choices: ["minio", "aws"] as const,
+      describe: "minio: a policy that is saved through S3 from now on applies only to callers without a key",
+      requiresArg: true,
+    },
     ...websiteOptions,
     tag: { ...text, array: true, describe: "Set a tag, as KEY=VALUE; repeatable" },
     untag: { ...text, array: true, describe: "Remove the tag with this key; repeatable" },
@@ -98,6 +103,7 @@ export const set = command({
       "block-public": block,
       "cors-origin": origins,
       "leading-slash": slash,
+      "policy-meaning": meaning,
       acl,
       encryption,
     } = values;
@@ -123,6 +129,7 @@ export const set = command({
       encryption: encryption === "none" ? null : encryption,
       tags: tag.length + untag.length > 0 ? changedTags(settings.tags, { tag, untag }) : undefined,
       leadingSlash: slash === "keep" ? null : slash,
+      policyMeaning: meaning === "aws" ? null : meaning,
       website: websiteOf(values, settings.website),
       // These have the commands `lifecycle`, `notify` and `snapshot schedule`.
       lifecycle: undefined,
@@ -245,6 +252,7 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     quotaBytes: [asFact(protection.quotaBytes)],
     lifecycle: [["lifecycle", info.settings.lifecycle ? [`see \`quorumfs lifecycle list ${name}\``] : []]],
     notifications: [["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []]],
+    policyMeaning: info.settings.policyMeaning ? [["policy meaning", ["as in MinIO, if saved through S3"]]] : [],
     leadingSlash: info.settings.leadingSlash ? [["leading slash", ["dropped from the keys of S3 requests"]]] : [],
     website: website ? [["website", websiteLines(website).concat(siteAddress ?? [])]] : [],
     snapshotSchedule: info.settings.snapshotSchedule

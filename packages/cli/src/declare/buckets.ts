@@ -16,6 +16,7 @@ import {
   checkFeedKeepMs,
   checkSettingsChange,
   formatBytes,
+  minioSettings,
   parseBytes,
   parseDuration,
   publicAccessBlock,
@@ -176,8 +177,10 @@ function settingsChange(
   before: BucketSettings,
   prune: boolean,
 ): BucketSettingsChange {
+  // The server's `--minio-rules` gives these to a bucket that this very file creates.
+  const prunable = documentSettings.filter((kind) => !(before.policyMeaning && kind in minioSettings));
   const prunedSettings: BucketSettingsChange = Object.fromEntries(
-    prune ? [...documentSettings, "quotaBytes"].map((kind) => [kind, null]) : [],
+    prune ? [...prunable, "quotaBytes"].map((kind) => [kind, null]) : [],
   );
   const desiredSettings = { ...before, ...prunedSettings, ...settings };
   if (access !== undefined) {

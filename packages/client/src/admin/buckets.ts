@@ -72,6 +72,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
         ...(audit !== undefined && { audit: fromAuditSetting(audit) }),
         ...(settings !== "{}" && { settings }),
         ...(store && { store: fromBucketStoreChange(store) }),
+        ignoresMinioRules: options.ignoresMinioRules,
         actsFor: options.actsFor,
       };
       const title = `bucket create ${name}`;

@@ -17,6 +17,7 @@ import {
   envelopeOf,
   hasEnvelope,
   isInternalBucket,
+  minioSettings,
   type KeyVersion,
   keyVersionText,
   isPolicyPublic,
@@ -266,7 +267,15 @@ class BucketRestorer {
     if (options.dryRun) return target;
     if (existing && getsProtection && saved.versioning) await cluster.buckets.setSettings(bucket, protection, call);
     let info =
-      existing ?? (await cluster.buckets.create(bucket, { ...call, ...quorums, ...protection, durability, audit }));
+      existing ??
+      (await cluster.buckets.create(bucket, {
+        ...call,
+        ...quorums,
+        ...protection,
+        durability,
+        audit,
+        ignoresMinioRules: true,
+      }));
     if (isRebuild && info.audit === "off" && audit !== "off")
       info = await cluster.buckets.setAudit(bucket, audit, call);
     if ((isRebuild || !existing) && info.feedKeepMs === undefined && feedKeepMs !== undefined) {
@@ -313,7 +322,8 @@ class BucketRestorer {
     const { revision, settings } = await cluster.buckets.settings(bucket, call);
     const { encryption: _kept, ...existing } = gatewaySettings(settings);
     const isResumed = isInterimPolicy(existing.policy);
-    const mayChange = isResumed || (mayChangeSettings && Object.keys(existing).length === 0);
+    const isAsCreated = Object.keys(existing).length === 0 || isDeepStrictEqual(existing, minioSettings);
+    const mayChange = isResumed || (mayChangeSettings && isAsCreated);
     const denials = from !== bucket && mayChange && policyOfCopy(policy, { from, to: bucket });
     const desired =
       from === bucket ? saved : { ...others, publicAccessBlock: block, ...(denials && { policy: denials }) };

@@ -72,6 +72,7 @@ export async function createBucket(
   const { versioning, objectLock } = interim;
   const info = await cluster.buckets.create(name, {
     ...call,
+    ignoresMinioRules: true,
     ...(versioning && { versioning }),
     ...(objectLock && { objectLock }),
   });

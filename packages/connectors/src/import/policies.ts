@@ -9,6 +9,7 @@ import {
   invalidArgument,
   isBasicPolicy,
   isRecord,
+  onlyWithoutKey,
 } from "@quorumfs/core";
 import { reasonOf, type Say } from "./remark.js";
 
@@ -98,12 +99,6 @@ export function minioBucketPolicyOf(text: string, bucket: string, say: Say): str
 
 function namesIn(principal: unknown): string[] {
   return [isRecord(principal) ? principal["AWS"] : principal].flat().map(String);
-}
-
-function onlyWithoutKey(statement: Statement): Statement {
-  const conditions = isRecord(statement["Condition"]) ? statement["Condition"] : {};
-  const StringEquals: unknown = { ...Object(conditions["StringEquals"]), "aws:PrincipalType": "Anonymous" };
-  return { ...statement, Condition: { ...conditions, StringEquals } };
 }
 
 /** @throws what `check` throws for a Deny */

@@ -51,9 +51,9 @@ interface Translation<Setting> {
 }
 
 const translations: {
-  readonly [Name in Exclude<SettingKind, "quotaBytes" | "leadingSlash" | "snapshotSchedule">]: Translation<
-    BucketSettings[Name]
-  >;
+  readonly [
+    Name in Exclude<SettingKind, "quotaBytes" | "leadingSlash" | "policyMeaning" | "snapshotSchedule">
+  ]: Translation<BucketSettings[Name]>;
 } = {
   versioning: { resource: "versioning", translate: versioningOf },
   objectLock: {

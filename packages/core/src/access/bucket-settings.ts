@@ -86,6 +86,8 @@ export interface BucketSettings {
   readonly notifications?: readonly NotificationRule[];
   /** Gateways take the key `/a/b` for `a/b`, as MinIO does. An import from MinIO sets it. */
   readonly leadingSlash?: "drop";
+  /** A policy that is saved through S3 applies only to callers without a key, as in MinIO. */
+  readonly policyMeaning?: "minio";
   /** Gateways with `--website-port` or `--website-domain` serve the bucket's public files to browsers. */
   readonly website?: WebsiteSettings;
   /** Removing it deletes no snapshot. It rests while the bucket is a read-only copy from another site. */
@@ -210,6 +212,12 @@ const rows = {
     group: "requests",
     actions: { read: "s3:GetBucketLocation", change: "quorumfs:ConfigureBucket" },
     check: (handling) => ensure(handling === "drop", "leadingSlash must be drop"),
+  },
+  policyMeaning: {
+    title: "meaning of policies",
+    group: "requests",
+    actions: { read: "s3:GetBucketLocation", change: "s3:PutBucketPolicy" },
+    check: (meaning) => ensure(meaning === "minio", "policyMeaning must be minio"),
   },
   website: {
     title: "website",

@@ -56,7 +56,7 @@ export function fromMinioPolicy(given: string, bucket?: string): string {
 }
 
 /** Undoes {@link fromMinioPolicy}, for MinIO's clients, which also insist on a list of statements. */
-export function toMinioPolicy(text: string): { readonly Statement: readonly object[] } {
+export function toMinioPolicy(text: string): { readonly Statement: readonly Statement[] } {
   const { document, statements } = unmarked(text);
   return { ...document, Statement: statements };
 }
@@ -133,6 +133,10 @@ function unmarked(text: string) {
   const textOf = (statement: Statement) => JSON.stringify({ Sid: "", ...statement });
   const twins = new Set(statements.flatMap(twinsOf).map(textOf));
   return { document, statements: statements.filter((statement) => !twins.has(textOf(statement))) };
+}
+
+export function statementsIn(policy: string): readonly Statement[] {
+  return parse(policy).statements;
 }
 
 function parse(text: string) {

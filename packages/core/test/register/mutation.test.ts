@@ -129,7 +129,9 @@ describe("a transfer round, which moves a value to the new replicas during a lay
     const other = new Mutation(request);
     other.start();
     const ends = [n1, n2].flatMap((node) => other.onFailure(1, node, "gone"));
-    expect(ends).toMatchObject([{ kind: "done", outcome: { kind: "quorum_unavailable", needed: 2, got: 1, isAtMost: true } }]);
+    expect(ends).toMatchObject([
+      { kind: "done", outcome: { kind: "quorum_unavailable", needed: 2, got: 1, isAtMost: true } },
+    ]);
   });
 
   test("proposes nothing if it finds no value", () => {

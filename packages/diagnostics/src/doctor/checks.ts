@@ -21,6 +21,7 @@ import {
   checkSuperNode,
   checkVersions,
 } from "./check-members.js";
+import { checkMinioRules } from "./check-minio-rules.js";
 import { checkPolicies } from "./check-policies.js";
 import { checkQuarantine } from "./check-quarantine.js";
 import { checkShards } from "./check-shards.js";
@@ -56,6 +57,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   tls: checkTls,
   password: checkPassword,
   policies: checkPolicies,
+  minio: checkMinioRules,
   versions: checkVersions,
   nodejs: checkRuntime,
   events: checkEvents,

@@ -1,4 +1,5 @@
 import { QuorumError } from "@quorumfs/core";
+import { findMinioSurprises, type MinioSurprise } from "./check-minio-rules.js";
 import type {
   ClusterEvent,
   ClusterStatus,
@@ -39,6 +40,7 @@ export interface Facts {
   readonly disks: readonly NodeDisk[] | undefined;
   /** Callers from the last few minutes; known only while TLS is optional. */
   readonly plaintextCallers: readonly PlaintextCallerInfo[];
+  readonly minioSurprises?: readonly MinioSurprise[];
   /** The named policies, and those of service accounts. */
   readonly policies?: readonly { readonly title: string; readonly text: string }[];
   /** Whether MinIO's default user and password work. */
@@ -127,6 +129,7 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
     ...(status.tls !== "off" && (await track("policies", () => accessFactsOf(cluster, call)))),
     gatewayKeys: (gateways.length > 0 && (await reportedKeys(cluster, call))) || [],
     sites: await siteBucketsOf(cluster, status, call),
+    minioSurprises: status.ready ? await findMinioSurprises(cluster, status.buckets, call) : [],
     errors: recentErrors,
   };
 }

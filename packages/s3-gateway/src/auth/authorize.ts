@@ -12,8 +12,10 @@ import {
   decide,
   decideInSnapshot,
   type Decision,
+  denialsOfKeys,
   dependsOnTags,
   hasBusinessIn,
+  minioAdvice,
   noPolicy,
   objectAclPolicy,
   type Policy,
@@ -45,7 +47,7 @@ export interface AccessContext {
   readonly fs: QuorumFs;
   readonly buckets: BucketNames;
   readonly settings: SettingsCache;
-  readonly anonymousRefusals: FailureLog;
+  readonly refusalReasons: FailureLog;
   readonly clock: Clock;
 }
 
@@ -343,13 +345,31 @@ export class RequestAccess {
       this.#admitted = onVersionId(request, versionId);
       return;
     }
-    const { outcome } = await this.#decide(request);
+    const { outcome, statement } = await this.#decide(request);
     if (outcome === "allowed") return;
+    if (outcome === "denied") throw this.#denial(s3Request, request, statement);
     const bucket = this.#bucketOf(request);
     if (!bucket || outcome !== "not allowed" || this.originalOf(request.bucket)) throw accessDenied();
     if (grantableByAcl.has(s3Request.operation.name) && (await this.#isAllowedByAcl(request, bucket))) return;
     await this.#explainToOperator(s3Request, request, bucket);
     throw accessDenied();
+  }
+
+  /** Explains a Deny that would not bind this caller in MinIO, but only to a key that has the right otherwise. */
+  #denial(
+    { requestId }: S3Request,
+    request: ActionRequest,
+    { source, text }: Record<"source" | "text", string>,
+  ): S3Error {
+    const { identity, origin } = this;
+    const { clock, refusalReasons } = this.#context;
+    const { bucket = "", action } = request;
+    const hasRight = decide({ identity, request, origin, wallMs: clock.wallMs() }, noPolicy).outcome === "allowed";
+    const bindsKeys = text.startsWith("{") && denialsOfKeys(`{"Statement":${text}}`).length > 0;
+    if (identity.kind !== "key" || !hasRight || !bindsKeys) return accessDenied();
+    const reason = `${source} denies ${action} to *, which includes every key; ${minioAdvice.denial(bucket)}`;
+    refusalReasons.warn("s3.key-denied", { requestId, bucket, key: identity.name, reason });
+    return new S3Error("AccessDenied", `Access Denied: ${reason}`);
   }
 
   /** @throws S3Error `NoSuchKey` if the caller may know that */
@@ -381,7 +401,7 @@ export class RequestAccess {
       ? `the ${action === "s3:GetObject" ? "object is missing or" : "bucket"} has no public ACL`
       : `ACLs such as public-read are ignored (to honor them: quorumfs bucket set ${bucket.name} --public-acls honor)`;
     const fields = { requestId, operation: operation.name, bucket: bucket.name, path };
-    this.#context.anonymousRefusals.warn("s3.anonymous-refused", {
+    this.#context.refusalReasons.warn("s3.anonymous-refused", {
       ...fields,
       reason: `${policyReason}, and ${aclReason}`,
     });

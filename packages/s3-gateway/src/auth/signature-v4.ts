@@ -3,6 +3,7 @@ import { createHmac, hash } from "node:crypto";
 import type { AccessCredential } from "@quorumfs/core";
 import { bucketOfHost } from "../http/address.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
+import { harmlessHeaders } from "../http/harmless-headers.js";
 import { S3Error } from "../s3-error.js";
 import { basicTimeOf, isoTimeOf } from "./adapters/time-text.js";
 import { canonicalRequest, type UrlForm, urlForms } from "./canonical-request.js";
@@ -57,10 +58,9 @@ const signatureParameters = [
   "X-Amz-Expires",
 ] as const;
 
-// These may be unsigned: they only describe the body, or have no effect. Any other unsigned header would let the holder
+// These only describe the body, and may be unsigned like harmless ones. Any other unsigned header would let the holder
 // of a presigned URL do more than intended; `x-amz-copy-source`, for example, turns an upload into a copy.
-const harmlessHeaders =
-  /^x-amz-(content-sha256|date|user-agent|checksum-.*|sdk-checksum-algorithm|trailer|decoded-content-length)$/;
+const bodyHeaders = /^x-amz-(content-sha256|date|checksum-.*|sdk-checksum-algorithm|trailer|decoded-content-length)$/;
 const customerAlgorithmHeader = "x-amz-server-side-encryption-customer-algorithm";
 const customerKeyHeaders = /^x-amz-server-side-encryption-customer-(algorithm|key|key-md5)$/;
 
@@ -195,7 +195,7 @@ function checkSignedHeaders(head: RequestHead, signedHeaders: readonly string[])
   const unsigned = signedHeaders.includes("host") ? [] : ["host"];
   for (const name in head.headers) {
     const isInstruction = name.startsWith("x-amz-") || name.startsWith("x-minio-");
-    if (!isInstruction || signedHeaders.includes(name) || harmlessHeaders.test(name)) continue;
+    if (!isInstruction || signedHeaders.includes(name) || bodyHeaders.test(name) || harmlessHeaders.has(name)) continue;
     if (!isKeyLeftToHolder(name, head, signedHeaders)) unsigned.push(name);
   }
   if (unsigned.length === 0) return;

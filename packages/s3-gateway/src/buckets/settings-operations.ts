@@ -7,11 +7,16 @@ import {
   cappedBucketPolicy,
   checkSettingsChange,
   type CorsRule,
+  fromMinioBucketPolicy,
+  isBasicPolicy,
   isPolicyPublic,
   isPublicAcl,
+  isRecord,
   type PublicAccessBlock,
   publicAccessBlock,
   QuorumError,
+  takesMinioPolicy,
+  toMinioBucketPolicy,
   uncappedBucketPolicy,
 } from "@quorumfs/core";
 import { type Answer, noContent } from "../http/answer.js";
@@ -25,10 +30,11 @@ import type { ChangeOptions } from "./settings-cache.js";
 export const documentBytesMax = 64 * 1024;
 
 interface Translation<Document> {
-  readonly parse: (body: Uint8Array, call: Call) => Document | Promise<Document>;
+  /** `null` removes the setting. */
+  readonly parse: (body: Uint8Array, call: Call) => Document | Promise<Document | null>;
   /** What is stored beside the document, from a body that `parse` has accepted. */
   readonly optionsOf?: (body: Uint8Array) => ChangeOptions;
-  readonly answer: (document: Document, call: Call) => Answer;
+  readonly answer: (document: Document, call: Call, settings: BucketSettings) => Answer;
   /** The error for a document that the cluster does not accept. */
   readonly invalid: S3ErrorCode;
   /** The error for a GET if the bucket does not have this setting. */
@@ -45,11 +51,12 @@ export function operationsFor<Kind extends keyof BucketSettings>(
   return {
     get: async (call: Call): Promise<Answer> => {
       const { access, bucket } = call;
-      const document = (await settingsOf(call))[kind];
+      const settings = await settingsOf(call);
+      const document = settings[kind];
       if (document === undefined) throw new S3Error(...missing, { elements: { BucketName: bucket } });
       // Settings reveal access key names and path prefixes, so it is not enough that the caller can see the bucket.
       await access.require(access.request({}));
-      return answer(document, call);
+      return answer(document, call, settings);
     },
     put: async (call: Call): Promise<Answer> => {
       await call.bucketInfo();
@@ -120,19 +127,45 @@ export function messageAsSentence(thrown: unknown): string {
 }
 
 /** `mc` and MinIO's SDKs. A client that only claims to be one makes its own policy stricter. */
-function isClientOfMinio({ access }: Call): boolean {
+export function isClientOfMinio({ access }: Call): boolean {
   return access.origin.userAgent?.startsWith("MinIO ") === true;
 }
 
+async function policyToStore(body: Uint8Array, call: Call): Promise<string | null> {
+  const policy = Buffer.from(body).toString("utf8");
+  if (isEmptyPolicy(policy)) return null;
+  checkChange(call, { policy }, "MalformedPolicy");
+  // The gateway's cache may not have the latest Deny yet.
+  const { settings } = await call.fs.buckets.settings(call.bucket);
+  if (!takesMinioPolicy(settings)) return isClientOfMinio(call) ? cappedBucketPolicy(policy) : policy;
+  // As in an import, one that just makes files public gets no condition, so that every tool can still edit it.
+  return isBasicPolicy(policy, call.bucket) ? cappedBucketPolicy(policy) : fromMinioBucketPolicy(policy, call.bucket);
+}
+
+/** Applications close a bucket by saving its policy without the last statement. */
+function isEmptyPolicy(policy: string): boolean {
+  // A second list may hide a first one from the parser.
+  if (policy.includes('"Effect"')) return false;
+  try {
+    const document: unknown = JSON.parse(policy.trim());
+    return isRecord(document) && Array.isArray(document["Statement"]) && document["Statement"].length === 0;
+  } catch {
+    return false;
+  }
+}
+
+/** The policy as its client has saved it, if saving that again gives it the same meaning. */
+function policyAsSaved(policy: string, call: Call, settings: BucketSettings): string {
+  if (takesMinioPolicy(settings)) return toMinioBucketPolicy(uncappedBucketPolicy(policy));
+  return isClientOfMinio(call) ? uncappedBucketPolicy(policy) : policy;
+}
+
 export const bucketPolicy = operationsFor("policy", {
-  parse: (body, call) => {
-    const policy = Buffer.from(body).toString("utf8");
-    return isClientOfMinio(call) ? cappedBucketPolicy(policy) : policy;
-  },
-  answer: (policy, call) => ({
+  parse: policyToStore,
+  answer: (policy, call, settings) => ({
     status: 200,
     headers: { "Content-Type": "application/json" },
-    body: Buffer.from(isClientOfMinio(call) ? uncappedBucketPolicy(policy) : policy),
+    body: Buffer.from(policyAsSaved(policy, call, settings)),
   }),
   invalid: "MalformedPolicy",
   missing: ["NoSuchBucketPolicy", "The bucket policy does not exist"],

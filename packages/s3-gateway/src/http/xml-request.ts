@@ -42,8 +42,8 @@ export class XmlElement {
   }
 }
 
-/** @throws S3Error `MalformedXML` */
-export function parseXml(body: Uint8Array, root: string): XmlElement {
+/** @param root the name of the root element; by default, any @throws S3Error `MalformedXML` */
+export function parseXml(body: Uint8Array, root?: string): XmlElement {
   const source = Buffer.from(body.buffer, body.byteOffset, body.length).toString("utf8");
   const document = new XmlElement();
   const open: { readonly tag: string; readonly element: XmlElement }[] = [{ tag: "", element: document }];
@@ -84,7 +84,7 @@ export function parseXml(body: Uint8Array, root: string): XmlElement {
       if (!tag.endsWith("/")) open.push({ tag: name, element });
     }
   }
-  const element = document.first(root);
+  const element = document.first(root ?? document.nonEmptyChildNames[0] ?? "");
   if (!element || open.length > 1 || !/^\s*$/.test(document.value)) throw malformed();
   return element;
 }

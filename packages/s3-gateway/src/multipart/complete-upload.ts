@@ -37,7 +37,8 @@ const partBytesMin = 5 * 1024 * 1024;
 export async function completeMultipartUpload(call: Call): Promise<Answer> {
   const { id: bucketId } = await call.bucketInfo();
   const content = await call.readDocument({ bytesMax: bodyBytesMax, isChecksumOfObject: true });
-  const listedParts = parseXml(content, "CompleteMultipartUpload").all("Part");
+  // Clients differ in what they call the root, and MinIO takes any name.
+  const listedParts = parseXml(content).all("Part");
   if (listedParts.length === 0) throw malformed();
   const uploadId = uploadIdOf(call);
   const target = { bucketId, key: call.key };

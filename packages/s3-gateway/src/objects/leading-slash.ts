@@ -2,8 +2,9 @@
  * MinIO stores the key `/a//b` as `a/b`, so applications that write such keys must find them under that name after an
  * import. Buckets with the setting `leadingSlash` do the same. Keys are changed before access is decided.
  */
-import { isSlashDropped } from "@quorumfs/core";
+import { isSlashDropped, minioAdvice } from "@quorumfs/core";
 import type { Address } from "../http/address.js";
+import type { Answer } from "../http/answer.js";
 import { decodePercent, type RequestHead } from "../http/request-head.js";
 import type { Call, GatewayContext } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -60,4 +61,36 @@ export async function requireNoSlashedPath({ fs, bucket, signal }: Call): Promis
       `The bucket drops leading slashes, but has keys that begin with one. ${advice}`,
     );
   }
+}
+
+/** Points out keys that keep their slash: once for each bucket in the log, and when one is missed under MinIO's name. */
+export class KeptSlashes {
+  /** The ids of the buckets in which this gateway has served such a key. Only there does a 404 cost a second look. */
+  readonly #buckets = new Set<number>();
+
+  /** @param answer that of the call */
+  watch(call: Call, answer: Promise<Answer>): Promise<Answer> {
+    const { key = "", bucket = "" } = call.address;
+    const hasSlash = isSlashDropped(key);
+    const id = hasSlash || this.#buckets.size > 0 ? call.context.buckets.find(bucket)?.id : undefined;
+    if (id === undefined) return answer;
+    if (this.#buckets.has(id)) return answer.catch((thrown: unknown) => explainMiss(call, thrown));
+    if (!hasSlash) return answer;
+    return answer.then((result) => {
+      const reason = `this key keeps its leading slash; ${minioAdvice.slash(bucket)}`;
+      if (!this.#buckets.has(id)) call.context.log.warn("s3.slash-kept", { bucket, path: key, reason });
+      this.#buckets.add(id);
+      return result;
+    });
+  }
+}
+
+async function explainMiss({ address, access, fs, head }: Call, thrown: unknown): Promise<never> {
+  const { code, message, elements, headers } = S3Error.from(thrown);
+  if (code !== "NoSuchKey" || head.method !== "GET") throw thrown;
+  const [bucket, path] = [address.bucket ?? "", `/${address.key}`];
+  const mayRead = await access.allows({ action: "s3:GetObject", bucket, path });
+  if (!mayRead || !(await fs.stat(`${bucket}/${path}`).catch(() => undefined))) throw thrown;
+  const hint = `It exists with a leading slash; ${minioAdvice.slash(bucket)}`;
+  throw new S3Error(code, `${message} ${hint}`, { elements, headers, cause: thrown });
 }

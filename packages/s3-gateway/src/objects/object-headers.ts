@@ -7,13 +7,19 @@ import { redirectHeader, redirectOf } from "../website/object-redirect.js";
 import { headersOfAttributes } from "./metadata.js";
 import { lockHeaders } from "./object-lock.js";
 import { optionHeaders } from "./object-options.js";
+import { isClientOfMinio } from "../buckets/settings-operations.js";
 import { tagCountOf } from "./tags.js";
+
+const httpDate = /^\w{3}, \d\d? \w{3} \d{4} \d\d:\d\d:\d\d GMT$/;
 
 /** The response headers for GET and HEAD of an object. */
 export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = factsOf(file)): AnswerHeaders {
   const tags = tagCountOf(file);
+  const stored = headersOfAttributes(file);
+  // MinIO's clients fail on a value such as 0, which MinIO never sends. To a browser, it means "expired".
+  if (stored["expires"] && isClientOfMinio(call) && !httpDate.test(String(stored["expires"]))) delete stored["expires"];
   return {
-    ...headersOfAttributes(file),
+    ...stored,
     ...optionHeaders(call, file),
     // Expiration only applies to the current version, and a requested version may be an older one.
     ...(!call.parameter("versionId") && expirationHeader(call, file)),

@@ -2,6 +2,7 @@
 import { plaintextSizeOf, QuorumError } from "@quorumfs/core";
 import type { FileInfo, ReadResult } from "@quorumfs/client";
 import { type ContentFacts, factsOf } from "@quorumfs/platform";
+import { settingsOf } from "../buckets/settings-operations.js";
 import { customerKeyOf } from "../encryption/headers.js";
 import { checkCustomerKey, keyOfObject } from "../encryption/object-key.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
@@ -35,7 +36,7 @@ export async function headObject(call: Call): Promise<Answer> {
   // Only the checksum needs the key service.
   const key = wantsChecksum(call) ? await keyOfObject(call, file, customerKey) : undefined;
   const facts = key?.factsOf(file) ?? factsOf(file);
-  const partOrRange = requestedRange(call, file, facts);
+  const partOrRange = await requestedRange(call, file, facts);
   const headers = { ...objectHeaders(call, file, facts), ...overrideHeaders(call) };
   if (!partOrRange)
     return {
@@ -92,7 +93,7 @@ async function readRangeAfterStat(call: Call, version: ObjectVersion): Promise<A
   for (let attempt = 1; ; attempt += 1) {
     const file = await statVersion(call, version);
     checkConditions(call, file);
-    const partOrRange = requestedRange(call, file, factsOf(file));
+    const partOrRange = await requestedRange(call, file, factsOf(file));
     if (!partOrRange) return readWholeObject(call, version);
     const found = await read(call, version, partOrRange).catch((thrown: unknown) => {
       // The SDK refuses an offset past the end, so the object has been replaced by a smaller one since the stat.
@@ -100,7 +101,7 @@ async function readRangeAfterStat(call: Call, version: ObjectVersion): Promise<A
       throw thrown;
     });
     if (found?.download.file.version === file.version)
-      return rangeAnswer(call, found.download, requestedRange(call, file, found.facts));
+      return rangeAnswer(call, found.download, await requestedRange(call, file, found.facts));
     if (found) await cancelDownload(found.download);
     if (attempt === attemptsMax) throw new S3Error("SlowDown", "The object changes too fast to be read.");
   }
@@ -136,7 +137,7 @@ function rangeAnswer(call: Call, download: ReadResult, part: Partial<PartLocatio
 }
 
 /** Resolves the requested part or range. @throws S3Error `InvalidRange`, `InvalidPart` */
-function requestedRange(call: Call, file: FileInfo, facts: ContentFacts): PartLocation | undefined {
+async function requestedRange(call: Call, file: FileInfo, facts: ContentFacts): Promise<PartLocation | undefined> {
   const part = call.parameter("partNumber");
   const range = rangeOfHeader(call.header("range"));
   if (part !== undefined && range) {
@@ -146,8 +147,15 @@ function requestedRange(call: Call, file: FileInfo, facts: ContentFacts): PartLo
   if (!range || !satisfiesIfRange(file, call.headers)) return undefined;
   const offset = range.kind === "from" ? range.offset : Math.max(0, plaintextSizeOf(file) - range.length);
   const length = Math.min(range.length ?? Infinity, plaintextSizeOf(file) - offset);
-  if (length <= 0) throw unsatisfiableRange(file);
-  return { offset, length };
+  if (length > 0) return { offset, length };
+  if (range.kind === "last" && range.length > 0 && (await followsMinio(call))) return { offset: 0, length: 0 };
+  throw unsatisfiableRange(file);
+}
+
+/** MinIO serves the last bytes of an empty object, which S3 refuses. An imported bucket has only `leadingSlash`. */
+async function followsMinio(call: Call): Promise<boolean> {
+  const { policyMeaning, leadingSlash } = await settingsOf(call);
+  return (policyMeaning ?? leadingSlash) !== undefined;
 }
 
 function rangeHeaders(call: Call, file: FileInfo, partOrRange: PartLocation): AnswerHeaders {
@@ -175,7 +183,11 @@ function overrideHeaders(call: Call): AnswerHeaders {
     const value = call.parameter(`response-${name}`);
     return value === undefined ? [] : [[name === "content-type" ? "Content-Type" : name, headerValue(value)] as const];
   });
-  if (given.length > 0 && call.identity.accessKey === undefined) {
+  // Anybody may ask for a download. With the others, a stranger's link could have a browser run an upload as a page.
+  const isDownload = given.every(
+    ([name, value]) => name === "content-disposition" && /^attachment *(;|$)/i.test(value),
+  );
+  if (!isDownload && call.identity.accessKey === undefined) {
     throw new S3Error("InvalidRequest", "Request specific response headers cannot be used for anonymous GET requests.");
   }
   return Object.fromEntries(given);

@@ -16,6 +16,7 @@ import {
   keyIdHeader,
   sourceCustomerHeaders,
 } from "../encryption/headers.js";
+import { harmlessHeaders } from "../http/harmless-headers.js";
 import type { RequestHead } from "../http/request-head.js";
 import { lockHeaderNames } from "../objects/object-lock.js";
 import { owner } from "../objects/owner.js";
@@ -76,17 +77,9 @@ const understoodHeaders = [
   ...["max-parts", "object-attributes", "part-number-marker"],
 ];
 
-const harmlessHeaders = [
-  // These describe the client, or a CDN.
-  ...["api-version", "user-agent", "cf-id"],
-  // Opt-ins with no effect here: requester pays, and an MD5 appended to the content.
-  ...["request-payer", "te"],
-  // Response headers, which clients such as s3cmd send back when they change an object.
-  ...["bucket-region", "missing-meta", "mp-parts-count", "request-id", "tagging-count", "version-id"],
-];
-
 const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
-  ...[...understoodHeaders, ...harmlessHeaders].map((name) => [`x-amz-${name}`, acceptAny] as const),
+  ...[...harmlessHeaders].map((name) => [name, acceptAny] as const),
+  ...understoodHeaders.map((name) => [`x-amz-${name}`, acceptAny] as const),
   ...checksumAlgorithms.map((algorithm) => [checksumHeaderOf(algorithm), acceptAny] as const),
   ...lockHeaderNames.map((name) => [name, onlyIn(...creations)] as const),
   ["content-range", conditionalHeaderIn()],

@@ -18,7 +18,7 @@ import type { Address } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { GatewayInstruments } from "../metrics.js";
-import { hasLeadingSlash, withStoredKeys } from "../objects/leading-slash.js";
+import { hasLeadingSlash, KeptSlashes, withStoredKeys } from "../objects/leading-slash.js";
 import { S3Error } from "../s3-error.js";
 import { Call } from "./call.js";
 import { type Operation, operationOf } from "./operations.js";
@@ -34,6 +34,7 @@ export interface S3ResponderOptions extends ResponderOptions {
 
 interface Shared extends S3ResponderOptions {
   readonly running: RunningRequests;
+  readonly keptSlashes: KeptSlashes;
   readonly proxyWarnings: ProxyWarnings;
   readonly transfers: Readonly<Record<Transfer, Shares>>;
 }
@@ -44,6 +45,7 @@ export function s3Responders(options: S3ResponderOptions): (incoming: Incoming, 
   const shared = {
     ...options,
     running: new RunningRequests(options),
+    keptSlashes: new KeptSlashes(),
     proxyWarnings: new ProxyWarnings(options.context),
     transfers: {
       uploads: new Shares(transfersMax),
@@ -154,7 +156,7 @@ class S3Responder implements Responder {
         return allowed;
       },
     });
-    const run = () => operation.run(call);
+    const run = () => this.#options.keptSlashes.watch(call, operation.run(call));
     return context.buckets.areAudited ? actingFor(auditNameOf(access.identity), run) : run();
   }
 

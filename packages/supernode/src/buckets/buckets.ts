@@ -16,6 +16,7 @@ import {
   firstQuorumsOf,
   invalidArgument,
   isInternalBucket,
+  minioSettings,
   type Log,
   noop,
   type Principal,
@@ -63,6 +64,7 @@ export interface BucketsOptions extends UpgradeGateOptions {
   readonly requests: RequestLog;
   readonly auditModes: FormerAuditModes;
   readonly initialNodes: number;
+  readonly hasMinioRules?: boolean | undefined;
   readonly notice: Notice;
   readonly clock: Clock;
   readonly log: Log;
@@ -79,7 +81,8 @@ export class Buckets {
    * @throws QuorumError `invalid_argument`, `precondition_failed` if it exists, `unavailable` while the cluster forms
    */
   async create(request: CreateBucketRequest, principal: Principal | undefined, site?: Bucket["site"]): Promise<Bucket> {
-    const requireUpgradedCluster = request.settings === undefined ? noop : await prepareUpgradeCheck(this.#options);
+    const hasSettings = request.settings !== undefined || this.#getsMinioRules(request, site);
+    const requireUpgradedCluster = hasSettings ? await prepareUpgradeCheck(this.#options) : noop;
     const requireShards = request.store ? await this.#prepareShardsCheck() : noop;
     return this.#options.changes.run(() => {
       requireUpgradedCluster();
@@ -184,6 +187,10 @@ export class Buckets {
     return prepareUpgradeCheck(this.#options, "buckets cannot have a scheme", shardsFormat);
   }
 
+  #getsMinioRules({ name, ignoresMinioRules }: CreateBucketRequest, site: Bucket["site"]): boolean {
+    return this.#options.hasMinioRules === true && !ignoresMinioRules && !site && !isInternalBucket(name);
+  }
+
   async #create(request: CreateBucketRequest, principal: Principal | undefined, site: Bucket["site"]): Promise<Bucket> {
     const { name, durability, requestId } = request;
     const by = describeCaller(principal, request.actsFor);
@@ -224,7 +231,8 @@ export class Buckets {
       ...(request.store ? (["quorumfs:ConfigureBucket"] as const) : []),
     ];
     for (const action of furtherActions) requireAction(principal, { action, bucket: name });
-    const change = settings ? withSettings(bucket, settings, clock.wallMs()) : { buckets: [bucket] };
+    const all = this.#getsMinioRules(request, site) ? { ...minioSettings, ...settings } : settings;
+    const change = all ? withSettings(bucket, all, clock.wallMs()) : { buckets: [bucket] };
     await requests.apply({ ...change, ...(storePlan && { shardTables: storePlan.shardTables }) }, requestId);
     log.info("bucket.created", { bucket: name, bucketId: bucket.id, read: quorum.read, write: quorum.write });
     if (isInternalBucket(name)) return bucket;

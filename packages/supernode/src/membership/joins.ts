@@ -4,11 +4,13 @@ import {
   continues,
   isSingleMachine,
   type Log,
+  minioSettings,
   type NodeId,
   QuorumError,
   type Semaphore,
 } from "@quorumfs/core";
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
+import { withSettings } from "../buckets/published-settings.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
 import {
@@ -34,6 +36,7 @@ export interface JoinsOptions {
   readonly changes: Semaphore;
   readonly initialNodes: number;
   readonly hasFirstBucket: boolean;
+  readonly hasMinioRules?: boolean | undefined;
   /** The number of partitions in the first layout. */
   readonly partitions: number;
   readonly silences: Silences;
@@ -158,7 +161,10 @@ export class Joins {
     const layout = layoutIfDue(state, { initialNodes, partitions });
     if (!layout) return;
     const bucket = defaultBucket({ id: state.nextBucketId, replicas: state.replicas, wallMs: clock.wallMs() });
-    await state.apply({ layout: layoutToWire(layout), buckets: hasFirstBucket ? [bucket] : [] });
+    const first = this.#options.hasMinioRules
+      ? withSettings(bucket, minioSettings, clock.wallMs())
+      : { buckets: [bucket] };
+    await state.apply({ layout: layoutToWire(layout), ...(hasFirstBucket && first) });
     log.info("layout.formed", { layout: layout.number, replicas: layout.replicas, nodes: state.members.length });
     notice(
       "cluster.formed",

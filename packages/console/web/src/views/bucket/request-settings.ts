@@ -52,6 +52,10 @@ export const requestSettingRows = {
     ["", "Kept in S3 keys"],
     ["drop", "Dropped from S3 keys, as in MinIO"],
   ]),
+  policyMeaning: choiceRow("policyMeaning", "Policies from S3", [
+    ["", "Apply to all callers"],
+    ["minio", "Apply only to callers without a key, as in MinIO"],
+  ]),
   tags: {
     title: "Tags",
     text: ({ settings: { tags = {} } }) =>
@@ -64,7 +68,7 @@ export const requestSettingRows = {
 
 /** A setting that is one of a few words. The empty word stands for its absence. */
 function choiceRow(
-  kind: "acl" | "leadingSlash",
+  kind: "acl" | "leadingSlash" | "policyMeaning",
   title: string,
   choices: readonly (readonly [value: string, text: string])[],
 ): SettingRow {

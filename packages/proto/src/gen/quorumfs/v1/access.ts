@@ -636,10 +636,10 @@ export const AccessKey: MessageFns<AccessKey> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AccessKey>, I>>(base?: I): AccessKey {
-    return AccessKey.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AccessKey>): AccessKey {
+    return AccessKey.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AccessKey>, I>>(object: I): AccessKey {
+  fromPartial(object: DeepPartial<AccessKey>): AccessKey {
     const message = createBaseAccessKey();
     message.name = object.name ?? "";
     message.rules = object.rules?.map((e) => e) || [];
@@ -717,10 +717,10 @@ export const GatewayRecord: MessageFns<GatewayRecord> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GatewayRecord>, I>>(base?: I): GatewayRecord {
-    return GatewayRecord.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GatewayRecord>): GatewayRecord {
+    return GatewayRecord.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GatewayRecord>, I>>(object: I): GatewayRecord {
+  fromPartial(object: DeepPartial<GatewayRecord>): GatewayRecord {
     const message = createBaseGatewayRecord();
     message.place = object.place ?? "";
     message.certificateExpiresAtMs = object.certificateExpiresAtMs ?? 0;
@@ -795,10 +795,10 @@ export const AccessKeyPair: MessageFns<AccessKeyPair> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AccessKeyPair>, I>>(base?: I): AccessKeyPair {
-    return AccessKeyPair.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AccessKeyPair>): AccessKeyPair {
+    return AccessKeyPair.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AccessKeyPair>, I>>(object: I): AccessKeyPair {
+  fromPartial(object: DeepPartial<AccessKeyPair>): AccessKeyPair {
     const message = createBaseAccessKeyPair();
     message.accessKey = object.accessKey ?? "";
     message.createdAtMs = object.createdAtMs ?? 0;
@@ -866,10 +866,10 @@ export const AccessKeySecrets: MessageFns<AccessKeySecrets> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AccessKeySecrets>, I>>(base?: I): AccessKeySecrets {
-    return AccessKeySecrets.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AccessKeySecrets>): AccessKeySecrets {
+    return AccessKeySecrets.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AccessKeySecrets>, I>>(object: I): AccessKeySecrets {
+  fromPartial(object: DeepPartial<AccessKeySecrets>): AccessKeySecrets {
     const message = createBaseAccessKeySecrets();
     message.key = (object.key !== undefined && object.key !== null) ? AccessKey.fromPartial(object.key) : undefined;
     message.secrets = (() => {
@@ -941,12 +941,10 @@ export const AccessKeySecrets_SecretsEntry: MessageFns<AccessKeySecrets_SecretsE
     }
   },
 
-  create<I extends Exact<DeepPartial<AccessKeySecrets_SecretsEntry>, I>>(base?: I): AccessKeySecrets_SecretsEntry {
-    return AccessKeySecrets_SecretsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AccessKeySecrets_SecretsEntry>): AccessKeySecrets_SecretsEntry {
+    return AccessKeySecrets_SecretsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AccessKeySecrets_SecretsEntry>, I>>(
-    object: I,
-  ): AccessKeySecrets_SecretsEntry {
+  fromPartial(object: DeepPartial<AccessKeySecrets_SecretsEntry>): AccessKeySecrets_SecretsEntry {
     const message = createBaseAccessKeySecrets_SecretsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -1021,10 +1019,10 @@ export const DayKeys: MessageFns<DayKeys> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DayKeys>, I>>(base?: I): DayKeys {
-    return DayKeys.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DayKeys>): DayKeys {
+    return DayKeys.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DayKeys>, I>>(object: I): DayKeys {
+  fromPartial(object: DeepPartial<DayKeys>): DayKeys {
     const message = createBaseDayKeys();
     message.accessKey = object.accessKey ?? "";
     message.firstDay = object.firstDay ?? 0;
@@ -1133,10 +1131,10 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateAccessKeyRequest>, I>>(base?: I): CreateAccessKeyRequest {
-    return CreateAccessKeyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateAccessKeyRequest>): CreateAccessKeyRequest {
+    return CreateAccessKeyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateAccessKeyRequest>, I>>(object: I): CreateAccessKeyRequest {
+  fromPartial(object: DeepPartial<CreateAccessKeyRequest>): CreateAccessKeyRequest {
     const message = createBaseCreateAccessKeyRequest();
     message.name = object.name ?? "";
     message.rules = object.rules?.map((e) => e) || [];
@@ -1206,10 +1204,10 @@ export const CreateAccessKeyResponse: MessageFns<CreateAccessKeyResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateAccessKeyResponse>, I>>(base?: I): CreateAccessKeyResponse {
-    return CreateAccessKeyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateAccessKeyResponse>): CreateAccessKeyResponse {
+    return CreateAccessKeyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateAccessKeyResponse>, I>>(object: I): CreateAccessKeyResponse {
+  fromPartial(object: DeepPartial<CreateAccessKeyResponse>): CreateAccessKeyResponse {
     const message = createBaseCreateAccessKeyResponse();
     message.key = (object.key !== undefined && object.key !== null) ? AccessKey.fromPartial(object.key) : undefined;
     message.secretKey = object.secretKey ?? "";
@@ -1251,10 +1249,10 @@ export const ListAccessKeysRequest: MessageFns<ListAccessKeysRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListAccessKeysRequest>, I>>(base?: I): ListAccessKeysRequest {
-    return ListAccessKeysRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListAccessKeysRequest>): ListAccessKeysRequest {
+    return ListAccessKeysRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListAccessKeysRequest>, I>>(_: I): ListAccessKeysRequest {
+  fromPartial(_: DeepPartial<ListAccessKeysRequest>): ListAccessKeysRequest {
     const message = createBaseListAccessKeysRequest();
     return message;
   },
@@ -1305,10 +1303,10 @@ export const ListAccessKeysResponse: MessageFns<ListAccessKeysResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListAccessKeysResponse>, I>>(base?: I): ListAccessKeysResponse {
-    return ListAccessKeysResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListAccessKeysResponse>): ListAccessKeysResponse {
+    return ListAccessKeysResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListAccessKeysResponse>, I>>(object: I): ListAccessKeysResponse {
+  fromPartial(object: DeepPartial<ListAccessKeysResponse>): ListAccessKeysResponse {
     const message = createBaseListAccessKeysResponse();
     message.keys = object.keys?.map((e) => AccessKey.fromPartial(e)) || [];
     return message;
@@ -1434,10 +1432,10 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetAccessKeyRequest>, I>>(base?: I): SetAccessKeyRequest {
-    return SetAccessKeyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetAccessKeyRequest>): SetAccessKeyRequest {
+    return SetAccessKeyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetAccessKeyRequest>, I>>(object: I): SetAccessKeyRequest {
+  fromPartial(object: DeepPartial<SetAccessKeyRequest>): SetAccessKeyRequest {
     const message = createBaseSetAccessKeyRequest();
     message.name = object.name ?? "";
     message.rules = object.rules?.map((e) => e) || [];
@@ -1541,10 +1539,10 @@ export const SetAccessKeyResponse: MessageFns<SetAccessKeyResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetAccessKeyResponse>, I>>(base?: I): SetAccessKeyResponse {
-    return SetAccessKeyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetAccessKeyResponse>): SetAccessKeyResponse {
+    return SetAccessKeyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetAccessKeyResponse>, I>>(object: I): SetAccessKeyResponse {
+  fromPartial(object: DeepPartial<SetAccessKeyResponse>): SetAccessKeyResponse {
     const message = createBaseSetAccessKeyResponse();
     message.key = (object.key !== undefined && object.key !== null) ? AccessKey.fromPartial(object.key) : undefined;
     message.rulesChanged = object.rulesChanged ?? false;
@@ -1611,10 +1609,10 @@ export const SetAccessKeyEnabledRequest: MessageFns<SetAccessKeyEnabledRequest> 
     }
   },
 
-  create<I extends Exact<DeepPartial<SetAccessKeyEnabledRequest>, I>>(base?: I): SetAccessKeyEnabledRequest {
-    return SetAccessKeyEnabledRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetAccessKeyEnabledRequest>): SetAccessKeyEnabledRequest {
+    return SetAccessKeyEnabledRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetAccessKeyEnabledRequest>, I>>(object: I): SetAccessKeyEnabledRequest {
+  fromPartial(object: DeepPartial<SetAccessKeyEnabledRequest>): SetAccessKeyEnabledRequest {
     const message = createBaseSetAccessKeyEnabledRequest();
     message.name = object.name ?? "";
     message.enabled = object.enabled ?? false;
@@ -1667,10 +1665,10 @@ export const SetAccessKeyEnabledResponse: MessageFns<SetAccessKeyEnabledResponse
     }
   },
 
-  create<I extends Exact<DeepPartial<SetAccessKeyEnabledResponse>, I>>(base?: I): SetAccessKeyEnabledResponse {
-    return SetAccessKeyEnabledResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetAccessKeyEnabledResponse>): SetAccessKeyEnabledResponse {
+    return SetAccessKeyEnabledResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetAccessKeyEnabledResponse>, I>>(object: I): SetAccessKeyEnabledResponse {
+  fromPartial(object: DeepPartial<SetAccessKeyEnabledResponse>): SetAccessKeyEnabledResponse {
     const message = createBaseSetAccessKeyEnabledResponse();
     message.key = (object.key !== undefined && object.key !== null) ? AccessKey.fromPartial(object.key) : undefined;
     return message;
@@ -1722,10 +1720,10 @@ export const DeleteAccessKeyRequest: MessageFns<DeleteAccessKeyRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DeleteAccessKeyRequest>, I>>(base?: I): DeleteAccessKeyRequest {
-    return DeleteAccessKeyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeleteAccessKeyRequest>): DeleteAccessKeyRequest {
+    return DeleteAccessKeyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteAccessKeyRequest>, I>>(object: I): DeleteAccessKeyRequest {
+  fromPartial(object: DeepPartial<DeleteAccessKeyRequest>): DeleteAccessKeyRequest {
     const message = createBaseDeleteAccessKeyRequest();
     message.name = object.name ?? "";
     return message;
@@ -1766,10 +1764,10 @@ export const DeleteAccessKeyResponse: MessageFns<DeleteAccessKeyResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DeleteAccessKeyResponse>, I>>(base?: I): DeleteAccessKeyResponse {
-    return DeleteAccessKeyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeleteAccessKeyResponse>): DeleteAccessKeyResponse {
+    return DeleteAccessKeyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteAccessKeyResponse>, I>>(_: I): DeleteAccessKeyResponse {
+  fromPartial(_: DeepPartial<DeleteAccessKeyResponse>): DeleteAccessKeyResponse {
     const message = createBaseDeleteAccessKeyResponse();
     return message;
   },
@@ -1831,10 +1829,10 @@ export const RotateAccessKeyRequest: MessageFns<RotateAccessKeyRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RotateAccessKeyRequest>, I>>(base?: I): RotateAccessKeyRequest {
-    return RotateAccessKeyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RotateAccessKeyRequest>): RotateAccessKeyRequest {
+    return RotateAccessKeyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RotateAccessKeyRequest>, I>>(object: I): RotateAccessKeyRequest {
+  fromPartial(object: DeepPartial<RotateAccessKeyRequest>): RotateAccessKeyRequest {
     const message = createBaseRotateAccessKeyRequest();
     message.name = object.name ?? "";
     message.graceMs = object.graceMs ?? 0;
@@ -1898,10 +1896,10 @@ export const RotateAccessKeyResponse: MessageFns<RotateAccessKeyResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RotateAccessKeyResponse>, I>>(base?: I): RotateAccessKeyResponse {
-    return RotateAccessKeyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RotateAccessKeyResponse>): RotateAccessKeyResponse {
+    return RotateAccessKeyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RotateAccessKeyResponse>, I>>(object: I): RotateAccessKeyResponse {
+  fromPartial(object: DeepPartial<RotateAccessKeyResponse>): RotateAccessKeyResponse {
     const message = createBaseRotateAccessKeyResponse();
     message.key = (object.key !== undefined && object.key !== null) ? AccessKey.fromPartial(object.key) : undefined;
     message.secretKey = object.secretKey ?? "";
@@ -1976,10 +1974,10 @@ export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RevokeAccessKeyRequest>, I>>(base?: I): RevokeAccessKeyRequest {
-    return RevokeAccessKeyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RevokeAccessKeyRequest>): RevokeAccessKeyRequest {
+    return RevokeAccessKeyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RevokeAccessKeyRequest>, I>>(object: I): RevokeAccessKeyRequest {
+  fromPartial(object: DeepPartial<RevokeAccessKeyRequest>): RevokeAccessKeyRequest {
     const message = createBaseRevokeAccessKeyRequest();
     message.name = object.name ?? "";
     message.revokedAtMs = object.revokedAtMs ?? 0;
@@ -2033,10 +2031,10 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RevokeAccessKeyResponse>, I>>(base?: I): RevokeAccessKeyResponse {
-    return RevokeAccessKeyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RevokeAccessKeyResponse>): RevokeAccessKeyResponse {
+    return RevokeAccessKeyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RevokeAccessKeyResponse>, I>>(object: I): RevokeAccessKeyResponse {
+  fromPartial(object: DeepPartial<RevokeAccessKeyResponse>): RevokeAccessKeyResponse {
     const message = createBaseRevokeAccessKeyResponse();
     message.revokedAtMs = object.revokedAtMs ?? undefined;
     return message;
@@ -2088,10 +2086,10 @@ export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListRevocationsRequest>, I>>(base?: I): ListRevocationsRequest {
-    return ListRevocationsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListRevocationsRequest>): ListRevocationsRequest {
+    return ListRevocationsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListRevocationsRequest>, I>>(object: I): ListRevocationsRequest {
+  fromPartial(object: DeepPartial<ListRevocationsRequest>): ListRevocationsRequest {
     const message = createBaseListRevocationsRequest();
     message.known = (object.known !== undefined && object.known !== null)
       ? ListRevocationsResponse.fromPartial(object.known)
@@ -2148,10 +2146,10 @@ export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListRevocationsResponse>, I>>(base?: I): ListRevocationsResponse {
-    return ListRevocationsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListRevocationsResponse>): ListRevocationsResponse {
+    return ListRevocationsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListRevocationsResponse>, I>>(object: I): ListRevocationsResponse {
+  fromPartial(object: DeepPartial<ListRevocationsResponse>): ListRevocationsResponse {
     const message = createBaseListRevocationsResponse();
     message.revokedAtMs = (() => {
       const m = new Map();
@@ -2222,14 +2220,10 @@ export const ListRevocationsResponse_RevokedAtMsEntry: MessageFns<ListRevocation
     }
   },
 
-  create<I extends Exact<DeepPartial<ListRevocationsResponse_RevokedAtMsEntry>, I>>(
-    base?: I,
-  ): ListRevocationsResponse_RevokedAtMsEntry {
-    return ListRevocationsResponse_RevokedAtMsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListRevocationsResponse_RevokedAtMsEntry>): ListRevocationsResponse_RevokedAtMsEntry {
+    return ListRevocationsResponse_RevokedAtMsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListRevocationsResponse_RevokedAtMsEntry>, I>>(
-    object: I,
-  ): ListRevocationsResponse_RevokedAtMsEntry {
+  fromPartial(object: DeepPartial<ListRevocationsResponse_RevokedAtMsEntry>): ListRevocationsResponse_RevokedAtMsEntry {
     const message = createBaseListRevocationsResponse_RevokedAtMsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? 0;
@@ -2293,10 +2287,10 @@ export const RemoveAnonymousRulesRequest: MessageFns<RemoveAnonymousRulesRequest
     }
   },
 
-  create<I extends Exact<DeepPartial<RemoveAnonymousRulesRequest>, I>>(base?: I): RemoveAnonymousRulesRequest {
-    return RemoveAnonymousRulesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RemoveAnonymousRulesRequest>): RemoveAnonymousRulesRequest {
+    return RemoveAnonymousRulesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RemoveAnonymousRulesRequest>, I>>(object: I): RemoveAnonymousRulesRequest {
+  fromPartial(object: DeepPartial<RemoveAnonymousRulesRequest>): RemoveAnonymousRulesRequest {
     const message = createBaseRemoveAnonymousRulesRequest();
     message.bucket = object.bucket ?? "";
     message.dryRun = object.dryRun ?? false;
@@ -2349,10 +2343,10 @@ export const RemoveAnonymousRulesResponse: MessageFns<RemoveAnonymousRulesRespon
     }
   },
 
-  create<I extends Exact<DeepPartial<RemoveAnonymousRulesResponse>, I>>(base?: I): RemoveAnonymousRulesResponse {
-    return RemoveAnonymousRulesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RemoveAnonymousRulesResponse>): RemoveAnonymousRulesResponse {
+    return RemoveAnonymousRulesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RemoveAnonymousRulesResponse>, I>>(object: I): RemoveAnonymousRulesResponse {
+  fromPartial(object: DeepPartial<RemoveAnonymousRulesResponse>): RemoveAnonymousRulesResponse {
     const message = createBaseRemoveAnonymousRulesResponse();
     message.rules = object.rules?.map((e) => e) || [];
     return message;
@@ -2393,10 +2387,10 @@ export const ExportAccessKeysRequest: MessageFns<ExportAccessKeysRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExportAccessKeysRequest>, I>>(base?: I): ExportAccessKeysRequest {
-    return ExportAccessKeysRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExportAccessKeysRequest>): ExportAccessKeysRequest {
+    return ExportAccessKeysRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExportAccessKeysRequest>, I>>(_: I): ExportAccessKeysRequest {
+  fromPartial(_: DeepPartial<ExportAccessKeysRequest>): ExportAccessKeysRequest {
     const message = createBaseExportAccessKeysRequest();
     return message;
   },
@@ -2447,10 +2441,10 @@ export const ExportAccessKeysResponse: MessageFns<ExportAccessKeysResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExportAccessKeysResponse>, I>>(base?: I): ExportAccessKeysResponse {
-    return ExportAccessKeysResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExportAccessKeysResponse>): ExportAccessKeysResponse {
+    return ExportAccessKeysResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExportAccessKeysResponse>, I>>(object: I): ExportAccessKeysResponse {
+  fromPartial(object: DeepPartial<ExportAccessKeysResponse>): ExportAccessKeysResponse {
     const message = createBaseExportAccessKeysResponse();
     message.keys = object.keys?.map((e) => AccessKeySecrets.fromPartial(e)) || [];
     return message;
@@ -2513,10 +2507,10 @@ export const ImportAccessKeyRequest: MessageFns<ImportAccessKeyRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ImportAccessKeyRequest>, I>>(base?: I): ImportAccessKeyRequest {
-    return ImportAccessKeyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ImportAccessKeyRequest>): ImportAccessKeyRequest {
+    return ImportAccessKeyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ImportAccessKeyRequest>, I>>(object: I): ImportAccessKeyRequest {
+  fromPartial(object: DeepPartial<ImportAccessKeyRequest>): ImportAccessKeyRequest {
     const message = createBaseImportAccessKeyRequest();
     message.key = (object.key !== undefined && object.key !== null)
       ? AccessKeySecrets.fromPartial(object.key)
@@ -2560,10 +2554,10 @@ export const ImportAccessKeyResponse: MessageFns<ImportAccessKeyResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ImportAccessKeyResponse>, I>>(base?: I): ImportAccessKeyResponse {
-    return ImportAccessKeyResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ImportAccessKeyResponse>): ImportAccessKeyResponse {
+    return ImportAccessKeyResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ImportAccessKeyResponse>, I>>(_: I): ImportAccessKeyResponse {
+  fromPartial(_: DeepPartial<ImportAccessKeyResponse>): ImportAccessKeyResponse {
     const message = createBaseImportAccessKeyResponse();
     return message;
   },
@@ -2647,10 +2641,10 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchAccessKeysRequest>, I>>(base?: I): WatchAccessKeysRequest {
-    return WatchAccessKeysRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchAccessKeysRequest>): WatchAccessKeysRequest {
+    return WatchAccessKeysRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchAccessKeysRequest>, I>>(object: I): WatchAccessKeysRequest {
+  fromPartial(object: DeepPartial<WatchAccessKeysRequest>): WatchAccessKeysRequest {
     const message = createBaseWatchAccessKeysRequest();
     message.knowsBucketSettings = object.knowsBucketSettings ?? undefined;
     message.position = (object.position !== undefined && object.position !== null)
@@ -2718,10 +2712,10 @@ export const ConfirmAccessKeysRequest: MessageFns<ConfirmAccessKeysRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ConfirmAccessKeysRequest>, I>>(base?: I): ConfirmAccessKeysRequest {
-    return ConfirmAccessKeysRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConfirmAccessKeysRequest>): ConfirmAccessKeysRequest {
+    return ConfirmAccessKeysRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConfirmAccessKeysRequest>, I>>(object: I): ConfirmAccessKeysRequest {
+  fromPartial(object: DeepPartial<ConfirmAccessKeysRequest>): ConfirmAccessKeysRequest {
     const message = createBaseConfirmAccessKeysRequest();
     message.watcherId = object.watcherId ?? "";
     message.revision = object.revision ?? 0;
@@ -2763,10 +2757,10 @@ export const ConfirmAccessKeysResponse: MessageFns<ConfirmAccessKeysResponse> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<ConfirmAccessKeysResponse>, I>>(base?: I): ConfirmAccessKeysResponse {
-    return ConfirmAccessKeysResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConfirmAccessKeysResponse>): ConfirmAccessKeysResponse {
+    return ConfirmAccessKeysResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConfirmAccessKeysResponse>, I>>(_: I): ConfirmAccessKeysResponse {
+  fromPartial(_: DeepPartial<ConfirmAccessKeysResponse>): ConfirmAccessKeysResponse {
     const message = createBaseConfirmAccessKeysResponse();
     return message;
   },
@@ -2951,10 +2945,10 @@ export const AdministerRequest: MessageFns<AdministerRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AdministerRequest>, I>>(base?: I): AdministerRequest {
-    return AdministerRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdministerRequest>): AdministerRequest {
+    return AdministerRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdministerRequest>, I>>(object: I): AdministerRequest {
+  fromPartial(object: DeepPartial<AdministerRequest>): AdministerRequest {
     const message = createBaseAdministerRequest();
     message.caller = (object.caller !== undefined && object.caller !== null)
       ? AdminCaller.fromPartial(object.caller)
@@ -3093,10 +3087,10 @@ export const AdminCaller: MessageFns<AdminCaller> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AdminCaller>, I>>(base?: I): AdminCaller {
-    return AdminCaller.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdminCaller>): AdminCaller {
+    return AdminCaller.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdminCaller>, I>>(object: I): AdminCaller {
+  fromPartial(object: DeepPartial<AdminCaller>): AdminCaller {
     const message = createBaseAdminCaller();
     message.accessKey = object.accessKey ?? "";
     message.sessionToken = object.sessionToken ?? undefined;
@@ -3209,10 +3203,10 @@ export const AdministerResponse: MessageFns<AdministerResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AdministerResponse>, I>>(base?: I): AdministerResponse {
-    return AdministerResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AdministerResponse>): AdministerResponse {
+    return AdministerResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AdministerResponse>, I>>(object: I): AdministerResponse {
+  fromPartial(object: DeepPartial<AdministerResponse>): AdministerResponse {
     const message = createBaseAdministerResponse();
     message.obstacle = object.obstacle ?? "";
     message.keys = object.keys?.map((e) => AccessKey.fromPartial(e)) || [];
@@ -3324,10 +3318,10 @@ export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchAccessKeysResponse>, I>>(base?: I): WatchAccessKeysResponse {
-    return WatchAccessKeysResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchAccessKeysResponse>): WatchAccessKeysResponse {
+    return WatchAccessKeysResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchAccessKeysResponse>, I>>(object: I): WatchAccessKeysResponse {
+  fromPartial(object: DeepPartial<WatchAccessKeysResponse>): WatchAccessKeysResponse {
     const message = createBaseWatchAccessKeysResponse();
     message.clusterId = object.clusterId ?? "";
     message.revision = object.revision ?? 0;
@@ -3419,10 +3413,10 @@ export const AccessChanges: MessageFns<AccessChanges> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AccessChanges>, I>>(base?: I): AccessChanges {
-    return AccessChanges.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AccessChanges>): AccessChanges {
+    return AccessChanges.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AccessChanges>, I>>(object: I): AccessChanges {
+  fromPartial(object: DeepPartial<AccessChanges>): AccessChanges {
     const message = createBaseAccessChanges();
     message.isPartial = object.isPartial ?? false;
     message.hasMore = object.hasMore ?? false;
@@ -3575,10 +3569,10 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReportGatewayRequest>, I>>(base?: I): ReportGatewayRequest {
-    return ReportGatewayRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReportGatewayRequest>): ReportGatewayRequest {
+    return ReportGatewayRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReportGatewayRequest>, I>>(object: I): ReportGatewayRequest {
+  fromPartial(object: DeepPartial<ReportGatewayRequest>): ReportGatewayRequest {
     const message = createBaseReportGatewayRequest();
     message.address = object.address ?? "";
     message.url = object.url ?? "";
@@ -3656,10 +3650,10 @@ export const GatewaySettings: MessageFns<GatewaySettings> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GatewaySettings>, I>>(base?: I): GatewaySettings {
-    return GatewaySettings.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GatewaySettings>): GatewaySettings {
+    return GatewaySettings.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GatewaySettings>, I>>(object: I): GatewaySettings {
+  fromPartial(object: DeepPartial<GatewaySettings>): GatewaySettings {
     const message = createBaseGatewaySettings();
     message.flags = (() => {
       const m = new Map();
@@ -3731,10 +3725,10 @@ export const GatewaySettings_FlagsEntry: MessageFns<GatewaySettings_FlagsEntry> 
     }
   },
 
-  create<I extends Exact<DeepPartial<GatewaySettings_FlagsEntry>, I>>(base?: I): GatewaySettings_FlagsEntry {
-    return GatewaySettings_FlagsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GatewaySettings_FlagsEntry>): GatewaySettings_FlagsEntry {
+    return GatewaySettings_FlagsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GatewaySettings_FlagsEntry>, I>>(object: I): GatewaySettings_FlagsEntry {
+  fromPartial(object: DeepPartial<GatewaySettings_FlagsEntry>): GatewaySettings_FlagsEntry {
     const message = createBaseGatewaySettings_FlagsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -3787,10 +3781,10 @@ export const ReportGatewayResponse: MessageFns<ReportGatewayResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReportGatewayResponse>, I>>(base?: I): ReportGatewayResponse {
-    return ReportGatewayResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReportGatewayResponse>): ReportGatewayResponse {
+    return ReportGatewayResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReportGatewayResponse>, I>>(object: I): ReportGatewayResponse {
+  fromPartial(object: DeepPartial<ReportGatewayResponse>): ReportGatewayResponse {
     const message = createBaseReportGatewayResponse();
     message.keysRound = object.keysRound ?? undefined;
     return message;
@@ -3864,10 +3858,10 @@ export const HeldKeys: MessageFns<HeldKeys> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<HeldKeys>, I>>(base?: I): HeldKeys {
-    return HeldKeys.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HeldKeys>): HeldKeys {
+    return HeldKeys.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HeldKeys>, I>>(object: I): HeldKeys {
+  fromPartial(object: DeepPartial<HeldKeys>): HeldKeys {
     const message = createBaseHeldKeys();
     message.round = object.round ?? 0;
     message.source = object.source ?? "";
@@ -3954,10 +3948,10 @@ export const HeldKeyVersion: MessageFns<HeldKeyVersion> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<HeldKeyVersion>, I>>(base?: I): HeldKeyVersion {
-    return HeldKeyVersion.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HeldKeyVersion>): HeldKeyVersion {
+    return HeldKeyVersion.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HeldKeyVersion>, I>>(object: I): HeldKeyVersion {
+  fromPartial(object: DeepPartial<HeldKeyVersion>): HeldKeyVersion {
     const message = createBaseHeldKeyVersion();
     message.key = object.key ?? "";
     message.version = object.version ?? "";
@@ -4012,10 +4006,10 @@ export const ListGatewayKeysRequest: MessageFns<ListGatewayKeysRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListGatewayKeysRequest>, I>>(base?: I): ListGatewayKeysRequest {
-    return ListGatewayKeysRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListGatewayKeysRequest>): ListGatewayKeysRequest {
+    return ListGatewayKeysRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListGatewayKeysRequest>, I>>(object: I): ListGatewayKeysRequest {
+  fromPartial(object: DeepPartial<ListGatewayKeysRequest>): ListGatewayKeysRequest {
     const message = createBaseListGatewayKeysRequest();
     message.refresh = object.refresh ?? false;
     return message;
@@ -4067,10 +4061,10 @@ export const ListGatewayKeysResponse: MessageFns<ListGatewayKeysResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListGatewayKeysResponse>, I>>(base?: I): ListGatewayKeysResponse {
-    return ListGatewayKeysResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListGatewayKeysResponse>): ListGatewayKeysResponse {
+    return ListGatewayKeysResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListGatewayKeysResponse>, I>>(object: I): ListGatewayKeysResponse {
+  fromPartial(object: DeepPartial<ListGatewayKeysResponse>): ListGatewayKeysResponse {
     const message = createBaseListGatewayKeysResponse();
     message.gateways = object.gateways?.map((e) => GatewayKeys.fromPartial(e)) || [];
     return message;
@@ -4155,10 +4149,10 @@ export const GatewayKeys: MessageFns<GatewayKeys> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GatewayKeys>, I>>(base?: I): GatewayKeys {
-    return GatewayKeys.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GatewayKeys>): GatewayKeys {
+    return GatewayKeys.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GatewayKeys>, I>>(object: I): GatewayKeys {
+  fromPartial(object: DeepPartial<GatewayKeys>): GatewayKeys {
     const message = createBaseGatewayKeys();
     message.address = object.address ?? "";
     message.isUp = object.isUp ?? false;
@@ -4202,10 +4196,10 @@ export const ListGatewaysRequest: MessageFns<ListGatewaysRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListGatewaysRequest>, I>>(base?: I): ListGatewaysRequest {
-    return ListGatewaysRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListGatewaysRequest>): ListGatewaysRequest {
+    return ListGatewaysRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListGatewaysRequest>, I>>(_: I): ListGatewaysRequest {
+  fromPartial(_: DeepPartial<ListGatewaysRequest>): ListGatewaysRequest {
     const message = createBaseListGatewaysRequest();
     return message;
   },
@@ -4256,10 +4250,10 @@ export const ListGatewaysResponse: MessageFns<ListGatewaysResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListGatewaysResponse>, I>>(base?: I): ListGatewaysResponse {
-    return ListGatewaysResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListGatewaysResponse>): ListGatewaysResponse {
+    return ListGatewaysResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListGatewaysResponse>, I>>(object: I): ListGatewaysResponse {
+  fromPartial(object: DeepPartial<ListGatewaysResponse>): ListGatewaysResponse {
     const message = createBaseListGatewaysResponse();
     message.gateways = object.gateways?.map((e) => Gateway.fromPartial(e)) || [];
     return message;
@@ -4397,10 +4391,10 @@ export const Gateway: MessageFns<Gateway> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Gateway>, I>>(base?: I): Gateway {
-    return Gateway.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Gateway>): Gateway {
+    return Gateway.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Gateway>, I>>(object: I): Gateway {
+  fromPartial(object: DeepPartial<Gateway>): Gateway {
     const message = createBaseGateway();
     message.address = object.address ?? "";
     message.url = object.url ?? "";
@@ -4516,10 +4510,10 @@ export const CreateLinkRequest: MessageFns<CreateLinkRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateLinkRequest>, I>>(base?: I): CreateLinkRequest {
-    return CreateLinkRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateLinkRequest>): CreateLinkRequest {
+    return CreateLinkRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateLinkRequest>, I>>(object: I): CreateLinkRequest {
+  fromPartial(object: DeepPartial<CreateLinkRequest>): CreateLinkRequest {
     const message = createBaseCreateLinkRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -4598,10 +4592,10 @@ export const CreateLinkResponse: MessageFns<CreateLinkResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateLinkResponse>, I>>(base?: I): CreateLinkResponse {
-    return CreateLinkResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateLinkResponse>): CreateLinkResponse {
+    return CreateLinkResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateLinkResponse>, I>>(object: I): CreateLinkResponse {
+  fromPartial(object: DeepPartial<CreateLinkResponse>): CreateLinkResponse {
     const message = createBaseCreateLinkResponse();
     message.url = object.url ?? "";
     message.expiresAtMs = object.expiresAtMs ?? 0;
@@ -5210,10 +5204,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -5228,6 +5218,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -236,10 +236,10 @@ export const Activity: MessageFns<Activity> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Activity>, I>>(base?: I): Activity {
-    return Activity.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Activity>): Activity {
+    return Activity.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Activity>, I>>(object: I): Activity {
+  fromPartial(object: DeepPartial<Activity>): Activity {
     const message = createBaseActivity();
     message.spanMs = object.spanMs ?? 0;
     message.operations = object.operations?.map((e) => OperationActivity.fromPartial(e)) || [];
@@ -354,10 +354,10 @@ export const OperationActivity: MessageFns<OperationActivity> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<OperationActivity>, I>>(base?: I): OperationActivity {
-    return OperationActivity.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<OperationActivity>): OperationActivity {
+    return OperationActivity.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<OperationActivity>, I>>(object: I): OperationActivity {
+  fromPartial(object: DeepPartial<OperationActivity>): OperationActivity {
     const message = createBaseOperationActivity();
     message.kind = object.kind ?? 0;
     message.answered = object.answered ?? 0;
@@ -479,10 +479,10 @@ export const BucketActivity: MessageFns<BucketActivity> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketActivity>, I>>(base?: I): BucketActivity {
-    return BucketActivity.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketActivity>): BucketActivity {
+    return BucketActivity.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketActivity>, I>>(object: I): BucketActivity {
+  fromPartial(object: DeepPartial<BucketActivity>): BucketActivity {
     const message = createBaseBucketActivity();
     message.bucket = object.bucket ?? "";
     message.reads = object.reads ?? 0;
@@ -573,10 +573,10 @@ export const HotFile: MessageFns<HotFile> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<HotFile>, I>>(base?: I): HotFile {
-    return HotFile.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HotFile>): HotFile {
+    return HotFile.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HotFile>, I>>(object: I): HotFile {
+  fromPartial(object: DeepPartial<HotFile>): HotFile {
     const message = createBaseHotFile();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -700,10 +700,10 @@ export const Event: MessageFns<Event> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Event>, I>>(base?: I): Event {
-    return Event.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Event>): Event {
+    return Event.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Event>, I>>(object: I): Event {
+  fromPartial(object: DeepPartial<Event>): Event {
     const message = createBaseEvent();
     message.id = object.id ?? 0;
     message.atMs = object.atMs ?? 0;
@@ -780,10 +780,10 @@ export const Event_FieldsEntry: MessageFns<Event_FieldsEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Event_FieldsEntry>, I>>(base?: I): Event_FieldsEntry {
-    return Event_FieldsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Event_FieldsEntry>): Event_FieldsEntry {
+    return Event_FieldsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Event_FieldsEntry>, I>>(object: I): Event_FieldsEntry {
+  fromPartial(object: DeepPartial<Event_FieldsEntry>): Event_FieldsEntry {
     const message = createBaseEvent_FieldsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -894,10 +894,10 @@ export const NoticedEvent: MessageFns<NoticedEvent> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NoticedEvent>, I>>(base?: I): NoticedEvent {
-    return NoticedEvent.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NoticedEvent>): NoticedEvent {
+    return NoticedEvent.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NoticedEvent>, I>>(object: I): NoticedEvent {
+  fromPartial(object: DeepPartial<NoticedEvent>): NoticedEvent {
     const message = createBaseNoticedEvent();
     message.sequence = object.sequence ?? 0;
     message.atMs = object.atMs ?? 0;
@@ -973,10 +973,10 @@ export const NoticedEvent_FieldsEntry: MessageFns<NoticedEvent_FieldsEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NoticedEvent_FieldsEntry>, I>>(base?: I): NoticedEvent_FieldsEntry {
-    return NoticedEvent_FieldsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NoticedEvent_FieldsEntry>): NoticedEvent_FieldsEntry {
+    return NoticedEvent_FieldsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NoticedEvent_FieldsEntry>, I>>(object: I): NoticedEvent_FieldsEntry {
+  fromPartial(object: DeepPartial<NoticedEvent_FieldsEntry>): NoticedEvent_FieldsEntry {
     const message = createBaseNoticedEvent_FieldsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -993,10 +993,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -1011,6 +1007,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -117,6 +117,10 @@ export interface CreateBucketRequest {
   store?:
     | BucketStoreChange
     | undefined;
+  /** The bucket does not get the settings of the SuperNode's --minio-rules. */
+  ignoresMinioRules?:
+    | boolean
+    | undefined;
   /** Name of the access key that a gateway acts for; events name it. */
   actsFor?:
     | string
@@ -738,10 +742,10 @@ export const GetBucketUsageRequest: MessageFns<GetBucketUsageRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetBucketUsageRequest>, I>>(base?: I): GetBucketUsageRequest {
-    return GetBucketUsageRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetBucketUsageRequest>): GetBucketUsageRequest {
+    return GetBucketUsageRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetBucketUsageRequest>, I>>(object: I): GetBucketUsageRequest {
+  fromPartial(object: DeepPartial<GetBucketUsageRequest>): GetBucketUsageRequest {
     const message = createBaseGetBucketUsageRequest();
     message.name = object.name ?? "";
     return message;
@@ -793,10 +797,10 @@ export const GetBucketUsageResponse: MessageFns<GetBucketUsageResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetBucketUsageResponse>, I>>(base?: I): GetBucketUsageResponse {
-    return GetBucketUsageResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetBucketUsageResponse>): GetBucketUsageResponse {
+    return GetBucketUsageResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetBucketUsageResponse>, I>>(object: I): GetBucketUsageResponse {
+  fromPartial(object: DeepPartial<GetBucketUsageResponse>): GetBucketUsageResponse {
     const message = createBaseGetBucketUsageResponse();
     message.samples = object.samples?.map((e) => UsageSample.fromPartial(e)) || [];
     return message;
@@ -892,10 +896,10 @@ export const UsageSample: MessageFns<UsageSample> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<UsageSample>, I>>(base?: I): UsageSample {
-    return UsageSample.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<UsageSample>): UsageSample {
+    return UsageSample.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<UsageSample>, I>>(object: I): UsageSample {
+  fromPartial(object: DeepPartial<UsageSample>): UsageSample {
     const message = createBaseUsageSample();
     message.atMs = object.atMs ?? 0;
     message.files = object.files ?? 0;
@@ -1017,10 +1021,10 @@ export const ReplicationReport: MessageFns<ReplicationReport> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReplicationReport>, I>>(base?: I): ReplicationReport {
-    return ReplicationReport.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplicationReport>): ReplicationReport {
+    return ReplicationReport.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplicationReport>, I>>(object: I): ReplicationReport {
+  fromPartial(object: DeepPartial<ReplicationReport>): ReplicationReport {
     const message = createBaseReplicationReport();
     message.prefix = object.prefix ?? "";
     message.target = object.target ?? "";
@@ -1089,10 +1093,10 @@ export const ReportReplicationRequest: MessageFns<ReportReplicationRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReportReplicationRequest>, I>>(base?: I): ReportReplicationRequest {
-    return ReportReplicationRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReportReplicationRequest>): ReportReplicationRequest {
+    return ReportReplicationRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReportReplicationRequest>, I>>(object: I): ReportReplicationRequest {
+  fromPartial(object: DeepPartial<ReportReplicationRequest>): ReportReplicationRequest {
     const message = createBaseReportReplicationRequest();
     message.name = object.name ?? "";
     message.report = (object.report !== undefined && object.report !== null)
@@ -1136,10 +1140,10 @@ export const ReportReplicationResponse: MessageFns<ReportReplicationResponse> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<ReportReplicationResponse>, I>>(base?: I): ReportReplicationResponse {
-    return ReportReplicationResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReportReplicationResponse>): ReportReplicationResponse {
+    return ReportReplicationResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReportReplicationResponse>, I>>(_: I): ReportReplicationResponse {
+  fromPartial(_: DeepPartial<ReportReplicationResponse>): ReportReplicationResponse {
     const message = createBaseReportReplicationResponse();
     return message;
   },
@@ -1190,10 +1194,10 @@ export const ListReplicationsRequest: MessageFns<ListReplicationsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListReplicationsRequest>, I>>(base?: I): ListReplicationsRequest {
-    return ListReplicationsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListReplicationsRequest>): ListReplicationsRequest {
+    return ListReplicationsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListReplicationsRequest>, I>>(object: I): ListReplicationsRequest {
+  fromPartial(object: DeepPartial<ListReplicationsRequest>): ListReplicationsRequest {
     const message = createBaseListReplicationsRequest();
     message.name = object.name ?? "";
     return message;
@@ -1245,10 +1249,10 @@ export const ListReplicationsResponse: MessageFns<ListReplicationsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListReplicationsResponse>, I>>(base?: I): ListReplicationsResponse {
-    return ListReplicationsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListReplicationsResponse>): ListReplicationsResponse {
+    return ListReplicationsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListReplicationsResponse>, I>>(object: I): ListReplicationsResponse {
+  fromPartial(object: DeepPartial<ListReplicationsResponse>): ListReplicationsResponse {
     const message = createBaseListReplicationsResponse();
     message.reports = object.reports?.map((e) => ReplicationReport.fromPartial(e)) || [];
     return message;
@@ -1264,6 +1268,7 @@ function createBaseCreateBucketRequest(): CreateBucketRequest {
     audit: undefined,
     settings: undefined,
     store: undefined,
+    ignoresMinioRules: undefined,
     actsFor: undefined,
     requestId: undefined,
   };
@@ -1291,6 +1296,9 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
     }
     if (message.store !== undefined) {
       BucketStoreChange.encode(message.store, writer.uint32(58).fork()).join();
+    }
+    if (message.ignoresMinioRules !== undefined) {
+      writer.uint32(64).bool(message.ignoresMinioRules);
     }
     if (message.actsFor !== undefined) {
       writer.uint32(114).string(message.actsFor);
@@ -1370,6 +1378,14 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
             message.store = BucketStoreChange.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.ignoresMinioRules = reader.bool();
+            continue;
+          }
           case 14: {
             if (tag !== 114) {
               break;
@@ -1398,10 +1414,10 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateBucketRequest>, I>>(base?: I): CreateBucketRequest {
-    return CreateBucketRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateBucketRequest>): CreateBucketRequest {
+    return CreateBucketRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateBucketRequest>, I>>(object: I): CreateBucketRequest {
+  fromPartial(object: DeepPartial<CreateBucketRequest>): CreateBucketRequest {
     const message = createBaseCreateBucketRequest();
     message.name = object.name ?? "";
     message.readQuorum = object.readQuorum ?? 0;
@@ -1412,6 +1428,7 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
     message.store = (object.store !== undefined && object.store !== null)
       ? BucketStoreChange.fromPartial(object.store)
       : undefined;
+    message.ignoresMinioRules = object.ignoresMinioRules ?? undefined;
     message.actsFor = object.actsFor ?? undefined;
     message.requestId = object.requestId ?? undefined;
     return message;
@@ -1463,10 +1480,10 @@ export const CreateBucketResponse: MessageFns<CreateBucketResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateBucketResponse>, I>>(base?: I): CreateBucketResponse {
-    return CreateBucketResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateBucketResponse>): CreateBucketResponse {
+    return CreateBucketResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateBucketResponse>, I>>(object: I): CreateBucketResponse {
+  fromPartial(object: DeepPartial<CreateBucketResponse>): CreateBucketResponse {
     const message = createBaseCreateBucketResponse();
     message.bucket = (object.bucket !== undefined && object.bucket !== null)
       ? Bucket.fromPartial(object.bucket)
@@ -1520,10 +1537,10 @@ export const GetBucketRequest: MessageFns<GetBucketRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetBucketRequest>, I>>(base?: I): GetBucketRequest {
-    return GetBucketRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetBucketRequest>): GetBucketRequest {
+    return GetBucketRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetBucketRequest>, I>>(object: I): GetBucketRequest {
+  fromPartial(object: DeepPartial<GetBucketRequest>): GetBucketRequest {
     const message = createBaseGetBucketRequest();
     message.name = object.name ?? "";
     return message;
@@ -1586,10 +1603,10 @@ export const GetBucketResponse: MessageFns<GetBucketResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetBucketResponse>, I>>(base?: I): GetBucketResponse {
-    return GetBucketResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetBucketResponse>): GetBucketResponse {
+    return GetBucketResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetBucketResponse>, I>>(object: I): GetBucketResponse {
+  fromPartial(object: DeepPartial<GetBucketResponse>): GetBucketResponse {
     const message = createBaseGetBucketResponse();
     message.bucket = (object.bucket !== undefined && object.bucket !== null)
       ? Bucket.fromPartial(object.bucket)
@@ -1633,10 +1650,10 @@ export const ListBucketsRequest: MessageFns<ListBucketsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListBucketsRequest>, I>>(base?: I): ListBucketsRequest {
-    return ListBucketsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListBucketsRequest>): ListBucketsRequest {
+    return ListBucketsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListBucketsRequest>, I>>(_: I): ListBucketsRequest {
+  fromPartial(_: DeepPartial<ListBucketsRequest>): ListBucketsRequest {
     const message = createBaseListBucketsRequest();
     return message;
   },
@@ -1698,10 +1715,10 @@ export const ListBucketsResponse: MessageFns<ListBucketsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListBucketsResponse>, I>>(base?: I): ListBucketsResponse {
-    return ListBucketsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListBucketsResponse>): ListBucketsResponse {
+    return ListBucketsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListBucketsResponse>, I>>(object: I): ListBucketsResponse {
+  fromPartial(object: DeepPartial<ListBucketsResponse>): ListBucketsResponse {
     const message = createBaseListBucketsResponse();
     message.buckets = object.buckets?.map((e) => Bucket.fromPartial(e)) || [];
     message.replicas = object.replicas ?? 0;
@@ -1776,10 +1793,10 @@ export const DeleteBucketRequest: MessageFns<DeleteBucketRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DeleteBucketRequest>, I>>(base?: I): DeleteBucketRequest {
-    return DeleteBucketRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeleteBucketRequest>): DeleteBucketRequest {
+    return DeleteBucketRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteBucketRequest>, I>>(object: I): DeleteBucketRequest {
+  fromPartial(object: DeepPartial<DeleteBucketRequest>): DeleteBucketRequest {
     const message = createBaseDeleteBucketRequest();
     message.name = object.name ?? "";
     message.actsFor = object.actsFor ?? undefined;
@@ -1822,10 +1839,10 @@ export const DeleteBucketResponse: MessageFns<DeleteBucketResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DeleteBucketResponse>, I>>(base?: I): DeleteBucketResponse {
-    return DeleteBucketResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeleteBucketResponse>): DeleteBucketResponse {
+    return DeleteBucketResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteBucketResponse>, I>>(_: I): DeleteBucketResponse {
+  fromPartial(_: DeepPartial<DeleteBucketResponse>): DeleteBucketResponse {
     const message = createBaseDeleteBucketResponse();
     return message;
   },
@@ -1887,10 +1904,10 @@ export const SetBucketAuditRequest: MessageFns<SetBucketAuditRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetBucketAuditRequest>, I>>(base?: I): SetBucketAuditRequest {
-    return SetBucketAuditRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetBucketAuditRequest>): SetBucketAuditRequest {
+    return SetBucketAuditRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetBucketAuditRequest>, I>>(object: I): SetBucketAuditRequest {
+  fromPartial(object: DeepPartial<SetBucketAuditRequest>): SetBucketAuditRequest {
     const message = createBaseSetBucketAuditRequest();
     message.name = object.name ?? "";
     message.audit = object.audit ?? 0;
@@ -1943,10 +1960,10 @@ export const SetBucketAuditResponse: MessageFns<SetBucketAuditResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetBucketAuditResponse>, I>>(base?: I): SetBucketAuditResponse {
-    return SetBucketAuditResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetBucketAuditResponse>): SetBucketAuditResponse {
+    return SetBucketAuditResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetBucketAuditResponse>, I>>(object: I): SetBucketAuditResponse {
+  fromPartial(object: DeepPartial<SetBucketAuditResponse>): SetBucketAuditResponse {
     const message = createBaseSetBucketAuditResponse();
     message.bucket = (object.bucket !== undefined && object.bucket !== null)
       ? Bucket.fromPartial(object.bucket)
@@ -2025,10 +2042,10 @@ export const BucketStoreChange: MessageFns<BucketStoreChange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketStoreChange>, I>>(base?: I): BucketStoreChange {
-    return BucketStoreChange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketStoreChange>): BucketStoreChange {
+    return BucketStoreChange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketStoreChange>, I>>(object: I): BucketStoreChange {
+  fromPartial(object: DeepPartial<BucketStoreChange>): BucketStoreChange {
     const message = createBaseBucketStoreChange();
     message.scheme = object.scheme ?? undefined;
     message.afterMs = object.afterMs ?? undefined;
@@ -2101,12 +2118,10 @@ export const BucketStoreChange_ClassesEntry: MessageFns<BucketStoreChange_Classe
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketStoreChange_ClassesEntry>, I>>(base?: I): BucketStoreChange_ClassesEntry {
-    return BucketStoreChange_ClassesEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketStoreChange_ClassesEntry>): BucketStoreChange_ClassesEntry {
+    return BucketStoreChange_ClassesEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketStoreChange_ClassesEntry>, I>>(
-    object: I,
-  ): BucketStoreChange_ClassesEntry {
+  fromPartial(object: DeepPartial<BucketStoreChange_ClassesEntry>): BucketStoreChange_ClassesEntry {
     const message = createBaseBucketStoreChange_ClassesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -2170,10 +2185,10 @@ export const SetBucketStoreRequest: MessageFns<SetBucketStoreRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetBucketStoreRequest>, I>>(base?: I): SetBucketStoreRequest {
-    return SetBucketStoreRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetBucketStoreRequest>): SetBucketStoreRequest {
+    return SetBucketStoreRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetBucketStoreRequest>, I>>(object: I): SetBucketStoreRequest {
+  fromPartial(object: DeepPartial<SetBucketStoreRequest>): SetBucketStoreRequest {
     const message = createBaseSetBucketStoreRequest();
     message.name = object.name ?? "";
     message.change = (object.change !== undefined && object.change !== null)
@@ -2228,10 +2243,10 @@ export const SetBucketStoreResponse: MessageFns<SetBucketStoreResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetBucketStoreResponse>, I>>(base?: I): SetBucketStoreResponse {
-    return SetBucketStoreResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetBucketStoreResponse>): SetBucketStoreResponse {
+    return SetBucketStoreResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetBucketStoreResponse>, I>>(object: I): SetBucketStoreResponse {
+  fromPartial(object: DeepPartial<SetBucketStoreResponse>): SetBucketStoreResponse {
     const message = createBaseSetBucketStoreResponse();
     message.bucket = (object.bucket !== undefined && object.bucket !== null)
       ? Bucket.fromPartial(object.bucket)
@@ -2318,10 +2333,10 @@ export const PlanBucketStoreRequest: MessageFns<PlanBucketStoreRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PlanBucketStoreRequest>, I>>(base?: I): PlanBucketStoreRequest {
-    return PlanBucketStoreRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PlanBucketStoreRequest>): PlanBucketStoreRequest {
+    return PlanBucketStoreRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PlanBucketStoreRequest>, I>>(object: I): PlanBucketStoreRequest {
+  fromPartial(object: DeepPartial<PlanBucketStoreRequest>): PlanBucketStoreRequest {
     const message = createBasePlanBucketStoreRequest();
     message.name = object.name ?? "";
     message.change = (object.change !== undefined && object.change !== null)
@@ -2425,10 +2440,10 @@ export const PlanBucketStoreResponse: MessageFns<PlanBucketStoreResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PlanBucketStoreResponse>, I>>(base?: I): PlanBucketStoreResponse {
-    return PlanBucketStoreResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PlanBucketStoreResponse>): PlanBucketStoreResponse {
+    return PlanBucketStoreResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PlanBucketStoreResponse>, I>>(object: I): PlanBucketStoreResponse {
+  fromPartial(object: DeepPartial<PlanBucketStoreResponse>): PlanBucketStoreResponse {
     const message = createBasePlanBucketStoreResponse();
     message.store = (object.store !== undefined && object.store !== null)
       ? BucketStore.fromPartial(object.store)
@@ -2509,14 +2524,10 @@ export const PlanBucketStoreResponse_ClassesEntry: MessageFns<PlanBucketStoreRes
     }
   },
 
-  create<I extends Exact<DeepPartial<PlanBucketStoreResponse_ClassesEntry>, I>>(
-    base?: I,
-  ): PlanBucketStoreResponse_ClassesEntry {
-    return PlanBucketStoreResponse_ClassesEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PlanBucketStoreResponse_ClassesEntry>): PlanBucketStoreResponse_ClassesEntry {
+    return PlanBucketStoreResponse_ClassesEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PlanBucketStoreResponse_ClassesEntry>, I>>(
-    object: I,
-  ): PlanBucketStoreResponse_ClassesEntry {
+  fromPartial(object: DeepPartial<PlanBucketStoreResponse_ClassesEntry>): PlanBucketStoreResponse_ClassesEntry {
     const message = createBasePlanBucketStoreResponse_ClassesEntry();
     message.key = object.key ?? "";
     message.value = (object.value !== undefined && object.value !== null)
@@ -2626,10 +2637,10 @@ export const Protection: MessageFns<Protection> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Protection>, I>>(base?: I): Protection {
-    return Protection.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Protection>): Protection {
+    return Protection.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Protection>, I>>(object: I): Protection {
+  fromPartial(object: DeepPartial<Protection>): Protection {
     const message = createBaseProtection();
     message.scheme = object.scheme ?? "";
     message.cost = object.cost ?? 0;
@@ -2712,10 +2723,10 @@ export const Failures: MessageFns<Failures> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Failures>, I>>(base?: I): Failures {
-    return Failures.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Failures>): Failures {
+    return Failures.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Failures>, I>>(object: I): Failures {
+  fromPartial(object: DeepPartial<Failures>): Failures {
     const message = createBaseFailures();
     message.disks = object.disks ?? 0;
     message.machines = object.machines ?? 0;
@@ -2769,10 +2780,10 @@ export const SchemeUses: MessageFns<SchemeUses> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SchemeUses>, I>>(base?: I): SchemeUses {
-    return SchemeUses.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SchemeUses>): SchemeUses {
+    return SchemeUses.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SchemeUses>, I>>(object: I): SchemeUses {
+  fromPartial(object: DeepPartial<SchemeUses>): SchemeUses {
     const message = createBaseSchemeUses();
     message.uses = object.uses?.map((e) => SchemeUse.fromPartial(e)) || [];
     return message;
@@ -2835,10 +2846,10 @@ export const SchemeUse: MessageFns<SchemeUse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SchemeUse>, I>>(base?: I): SchemeUse {
-    return SchemeUse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SchemeUse>): SchemeUse {
+    return SchemeUse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SchemeUse>, I>>(object: I): SchemeUse {
+  fromPartial(object: DeepPartial<SchemeUse>): SchemeUse {
     const message = createBaseSchemeUse();
     message.protection = (object.protection !== undefined && object.protection !== null)
       ? Protection.fromPartial(object.protection)
@@ -2958,10 +2969,10 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StoredBucketSettings>, I>>(base?: I): StoredBucketSettings {
-    return StoredBucketSettings.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StoredBucketSettings>): StoredBucketSettings {
+    return StoredBucketSettings.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StoredBucketSettings>, I>>(object: I): StoredBucketSettings {
+  fromPartial(object: DeepPartial<StoredBucketSettings>): StoredBucketSettings {
     const message = createBaseStoredBucketSettings();
     message.bucketId = object.bucketId ?? 0;
     message.revision = object.revision ?? 0;
@@ -3043,13 +3054,13 @@ export const StoredBucketSettings_NotificationCursorsEntry: MessageFns<StoredBuc
       }
     },
 
-    create<I extends Exact<DeepPartial<StoredBucketSettings_NotificationCursorsEntry>, I>>(
-      base?: I,
+    create(
+      base?: DeepPartial<StoredBucketSettings_NotificationCursorsEntry>,
     ): StoredBucketSettings_NotificationCursorsEntry {
-      return StoredBucketSettings_NotificationCursorsEntry.fromPartial(base ?? ({} as any));
+      return StoredBucketSettings_NotificationCursorsEntry.fromPartial(base ?? {});
     },
-    fromPartial<I extends Exact<DeepPartial<StoredBucketSettings_NotificationCursorsEntry>, I>>(
-      object: I,
+    fromPartial(
+      object: DeepPartial<StoredBucketSettings_NotificationCursorsEntry>,
     ): StoredBucketSettings_NotificationCursorsEntry {
       const message = createBaseStoredBucketSettings_NotificationCursorsEntry();
       message.key = object.key ?? "";
@@ -3114,10 +3125,10 @@ export const EncryptionForm: MessageFns<EncryptionForm> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<EncryptionForm>, I>>(base?: I): EncryptionForm {
-    return EncryptionForm.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<EncryptionForm>): EncryptionForm {
+    return EncryptionForm.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<EncryptionForm>, I>>(object: I): EncryptionForm {
+  fromPartial(object: DeepPartial<EncryptionForm>): EncryptionForm {
     const message = createBaseEncryptionForm();
     message.hasKeyPrefix = object.hasKeyPrefix ?? false;
     message.blocksNone = object.blocksNone ?? false;
@@ -3170,10 +3181,10 @@ export const GetBucketSettingsRequest: MessageFns<GetBucketSettingsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetBucketSettingsRequest>, I>>(base?: I): GetBucketSettingsRequest {
-    return GetBucketSettingsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetBucketSettingsRequest>): GetBucketSettingsRequest {
+    return GetBucketSettingsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetBucketSettingsRequest>, I>>(object: I): GetBucketSettingsRequest {
+  fromPartial(object: DeepPartial<GetBucketSettingsRequest>): GetBucketSettingsRequest {
     const message = createBaseGetBucketSettingsRequest();
     message.name = object.name ?? "";
     return message;
@@ -3225,10 +3236,10 @@ export const GetBucketSettingsResponse: MessageFns<GetBucketSettingsResponse> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<GetBucketSettingsResponse>, I>>(base?: I): GetBucketSettingsResponse {
-    return GetBucketSettingsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetBucketSettingsResponse>): GetBucketSettingsResponse {
+    return GetBucketSettingsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetBucketSettingsResponse>, I>>(object: I): GetBucketSettingsResponse {
+  fromPartial(object: DeepPartial<GetBucketSettingsResponse>): GetBucketSettingsResponse {
     const message = createBaseGetBucketSettingsResponse();
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? StoredBucketSettings.fromPartial(object.settings)
@@ -3356,10 +3367,10 @@ export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetBucketSettingsRequest>, I>>(base?: I): SetBucketSettingsRequest {
-    return SetBucketSettingsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetBucketSettingsRequest>): SetBucketSettingsRequest {
+    return SetBucketSettingsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetBucketSettingsRequest>, I>>(object: I): SetBucketSettingsRequest {
+  fromPartial(object: DeepPartial<SetBucketSettingsRequest>): SetBucketSettingsRequest {
     const message = createBaseSetBucketSettingsRequest();
     message.name = object.name ?? "";
     message.documents = object.documents ?? "";
@@ -3419,10 +3430,10 @@ export const SetBucketSettingsResponse: MessageFns<SetBucketSettingsResponse> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<SetBucketSettingsResponse>, I>>(base?: I): SetBucketSettingsResponse {
-    return SetBucketSettingsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetBucketSettingsResponse>): SetBucketSettingsResponse {
+    return SetBucketSettingsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetBucketSettingsResponse>, I>>(object: I): SetBucketSettingsResponse {
+  fromPartial(object: DeepPartial<SetBucketSettingsResponse>): SetBucketSettingsResponse {
     const message = createBaseSetBucketSettingsResponse();
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? StoredBucketSettings.fromPartial(object.settings)
@@ -3498,10 +3509,10 @@ export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetLifecycleRequest>, I>>(base?: I): GetLifecycleRequest {
-    return GetLifecycleRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetLifecycleRequest>): GetLifecycleRequest {
+    return GetLifecycleRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetLifecycleRequest>, I>>(object: I): GetLifecycleRequest {
+  fromPartial(object: DeepPartial<GetLifecycleRequest>): GetLifecycleRequest {
     const message = createBaseGetLifecycleRequest();
     message.name = object.name ?? "";
     message.toRun = object.toRun ?? false;
@@ -3610,10 +3621,10 @@ export const GetLifecycleResponse: MessageFns<GetLifecycleResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetLifecycleResponse>, I>>(base?: I): GetLifecycleResponse {
-    return GetLifecycleResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetLifecycleResponse>): GetLifecycleResponse {
+    return GetLifecycleResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetLifecycleResponse>, I>>(object: I): GetLifecycleResponse {
+  fromPartial(object: DeepPartial<GetLifecycleResponse>): GetLifecycleResponse {
     const message = createBaseGetLifecycleResponse();
     message.bucketId = object.bucketId ?? 0;
     message.rules = object.rules ?? "";
@@ -3806,10 +3817,10 @@ export const LifecyclePass: MessageFns<LifecyclePass> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LifecyclePass>, I>>(base?: I): LifecyclePass {
-    return LifecyclePass.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LifecyclePass>): LifecyclePass {
+    return LifecyclePass.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LifecyclePass>, I>>(object: I): LifecyclePass {
+  fromPartial(object: DeepPartial<LifecyclePass>): LifecyclePass {
     const message = createBaseLifecyclePass();
     message.startedAtMs = object.startedAtMs ?? 0;
     message.endedAtMs = object.endedAtMs ?? 0;
@@ -3894,10 +3905,10 @@ export const ReportLifecyclePassRequest: MessageFns<ReportLifecyclePassRequest> 
     }
   },
 
-  create<I extends Exact<DeepPartial<ReportLifecyclePassRequest>, I>>(base?: I): ReportLifecyclePassRequest {
-    return ReportLifecyclePassRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReportLifecyclePassRequest>): ReportLifecyclePassRequest {
+    return ReportLifecyclePassRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReportLifecyclePassRequest>, I>>(object: I): ReportLifecyclePassRequest {
+  fromPartial(object: DeepPartial<ReportLifecyclePassRequest>): ReportLifecyclePassRequest {
     const message = createBaseReportLifecyclePassRequest();
     message.name = object.name ?? "";
     message.bucketId = object.bucketId ?? 0;
@@ -3942,10 +3953,10 @@ export const ReportLifecyclePassResponse: MessageFns<ReportLifecyclePassResponse
     }
   },
 
-  create<I extends Exact<DeepPartial<ReportLifecyclePassResponse>, I>>(base?: I): ReportLifecyclePassResponse {
-    return ReportLifecyclePassResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReportLifecyclePassResponse>): ReportLifecyclePassResponse {
+    return ReportLifecyclePassResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReportLifecyclePassResponse>, I>>(_: I): ReportLifecyclePassResponse {
+  fromPartial(_: DeepPartial<ReportLifecyclePassResponse>): ReportLifecyclePassResponse {
     const message = createBaseReportLifecyclePassResponse();
     return message;
   },
@@ -3985,10 +3996,10 @@ export const ListNotificationTargetsRequest: MessageFns<ListNotificationTargetsR
     }
   },
 
-  create<I extends Exact<DeepPartial<ListNotificationTargetsRequest>, I>>(base?: I): ListNotificationTargetsRequest {
-    return ListNotificationTargetsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListNotificationTargetsRequest>): ListNotificationTargetsRequest {
+    return ListNotificationTargetsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListNotificationTargetsRequest>, I>>(_: I): ListNotificationTargetsRequest {
+  fromPartial(_: DeepPartial<ListNotificationTargetsRequest>): ListNotificationTargetsRequest {
     const message = createBaseListNotificationTargetsRequest();
     return message;
   },
@@ -4039,12 +4050,10 @@ export const ListNotificationTargetsResponse: MessageFns<ListNotificationTargets
     }
   },
 
-  create<I extends Exact<DeepPartial<ListNotificationTargetsResponse>, I>>(base?: I): ListNotificationTargetsResponse {
-    return ListNotificationTargetsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListNotificationTargetsResponse>): ListNotificationTargetsResponse {
+    return ListNotificationTargetsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListNotificationTargetsResponse>, I>>(
-    object: I,
-  ): ListNotificationTargetsResponse {
+  fromPartial(object: DeepPartial<ListNotificationTargetsResponse>): ListNotificationTargetsResponse {
     const message = createBaseListNotificationTargetsResponse();
     message.names = object.names?.map((e) => e) || [];
     return message;
@@ -4107,10 +4116,10 @@ export const SetNotificationTargetRequest: MessageFns<SetNotificationTargetReque
     }
   },
 
-  create<I extends Exact<DeepPartial<SetNotificationTargetRequest>, I>>(base?: I): SetNotificationTargetRequest {
-    return SetNotificationTargetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetNotificationTargetRequest>): SetNotificationTargetRequest {
+    return SetNotificationTargetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetNotificationTargetRequest>, I>>(object: I): SetNotificationTargetRequest {
+  fromPartial(object: DeepPartial<SetNotificationTargetRequest>): SetNotificationTargetRequest {
     const message = createBaseSetNotificationTargetRequest();
     message.name = object.name ?? "";
     message.exists = object.exists ?? false;
@@ -4152,10 +4161,10 @@ export const SetNotificationTargetResponse: MessageFns<SetNotificationTargetResp
     }
   },
 
-  create<I extends Exact<DeepPartial<SetNotificationTargetResponse>, I>>(base?: I): SetNotificationTargetResponse {
-    return SetNotificationTargetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetNotificationTargetResponse>): SetNotificationTargetResponse {
+    return SetNotificationTargetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetNotificationTargetResponse>, I>>(_: I): SetNotificationTargetResponse {
+  fromPartial(_: DeepPartial<SetNotificationTargetResponse>): SetNotificationTargetResponse {
     const message = createBaseSetNotificationTargetResponse();
     return message;
   },
@@ -4206,10 +4215,10 @@ export const SetJobRateRequest: MessageFns<SetJobRateRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetJobRateRequest>, I>>(base?: I): SetJobRateRequest {
-    return SetJobRateRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetJobRateRequest>): SetJobRateRequest {
+    return SetJobRateRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetJobRateRequest>, I>>(object: I): SetJobRateRequest {
+  fromPartial(object: DeepPartial<SetJobRateRequest>): SetJobRateRequest {
     const message = createBaseSetJobRateRequest();
     message.bytesPerSecond = object.bytesPerSecond ?? 0;
     return message;
@@ -4250,10 +4259,10 @@ export const SetJobRateResponse: MessageFns<SetJobRateResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetJobRateResponse>, I>>(base?: I): SetJobRateResponse {
-    return SetJobRateResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetJobRateResponse>): SetJobRateResponse {
+    return SetJobRateResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetJobRateResponse>, I>>(_: I): SetJobRateResponse {
+  fromPartial(_: DeepPartial<SetJobRateResponse>): SetJobRateResponse {
     const message = createBaseSetJobRateResponse();
     return message;
   },
@@ -4293,10 +4302,10 @@ export const ListNodesRequest: MessageFns<ListNodesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListNodesRequest>, I>>(base?: I): ListNodesRequest {
-    return ListNodesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListNodesRequest>): ListNodesRequest {
+    return ListNodesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListNodesRequest>, I>>(_: I): ListNodesRequest {
+  fromPartial(_: DeepPartial<ListNodesRequest>): ListNodesRequest {
     const message = createBaseListNodesRequest();
     return message;
   },
@@ -4347,10 +4356,10 @@ export const ListNodesResponse: MessageFns<ListNodesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListNodesResponse>, I>>(base?: I): ListNodesResponse {
-    return ListNodesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListNodesResponse>): ListNodesResponse {
+    return ListNodesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListNodesResponse>, I>>(object: I): ListNodesResponse {
+  fromPartial(object: DeepPartial<ListNodesResponse>): ListNodesResponse {
     const message = createBaseListNodesResponse();
     message.nodes = object.nodes?.map((e) => Node.fromPartial(e)) || [];
     return message;
@@ -4391,10 +4400,10 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetStatusRequest>, I>>(base?: I): GetStatusRequest {
-    return GetStatusRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetStatusRequest>): GetStatusRequest {
+    return GetStatusRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetStatusRequest>, I>>(_: I): GetStatusRequest {
+  fromPartial(_: DeepPartial<GetStatusRequest>): GetStatusRequest {
     const message = createBaseGetStatusRequest();
     return message;
   },
@@ -4591,10 +4600,10 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetStatusResponse>, I>>(base?: I): GetStatusResponse {
-    return GetStatusResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetStatusResponse>): GetStatusResponse {
+    return GetStatusResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetStatusResponse>, I>>(object: I): GetStatusResponse {
+  fromPartial(object: DeepPartial<GetStatusResponse>): GetStatusResponse {
     const message = createBaseGetStatusResponse();
     message.clusterId = object.clusterId ?? "";
     message.version = object.version ?? "";
@@ -4673,10 +4682,10 @@ export const FailingSchedules: MessageFns<FailingSchedules> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FailingSchedules>, I>>(base?: I): FailingSchedules {
-    return FailingSchedules.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FailingSchedules>): FailingSchedules {
+    return FailingSchedules.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FailingSchedules>, I>>(object: I): FailingSchedules {
+  fromPartial(object: DeepPartial<FailingSchedules>): FailingSchedules {
     const message = createBaseFailingSchedules();
     message.problems = (() => {
       const m = new Map();
@@ -4747,12 +4756,10 @@ export const FailingSchedules_ProblemsEntry: MessageFns<FailingSchedules_Problem
     }
   },
 
-  create<I extends Exact<DeepPartial<FailingSchedules_ProblemsEntry>, I>>(base?: I): FailingSchedules_ProblemsEntry {
-    return FailingSchedules_ProblemsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FailingSchedules_ProblemsEntry>): FailingSchedules_ProblemsEntry {
+    return FailingSchedules_ProblemsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FailingSchedules_ProblemsEntry>, I>>(
-    object: I,
-  ): FailingSchedules_ProblemsEntry {
+  fromPartial(object: DeepPartial<FailingSchedules_ProblemsEntry>): FailingSchedules_ProblemsEntry {
     const message = createBaseFailingSchedules_ProblemsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -4849,10 +4856,10 @@ export const CallerKey: MessageFns<CallerKey> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CallerKey>, I>>(base?: I): CallerKey {
-    return CallerKey.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CallerKey>): CallerKey {
+    return CallerKey.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CallerKey>, I>>(object: I): CallerKey {
+  fromPartial(object: DeepPartial<CallerKey>): CallerKey {
     const message = createBaseCallerKey();
     message.name = object.name ?? "";
     message.rules = object.rules?.map((e) => e) || [];
@@ -4930,10 +4937,10 @@ export const NodeChange: MessageFns<NodeChange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NodeChange>, I>>(base?: I): NodeChange {
-    return NodeChange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NodeChange>): NodeChange {
+    return NodeChange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NodeChange>, I>>(object: I): NodeChange {
+  fromPartial(object: DeepPartial<NodeChange>): NodeChange {
     const message = createBaseNodeChange();
     message.node = object.node ?? 0;
     message.role = object.role ?? 0;
@@ -4976,10 +4983,10 @@ export const GetLayoutRequest: MessageFns<GetLayoutRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetLayoutRequest>, I>>(base?: I): GetLayoutRequest {
-    return GetLayoutRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetLayoutRequest>): GetLayoutRequest {
+    return GetLayoutRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetLayoutRequest>, I>>(_: I): GetLayoutRequest {
+  fromPartial(_: DeepPartial<GetLayoutRequest>): GetLayoutRequest {
     const message = createBaseGetLayoutRequest();
     return message;
   },
@@ -5052,10 +5059,10 @@ export const GetLayoutResponse: MessageFns<GetLayoutResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetLayoutResponse>, I>>(base?: I): GetLayoutResponse {
-    return GetLayoutResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetLayoutResponse>): GetLayoutResponse {
+    return GetLayoutResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetLayoutResponse>, I>>(object: I): GetLayoutResponse {
+  fromPartial(object: DeepPartial<GetLayoutResponse>): GetLayoutResponse {
     const message = createBaseGetLayoutResponse();
     message.number = object.number ?? 0;
     message.shares = object.shares?.map((e) => NodeShare.fromPartial(e)) || [];
@@ -5144,10 +5151,10 @@ export const NodeShare: MessageFns<NodeShare> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NodeShare>, I>>(base?: I): NodeShare {
-    return NodeShare.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NodeShare>): NodeShare {
+    return NodeShare.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NodeShare>, I>>(object: I): NodeShare {
+  fromPartial(object: DeepPartial<NodeShare>): NodeShare {
     const message = createBaseNodeShare();
     message.node = object.node ?? 0;
     message.partitions = object.partitions ?? 0;
@@ -5213,10 +5220,10 @@ export const PlanLayoutRequest: MessageFns<PlanLayoutRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PlanLayoutRequest>, I>>(base?: I): PlanLayoutRequest {
-    return PlanLayoutRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PlanLayoutRequest>): PlanLayoutRequest {
+    return PlanLayoutRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PlanLayoutRequest>, I>>(object: I): PlanLayoutRequest {
+  fromPartial(object: DeepPartial<PlanLayoutRequest>): PlanLayoutRequest {
     const message = createBasePlanLayoutRequest();
     message.changes = object.changes?.map((e) => NodeChange.fromPartial(e)) || [];
     message.replicas = object.replicas ?? undefined;
@@ -5269,10 +5276,10 @@ export const PlanLayoutResponse: MessageFns<PlanLayoutResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PlanLayoutResponse>, I>>(base?: I): PlanLayoutResponse {
-    return PlanLayoutResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PlanLayoutResponse>): PlanLayoutResponse {
+    return PlanLayoutResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PlanLayoutResponse>, I>>(object: I): PlanLayoutResponse {
+  fromPartial(object: DeepPartial<PlanLayoutResponse>): PlanLayoutResponse {
     const message = createBasePlanLayoutResponse();
     message.plan = (object.plan !== undefined && object.plan !== null)
       ? LayoutPlan.fromPartial(object.plan)
@@ -5424,10 +5431,10 @@ export const LayoutPlan: MessageFns<LayoutPlan> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LayoutPlan>, I>>(base?: I): LayoutPlan {
-    return LayoutPlan.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LayoutPlan>): LayoutPlan {
+    return LayoutPlan.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LayoutPlan>, I>>(object: I): LayoutPlan {
+  fromPartial(object: DeepPartial<LayoutPlan>): LayoutPlan {
     const message = createBaseLayoutPlan();
     message.baseLayout = object.baseLayout ?? 0;
     message.moves = object.moves?.map((e) => PartitionMove.fromPartial(e)) || [];
@@ -5537,10 +5544,10 @@ export const PartitionMove: MessageFns<PartitionMove> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PartitionMove>, I>>(base?: I): PartitionMove {
-    return PartitionMove.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PartitionMove>): PartitionMove {
+    return PartitionMove.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PartitionMove>, I>>(object: I): PartitionMove {
+  fromPartial(object: DeepPartial<PartitionMove>): PartitionMove {
     const message = createBasePartitionMove();
     message.partition = object.partition ?? 0;
     message.from = object.from?.map((e) => e) || [];
@@ -5638,10 +5645,10 @@ export const NodeTransfer: MessageFns<NodeTransfer> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NodeTransfer>, I>>(base?: I): NodeTransfer {
-    return NodeTransfer.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NodeTransfer>): NodeTransfer {
+    return NodeTransfer.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NodeTransfer>, I>>(object: I): NodeTransfer {
+  fromPartial(object: DeepPartial<NodeTransfer>): NodeTransfer {
     const message = createBaseNodeTransfer();
     message.node = object.node ?? 0;
     message.partitionsBefore = object.partitionsBefore ?? 0;
@@ -5719,10 +5726,10 @@ export const ApplyLayoutRequest: MessageFns<ApplyLayoutRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ApplyLayoutRequest>, I>>(base?: I): ApplyLayoutRequest {
-    return ApplyLayoutRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ApplyLayoutRequest>): ApplyLayoutRequest {
+    return ApplyLayoutRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ApplyLayoutRequest>, I>>(object: I): ApplyLayoutRequest {
+  fromPartial(object: DeepPartial<ApplyLayoutRequest>): ApplyLayoutRequest {
     const message = createBaseApplyLayoutRequest();
     message.changes = object.changes?.map((e) => NodeChange.fromPartial(e)) || [];
     message.baseLayout = object.baseLayout ?? 0;
@@ -5776,10 +5783,10 @@ export const ApplyLayoutResponse: MessageFns<ApplyLayoutResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ApplyLayoutResponse>, I>>(base?: I): ApplyLayoutResponse {
-    return ApplyLayoutResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ApplyLayoutResponse>): ApplyLayoutResponse {
+    return ApplyLayoutResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ApplyLayoutResponse>, I>>(object: I): ApplyLayoutResponse {
+  fromPartial(object: DeepPartial<ApplyLayoutResponse>): ApplyLayoutResponse {
     const message = createBaseApplyLayoutResponse();
     message.change = (object.change !== undefined && object.change !== null)
       ? LayoutChange.fromPartial(object.change)
@@ -5822,10 +5829,10 @@ export const StopLayoutRequest: MessageFns<StopLayoutRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StopLayoutRequest>, I>>(base?: I): StopLayoutRequest {
-    return StopLayoutRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StopLayoutRequest>): StopLayoutRequest {
+    return StopLayoutRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StopLayoutRequest>, I>>(_: I): StopLayoutRequest {
+  fromPartial(_: DeepPartial<StopLayoutRequest>): StopLayoutRequest {
     const message = createBaseStopLayoutRequest();
     return message;
   },
@@ -5876,10 +5883,10 @@ export const StopLayoutResponse: MessageFns<StopLayoutResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StopLayoutResponse>, I>>(base?: I): StopLayoutResponse {
-    return StopLayoutResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StopLayoutResponse>): StopLayoutResponse {
+    return StopLayoutResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StopLayoutResponse>, I>>(object: I): StopLayoutResponse {
+  fromPartial(object: DeepPartial<StopLayoutResponse>): StopLayoutResponse {
     const message = createBaseStopLayoutResponse();
     message.change = (object.change !== undefined && object.change !== null)
       ? LayoutChange.fromPartial(object.change)
@@ -6079,10 +6086,10 @@ export const LayoutChange: MessageFns<LayoutChange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LayoutChange>, I>>(base?: I): LayoutChange {
-    return LayoutChange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LayoutChange>): LayoutChange {
+    return LayoutChange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LayoutChange>, I>>(object: I): LayoutChange {
+  fromPartial(object: DeepPartial<LayoutChange>): LayoutChange {
     const message = createBaseLayoutChange();
     message.id = object.id ?? 0;
     message.state = object.state ?? 0;
@@ -6135,10 +6142,10 @@ export const WatchLayoutChangeRequest: MessageFns<WatchLayoutChangeRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchLayoutChangeRequest>, I>>(base?: I): WatchLayoutChangeRequest {
-    return WatchLayoutChangeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchLayoutChangeRequest>): WatchLayoutChangeRequest {
+    return WatchLayoutChangeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchLayoutChangeRequest>, I>>(_: I): WatchLayoutChangeRequest {
+  fromPartial(_: DeepPartial<WatchLayoutChangeRequest>): WatchLayoutChangeRequest {
     const message = createBaseWatchLayoutChangeRequest();
     return message;
   },
@@ -6189,10 +6196,10 @@ export const WatchLayoutChangeResponse: MessageFns<WatchLayoutChangeResponse> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchLayoutChangeResponse>, I>>(base?: I): WatchLayoutChangeResponse {
-    return WatchLayoutChangeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchLayoutChangeResponse>): WatchLayoutChangeResponse {
+    return WatchLayoutChangeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchLayoutChangeResponse>, I>>(object: I): WatchLayoutChangeResponse {
+  fromPartial(object: DeepPartial<WatchLayoutChangeResponse>): WatchLayoutChangeResponse {
     const message = createBaseWatchLayoutChangeResponse();
     message.change = (object.change !== undefined && object.change !== null)
       ? LayoutChange.fromPartial(object.change)
@@ -6235,10 +6242,10 @@ export const ListLayoutChangesRequest: MessageFns<ListLayoutChangesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListLayoutChangesRequest>, I>>(base?: I): ListLayoutChangesRequest {
-    return ListLayoutChangesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListLayoutChangesRequest>): ListLayoutChangesRequest {
+    return ListLayoutChangesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListLayoutChangesRequest>, I>>(_: I): ListLayoutChangesRequest {
+  fromPartial(_: DeepPartial<ListLayoutChangesRequest>): ListLayoutChangesRequest {
     const message = createBaseListLayoutChangesRequest();
     return message;
   },
@@ -6289,10 +6296,10 @@ export const ListLayoutChangesResponse: MessageFns<ListLayoutChangesResponse> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<ListLayoutChangesResponse>, I>>(base?: I): ListLayoutChangesResponse {
-    return ListLayoutChangesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListLayoutChangesResponse>): ListLayoutChangesResponse {
+    return ListLayoutChangesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListLayoutChangesResponse>, I>>(object: I): ListLayoutChangesResponse {
+  fromPartial(object: DeepPartial<ListLayoutChangesResponse>): ListLayoutChangesResponse {
     const message = createBaseListLayoutChangesResponse();
     message.changes = object.changes?.map((e) => LayoutChange.fromPartial(e)) || [];
     return message;
@@ -6344,10 +6351,10 @@ export const WatchActivityRequest: MessageFns<WatchActivityRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchActivityRequest>, I>>(base?: I): WatchActivityRequest {
-    return WatchActivityRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchActivityRequest>): WatchActivityRequest {
+    return WatchActivityRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchActivityRequest>, I>>(object: I): WatchActivityRequest {
+  fromPartial(object: DeepPartial<WatchActivityRequest>): WatchActivityRequest {
     const message = createBaseWatchActivityRequest();
     message.historySeconds = object.historySeconds ?? 0;
     return message;
@@ -6399,10 +6406,10 @@ export const WatchActivityResponse: MessageFns<WatchActivityResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchActivityResponse>, I>>(base?: I): WatchActivityResponse {
-    return WatchActivityResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchActivityResponse>): WatchActivityResponse {
+    return WatchActivityResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchActivityResponse>, I>>(object: I): WatchActivityResponse {
+  fromPartial(object: DeepPartial<WatchActivityResponse>): WatchActivityResponse {
     const message = createBaseWatchActivityResponse();
     message.samples = object.samples?.map((e) => ActivitySample.fromPartial(e)) || [];
     return message;
@@ -6465,10 +6472,10 @@ export const ActivitySample: MessageFns<ActivitySample> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ActivitySample>, I>>(base?: I): ActivitySample {
-    return ActivitySample.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ActivitySample>): ActivitySample {
+    return ActivitySample.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ActivitySample>, I>>(object: I): ActivitySample {
+  fromPartial(object: DeepPartial<ActivitySample>): ActivitySample {
     const message = createBaseActivitySample();
     message.atMs = object.atMs ?? 0;
     message.nodes = object.nodes?.map((e) => NodeSample.fromPartial(e)) || [];
@@ -6554,10 +6561,10 @@ export const NodeSample: MessageFns<NodeSample> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NodeSample>, I>>(base?: I): NodeSample {
-    return NodeSample.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NodeSample>): NodeSample {
+    return NodeSample.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NodeSample>, I>>(object: I): NodeSample {
+  fromPartial(object: DeepPartial<NodeSample>): NodeSample {
     const message = createBaseNodeSample();
     message.node = object.node ?? 0;
     message.state = object.state ?? 0;
@@ -6636,10 +6643,10 @@ export const EventFilter: MessageFns<EventFilter> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<EventFilter>, I>>(base?: I): EventFilter {
-    return EventFilter.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<EventFilter>): EventFilter {
+    return EventFilter.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<EventFilter>, I>>(object: I): EventFilter {
+  fromPartial(object: DeepPartial<EventFilter>): EventFilter {
     const message = createBaseEventFilter();
     message.kinds = object.kinds?.map((e) => e) || [];
     message.node = object.node ?? 0;
@@ -6715,10 +6722,10 @@ export const ListEventsRequest: MessageFns<ListEventsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListEventsRequest>, I>>(base?: I): ListEventsRequest {
-    return ListEventsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListEventsRequest>): ListEventsRequest {
+    return ListEventsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListEventsRequest>, I>>(object: I): ListEventsRequest {
+  fromPartial(object: DeepPartial<ListEventsRequest>): ListEventsRequest {
     const message = createBaseListEventsRequest();
     message.filter = (object.filter !== undefined && object.filter !== null)
       ? EventFilter.fromPartial(object.filter)
@@ -6785,10 +6792,10 @@ export const ListEventsResponse: MessageFns<ListEventsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListEventsResponse>, I>>(base?: I): ListEventsResponse {
-    return ListEventsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListEventsResponse>): ListEventsResponse {
+    return ListEventsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListEventsResponse>, I>>(object: I): ListEventsResponse {
+  fromPartial(object: DeepPartial<ListEventsResponse>): ListEventsResponse {
     const message = createBaseListEventsResponse();
     message.events = object.events?.map((e) => Event.fromPartial(e)) || [];
     message.more = object.more ?? false;
@@ -6852,10 +6859,10 @@ export const WatchEventsRequest: MessageFns<WatchEventsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchEventsRequest>, I>>(base?: I): WatchEventsRequest {
-    return WatchEventsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchEventsRequest>): WatchEventsRequest {
+    return WatchEventsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchEventsRequest>, I>>(object: I): WatchEventsRequest {
+  fromPartial(object: DeepPartial<WatchEventsRequest>): WatchEventsRequest {
     const message = createBaseWatchEventsRequest();
     message.filter = (object.filter !== undefined && object.filter !== null)
       ? EventFilter.fromPartial(object.filter)
@@ -6910,10 +6917,10 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchEventsResponse>, I>>(base?: I): WatchEventsResponse {
-    return WatchEventsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchEventsResponse>): WatchEventsResponse {
+    return WatchEventsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchEventsResponse>, I>>(object: I): WatchEventsResponse {
+  fromPartial(object: DeepPartial<WatchEventsResponse>): WatchEventsResponse {
     const message = createBaseWatchEventsResponse();
     message.events = object.events?.map((e) => Event.fromPartial(e)) || [];
     return message;
@@ -6965,10 +6972,10 @@ export const SaveWorkloadReportRequest: MessageFns<SaveWorkloadReportRequest> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<SaveWorkloadReportRequest>, I>>(base?: I): SaveWorkloadReportRequest {
-    return SaveWorkloadReportRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SaveWorkloadReportRequest>): SaveWorkloadReportRequest {
+    return SaveWorkloadReportRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SaveWorkloadReportRequest>, I>>(object: I): SaveWorkloadReportRequest {
+  fromPartial(object: DeepPartial<SaveWorkloadReportRequest>): SaveWorkloadReportRequest {
     const message = createBaseSaveWorkloadReportRequest();
     message.report = object.report ?? "";
     return message;
@@ -7009,10 +7016,10 @@ export const SaveWorkloadReportResponse: MessageFns<SaveWorkloadReportResponse> 
     }
   },
 
-  create<I extends Exact<DeepPartial<SaveWorkloadReportResponse>, I>>(base?: I): SaveWorkloadReportResponse {
-    return SaveWorkloadReportResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SaveWorkloadReportResponse>): SaveWorkloadReportResponse {
+    return SaveWorkloadReportResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SaveWorkloadReportResponse>, I>>(_: I): SaveWorkloadReportResponse {
+  fromPartial(_: DeepPartial<SaveWorkloadReportResponse>): SaveWorkloadReportResponse {
     const message = createBaseSaveWorkloadReportResponse();
     return message;
   },
@@ -7052,10 +7059,10 @@ export const ListWorkloadReportsRequest: MessageFns<ListWorkloadReportsRequest> 
     }
   },
 
-  create<I extends Exact<DeepPartial<ListWorkloadReportsRequest>, I>>(base?: I): ListWorkloadReportsRequest {
-    return ListWorkloadReportsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListWorkloadReportsRequest>): ListWorkloadReportsRequest {
+    return ListWorkloadReportsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListWorkloadReportsRequest>, I>>(_: I): ListWorkloadReportsRequest {
+  fromPartial(_: DeepPartial<ListWorkloadReportsRequest>): ListWorkloadReportsRequest {
     const message = createBaseListWorkloadReportsRequest();
     return message;
   },
@@ -7106,10 +7113,10 @@ export const ListWorkloadReportsResponse: MessageFns<ListWorkloadReportsResponse
     }
   },
 
-  create<I extends Exact<DeepPartial<ListWorkloadReportsResponse>, I>>(base?: I): ListWorkloadReportsResponse {
-    return ListWorkloadReportsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListWorkloadReportsResponse>): ListWorkloadReportsResponse {
+    return ListWorkloadReportsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListWorkloadReportsResponse>, I>>(object: I): ListWorkloadReportsResponse {
+  fromPartial(object: DeepPartial<ListWorkloadReportsResponse>): ListWorkloadReportsResponse {
     const message = createBaseListWorkloadReportsResponse();
     message.reports = object.reports?.map((e) => e) || [];
     return message;
@@ -7172,10 +7179,10 @@ export const StoredWorkloadReport: MessageFns<StoredWorkloadReport> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StoredWorkloadReport>, I>>(base?: I): StoredWorkloadReport {
-    return StoredWorkloadReport.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StoredWorkloadReport>): StoredWorkloadReport {
+    return StoredWorkloadReport.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StoredWorkloadReport>, I>>(object: I): StoredWorkloadReport {
+  fromPartial(object: DeepPartial<StoredWorkloadReport>): StoredWorkloadReport {
     const message = createBaseStoredWorkloadReport();
     message.owner = object.owner ?? "";
     message.report = object.report ?? "";
@@ -8054,10 +8061,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -8072,6 +8075,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -266,10 +266,10 @@ export const AuditFilter: MessageFns<AuditFilter> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AuditFilter>, I>>(base?: I): AuditFilter {
-    return AuditFilter.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AuditFilter>): AuditFilter {
+    return AuditFilter.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AuditFilter>, I>>(object: I): AuditFilter {
+  fromPartial(object: DeepPartial<AuditFilter>): AuditFilter {
     const message = createBaseAuditFilter();
     message.bucket = object.bucket ?? "";
     message.prefix = object.prefix ?? "";
@@ -338,10 +338,10 @@ export const ListAuditEntriesRequest: MessageFns<ListAuditEntriesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListAuditEntriesRequest>, I>>(base?: I): ListAuditEntriesRequest {
-    return ListAuditEntriesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListAuditEntriesRequest>): ListAuditEntriesRequest {
+    return ListAuditEntriesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListAuditEntriesRequest>, I>>(object: I): ListAuditEntriesRequest {
+  fromPartial(object: DeepPartial<ListAuditEntriesRequest>): ListAuditEntriesRequest {
     const message = createBaseListAuditEntriesRequest();
     message.filter = (object.filter !== undefined && object.filter !== null)
       ? AuditFilter.fromPartial(object.filter)
@@ -396,10 +396,10 @@ export const ListAuditEntriesResponse: MessageFns<ListAuditEntriesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListAuditEntriesResponse>, I>>(base?: I): ListAuditEntriesResponse {
-    return ListAuditEntriesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListAuditEntriesResponse>): ListAuditEntriesResponse {
+    return ListAuditEntriesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListAuditEntriesResponse>, I>>(object: I): ListAuditEntriesResponse {
+  fromPartial(object: DeepPartial<ListAuditEntriesResponse>): ListAuditEntriesResponse {
     const message = createBaseListAuditEntriesResponse();
     message.entries = object.entries?.map((e) => e) || [];
     return message;
@@ -440,10 +440,10 @@ export const ReadAuditLogRequest: MessageFns<ReadAuditLogRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadAuditLogRequest>, I>>(base?: I): ReadAuditLogRequest {
-    return ReadAuditLogRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadAuditLogRequest>): ReadAuditLogRequest {
+    return ReadAuditLogRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadAuditLogRequest>, I>>(_: I): ReadAuditLogRequest {
+  fromPartial(_: DeepPartial<ReadAuditLogRequest>): ReadAuditLogRequest {
     const message = createBaseReadAuditLogRequest();
     return message;
   },
@@ -505,10 +505,10 @@ export const ReadAuditLogResponse: MessageFns<ReadAuditLogResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadAuditLogResponse>, I>>(base?: I): ReadAuditLogResponse {
-    return ReadAuditLogResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadAuditLogResponse>): ReadAuditLogResponse {
+    return ReadAuditLogResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadAuditLogResponse>, I>>(object: I): ReadAuditLogResponse {
+  fromPartial(object: DeepPartial<ReadAuditLogResponse>): ReadAuditLogResponse {
     const message = createBaseReadAuditLogResponse();
     message.file = object.file ?? "";
     message.content = object.content ?? noBytes;
@@ -605,10 +605,10 @@ export const AuditHead: MessageFns<AuditHead> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AuditHead>, I>>(base?: I): AuditHead {
-    return AuditHead.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AuditHead>): AuditHead {
+    return AuditHead.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AuditHead>, I>>(object: I): AuditHead {
+  fromPartial(object: DeepPartial<AuditHead>): AuditHead {
     const message = createBaseAuditHead();
     message.node = object.node ?? 0;
     message.log = object.log ?? noBytes;
@@ -675,10 +675,10 @@ export const RecordAuditHeadRequest: MessageFns<RecordAuditHeadRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RecordAuditHeadRequest>, I>>(base?: I): RecordAuditHeadRequest {
-    return RecordAuditHeadRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RecordAuditHeadRequest>): RecordAuditHeadRequest {
+    return RecordAuditHeadRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RecordAuditHeadRequest>, I>>(object: I): RecordAuditHeadRequest {
+  fromPartial(object: DeepPartial<RecordAuditHeadRequest>): RecordAuditHeadRequest {
     const message = createBaseRecordAuditHeadRequest();
     message.head = (object.head !== undefined && object.head !== null) ? AuditHead.fromPartial(object.head) : undefined;
     message.expiredEntries = object.expiredEntries ?? 0;
@@ -720,10 +720,10 @@ export const RecordAuditHeadResponse: MessageFns<RecordAuditHeadResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RecordAuditHeadResponse>, I>>(base?: I): RecordAuditHeadResponse {
-    return RecordAuditHeadResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RecordAuditHeadResponse>): RecordAuditHeadResponse {
+    return RecordAuditHeadResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RecordAuditHeadResponse>, I>>(_: I): RecordAuditHeadResponse {
+  fromPartial(_: DeepPartial<RecordAuditHeadResponse>): RecordAuditHeadResponse {
     const message = createBaseRecordAuditHeadResponse();
     return message;
   },
@@ -763,10 +763,10 @@ export const ListAuditHeadsRequest: MessageFns<ListAuditHeadsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListAuditHeadsRequest>, I>>(base?: I): ListAuditHeadsRequest {
-    return ListAuditHeadsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListAuditHeadsRequest>): ListAuditHeadsRequest {
+    return ListAuditHeadsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListAuditHeadsRequest>, I>>(_: I): ListAuditHeadsRequest {
+  fromPartial(_: DeepPartial<ListAuditHeadsRequest>): ListAuditHeadsRequest {
     const message = createBaseListAuditHeadsRequest();
     return message;
   },
@@ -864,10 +864,10 @@ export const ListAuditHeadsResponse: MessageFns<ListAuditHeadsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListAuditHeadsResponse>, I>>(base?: I): ListAuditHeadsResponse {
-    return ListAuditHeadsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListAuditHeadsResponse>): ListAuditHeadsResponse {
+    return ListAuditHeadsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListAuditHeadsResponse>, I>>(object: I): ListAuditHeadsResponse {
+  fromPartial(object: DeepPartial<ListAuditHeadsResponse>): ListAuditHeadsResponse {
     const message = createBaseListAuditHeadsResponse();
     message.heads = object.heads?.map((e) => AuditHead.fromPartial(e)) || [];
     message.expired = object.expired?.map((e) => ExpiredAudit.fromPartial(e)) || [];
@@ -1008,10 +1008,10 @@ export const AuditGap: MessageFns<AuditGap> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AuditGap>, I>>(base?: I): AuditGap {
-    return AuditGap.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AuditGap>): AuditGap {
+    return AuditGap.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AuditGap>, I>>(object: I): AuditGap {
+  fromPartial(object: DeepPartial<AuditGap>): AuditGap {
     const message = createBaseAuditGap();
     message.node = object.node ?? 0;
     message.log = object.log ?? noBytes;
@@ -1081,10 +1081,10 @@ export const AcceptAuditGapsRequest: MessageFns<AcceptAuditGapsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AcceptAuditGapsRequest>, I>>(base?: I): AcceptAuditGapsRequest {
-    return AcceptAuditGapsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AcceptAuditGapsRequest>): AcceptAuditGapsRequest {
+    return AcceptAuditGapsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AcceptAuditGapsRequest>, I>>(object: I): AcceptAuditGapsRequest {
+  fromPartial(object: DeepPartial<AcceptAuditGapsRequest>): AcceptAuditGapsRequest {
     const message = createBaseAcceptAuditGapsRequest();
     message.gaps = object.gaps?.map((e) => AuditGap.fromPartial(e)) || [];
     message.reason = object.reason ?? "";
@@ -1126,10 +1126,10 @@ export const AcceptAuditGapsResponse: MessageFns<AcceptAuditGapsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AcceptAuditGapsResponse>, I>>(base?: I): AcceptAuditGapsResponse {
-    return AcceptAuditGapsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AcceptAuditGapsResponse>): AcceptAuditGapsResponse {
+    return AcceptAuditGapsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AcceptAuditGapsResponse>, I>>(_: I): AcceptAuditGapsResponse {
+  fromPartial(_: DeepPartial<AcceptAuditGapsResponse>): AcceptAuditGapsResponse {
     const message = createBaseAcceptAuditGapsResponse();
     return message;
   },
@@ -1246,10 +1246,10 @@ export const RefusedRequest: MessageFns<RefusedRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RefusedRequest>, I>>(base?: I): RefusedRequest {
-    return RefusedRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RefusedRequest>): RefusedRequest {
+    return RefusedRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RefusedRequest>, I>>(object: I): RefusedRequest {
+  fromPartial(object: DeepPartial<RefusedRequest>): RefusedRequest {
     const message = createBaseRefusedRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -1329,10 +1329,10 @@ export const OmittedRefusals: MessageFns<OmittedRefusals> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<OmittedRefusals>, I>>(base?: I): OmittedRefusals {
-    return OmittedRefusals.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<OmittedRefusals>): OmittedRefusals {
+    return OmittedRefusals.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<OmittedRefusals>, I>>(object: I): OmittedRefusals {
+  fromPartial(object: DeepPartial<OmittedRefusals>): OmittedRefusals {
     const message = createBaseOmittedRefusals();
     message.bucket = object.bucket ?? "";
     message.key = object.key ?? "";
@@ -1397,10 +1397,10 @@ export const RecordRefusalsRequest: MessageFns<RecordRefusalsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RecordRefusalsRequest>, I>>(base?: I): RecordRefusalsRequest {
-    return RecordRefusalsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RecordRefusalsRequest>): RecordRefusalsRequest {
+    return RecordRefusalsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RecordRefusalsRequest>, I>>(object: I): RecordRefusalsRequest {
+  fromPartial(object: DeepPartial<RecordRefusalsRequest>): RecordRefusalsRequest {
     const message = createBaseRecordRefusalsRequest();
     message.refused = object.refused?.map((e) => RefusedRequest.fromPartial(e)) || [];
     message.omitted = object.omitted?.map((e) => OmittedRefusals.fromPartial(e)) || [];
@@ -1442,10 +1442,10 @@ export const RecordRefusalsResponse: MessageFns<RecordRefusalsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RecordRefusalsResponse>, I>>(base?: I): RecordRefusalsResponse {
-    return RecordRefusalsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RecordRefusalsResponse>): RecordRefusalsResponse {
+    return RecordRefusalsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RecordRefusalsResponse>, I>>(_: I): RecordRefusalsResponse {
+  fromPartial(_: DeepPartial<RecordRefusalsResponse>): RecordRefusalsResponse {
     const message = createBaseRecordRefusalsResponse();
     return message;
   },
@@ -1518,10 +1518,10 @@ export const ExpiredAudit: MessageFns<ExpiredAudit> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExpiredAudit>, I>>(base?: I): ExpiredAudit {
-    return ExpiredAudit.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExpiredAudit>): ExpiredAudit {
+    return ExpiredAudit.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExpiredAudit>, I>>(object: I): ExpiredAudit {
+  fromPartial(object: DeepPartial<ExpiredAudit>): ExpiredAudit {
     const message = createBaseExpiredAudit();
     message.node = object.node ?? 0;
     message.log = object.log ?? noBytes;
@@ -1732,10 +1732,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -1750,6 +1746,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -81,10 +81,10 @@ export const BulkCall: MessageFns<BulkCall> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BulkCall>, I>>(base?: I): BulkCall {
-    return BulkCall.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BulkCall>): BulkCall {
+    return BulkCall.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BulkCall>, I>>(object: I): BulkCall {
+  fromPartial(object: DeepPartial<BulkCall>): BulkCall {
     const message = createBaseBulkCall();
     message.path = object.path ?? "";
     message.metadata = (() => {
@@ -156,10 +156,10 @@ export const BulkCall_MetadataEntry: MessageFns<BulkCall_MetadataEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BulkCall_MetadataEntry>, I>>(base?: I): BulkCall_MetadataEntry {
-    return BulkCall_MetadataEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BulkCall_MetadataEntry>): BulkCall_MetadataEntry {
+    return BulkCall_MetadataEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BulkCall_MetadataEntry>, I>>(object: I): BulkCall_MetadataEntry {
+  fromPartial(object: DeepPartial<BulkCall_MetadataEntry>): BulkCall_MetadataEntry {
     const message = createBaseBulkCall_MetadataEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -176,13 +176,9 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -431,10 +431,10 @@ export const AnnounceReadsRequest: MessageFns<AnnounceReadsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AnnounceReadsRequest>, I>>(base?: I): AnnounceReadsRequest {
-    return AnnounceReadsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AnnounceReadsRequest>): AnnounceReadsRequest {
+    return AnnounceReadsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AnnounceReadsRequest>, I>>(object: I): AnnounceReadsRequest {
+  fromPartial(object: DeepPartial<AnnounceReadsRequest>): AnnounceReadsRequest {
     const message = createBaseAnnounceReadsRequest();
     message.uploads = object.uploads?.map((e) => e) || [];
     return message;
@@ -475,10 +475,10 @@ export const AnnounceReadsResponse: MessageFns<AnnounceReadsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AnnounceReadsResponse>, I>>(base?: I): AnnounceReadsResponse {
-    return AnnounceReadsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AnnounceReadsResponse>): AnnounceReadsResponse {
+    return AnnounceReadsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AnnounceReadsResponse>, I>>(_: I): AnnounceReadsResponse {
+  fromPartial(_: DeepPartial<AnnounceReadsResponse>): AnnounceReadsResponse {
     const message = createBaseAnnounceReadsResponse();
     return message;
   },
@@ -540,10 +540,10 @@ export const ChunkOwner: MessageFns<ChunkOwner> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkOwner>, I>>(base?: I): ChunkOwner {
-    return ChunkOwner.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkOwner>): ChunkOwner {
+    return ChunkOwner.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkOwner>, I>>(object: I): ChunkOwner {
+  fromPartial(object: DeepPartial<ChunkOwner>): ChunkOwner {
     const message = createBaseChunkOwner();
     message.bucket = object.bucket ?? 0;
     message.path = object.path ?? "";
@@ -694,10 +694,10 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkHeader>, I>>(base?: I): ChunkHeader {
-    return ChunkHeader.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkHeader>): ChunkHeader {
+    return ChunkHeader.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkHeader>, I>>(object: I): ChunkHeader {
+  fromPartial(object: DeepPartial<ChunkHeader>): ChunkHeader {
     const message = createBaseChunkHeader();
     message.owner = (object.owner !== undefined && object.owner !== null)
       ? ChunkOwner.fromPartial(object.owner)
@@ -783,10 +783,10 @@ export const Shard: MessageFns<Shard> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Shard>, I>>(base?: I): Shard {
-    return Shard.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Shard>): Shard {
+    return Shard.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Shard>, I>>(object: I): Shard {
+  fromPartial(object: DeepPartial<Shard>): Shard {
     const message = createBaseShard();
     message.data = object.data ?? 0;
     message.parity = object.parity ?? 0;
@@ -865,10 +865,10 @@ export const ChunkDigest: MessageFns<ChunkDigest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkDigest>, I>>(base?: I): ChunkDigest {
-    return ChunkDigest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkDigest>): ChunkDigest {
+    return ChunkDigest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkDigest>, I>>(object: I): ChunkDigest {
+  fromPartial(object: DeepPartial<ChunkDigest>): ChunkDigest {
     const message = createBaseChunkDigest();
     message.size = object.size ?? 0;
     message.blockCrc32c = object.blockCrc32c?.map((e) => e) || [];
@@ -934,10 +934,10 @@ export const WriteChunkRequest: MessageFns<WriteChunkRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WriteChunkRequest>, I>>(base?: I): WriteChunkRequest {
-    return WriteChunkRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WriteChunkRequest>): WriteChunkRequest {
+    return WriteChunkRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WriteChunkRequest>, I>>(object: I): WriteChunkRequest {
+  fromPartial(object: DeepPartial<WriteChunkRequest>): WriteChunkRequest {
     const message = createBaseWriteChunkRequest();
     switch (object.part?.$case) {
       case "header": {
@@ -1026,10 +1026,10 @@ export const WriteChunkResponse: MessageFns<WriteChunkResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WriteChunkResponse>, I>>(base?: I): WriteChunkResponse {
-    return WriteChunkResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WriteChunkResponse>): WriteChunkResponse {
+    return WriteChunkResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WriteChunkResponse>, I>>(object: I): WriteChunkResponse {
+  fromPartial(object: DeepPartial<WriteChunkResponse>): WriteChunkResponse {
     const message = createBaseWriteChunkResponse();
     switch (object.step?.$case) {
       case "proceed": {
@@ -1084,10 +1084,10 @@ export const ChunkProceed: MessageFns<ChunkProceed> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkProceed>, I>>(base?: I): ChunkProceed {
-    return ChunkProceed.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkProceed>): ChunkProceed {
+    return ChunkProceed.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkProceed>, I>>(_: I): ChunkProceed {
+  fromPartial(_: DeepPartial<ChunkProceed>): ChunkProceed {
     const message = createBaseChunkProceed();
     return message;
   },
@@ -1138,10 +1138,10 @@ export const ChunkStored: MessageFns<ChunkStored> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkStored>, I>>(base?: I): ChunkStored {
-    return ChunkStored.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkStored>): ChunkStored {
+    return ChunkStored.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkStored>, I>>(object: I): ChunkStored {
+  fromPartial(object: DeepPartial<ChunkStored>): ChunkStored {
     const message = createBaseChunkStored();
     message.receipt = object.receipt ?? undefined;
     return message;
@@ -1291,10 +1291,10 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadChunkRequest>, I>>(base?: I): ReadChunkRequest {
-    return ReadChunkRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadChunkRequest>): ReadChunkRequest {
+    return ReadChunkRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadChunkRequest>, I>>(object: I): ReadChunkRequest {
+  fromPartial(object: DeepPartial<ReadChunkRequest>): ReadChunkRequest {
     const message = createBaseReadChunkRequest();
     message.owner = (object.owner !== undefined && object.owner !== null)
       ? ChunkOwner.fromPartial(object.owner)
@@ -1417,10 +1417,10 @@ export const ReadChunkResponse: MessageFns<ReadChunkResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadChunkResponse>, I>>(base?: I): ReadChunkResponse {
-    return ReadChunkResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadChunkResponse>): ReadChunkResponse {
+    return ReadChunkResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadChunkResponse>, I>>(object: I): ReadChunkResponse {
+  fromPartial(object: DeepPartial<ReadChunkResponse>): ReadChunkResponse {
     const message = createBaseReadChunkResponse();
     message.data = object.data ?? noBytes;
     message.blockCrc32c = object.blockCrc32c?.map((e) => e) || [];
@@ -1508,10 +1508,10 @@ export const CopyChunkRequest: MessageFns<CopyChunkRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CopyChunkRequest>, I>>(base?: I): CopyChunkRequest {
-    return CopyChunkRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CopyChunkRequest>): CopyChunkRequest {
+    return CopyChunkRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CopyChunkRequest>, I>>(object: I): CopyChunkRequest {
+  fromPartial(object: DeepPartial<CopyChunkRequest>): CopyChunkRequest {
     const message = createBaseCopyChunkRequest();
     message.owner = (object.owner !== undefined && object.owner !== null)
       ? ChunkOwner.fromPartial(object.owner)
@@ -1559,10 +1559,10 @@ export const CopyChunkResponse: MessageFns<CopyChunkResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CopyChunkResponse>, I>>(base?: I): CopyChunkResponse {
-    return CopyChunkResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CopyChunkResponse>): CopyChunkResponse {
+    return CopyChunkResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CopyChunkResponse>, I>>(_: I): CopyChunkResponse {
+  fromPartial(_: DeepPartial<CopyChunkResponse>): CopyChunkResponse {
     const message = createBaseCopyChunkResponse();
     return message;
   },
@@ -1635,10 +1635,10 @@ export const ChunkRange: MessageFns<ChunkRange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkRange>, I>>(base?: I): ChunkRange {
-    return ChunkRange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkRange>): ChunkRange {
+    return ChunkRange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkRange>, I>>(object: I): ChunkRange {
+  fromPartial(object: DeepPartial<ChunkRange>): ChunkRange {
     const message = createBaseChunkRange();
     message.upload = object.upload ?? noBytes;
     message.first = object.first ?? 0;
@@ -1736,10 +1736,10 @@ export const StatChunksRequest: MessageFns<StatChunksRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StatChunksRequest>, I>>(base?: I): StatChunksRequest {
-    return StatChunksRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StatChunksRequest>): StatChunksRequest {
+    return StatChunksRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StatChunksRequest>, I>>(object: I): StatChunksRequest {
+  fromPartial(object: DeepPartial<StatChunksRequest>): StatChunksRequest {
     const message = createBaseStatChunksRequest();
     message.owner = (object.owner !== undefined && object.owner !== null)
       ? ChunkOwner.fromPartial(object.owner)
@@ -1808,10 +1808,10 @@ export const StatChunksResponse: MessageFns<StatChunksResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StatChunksResponse>, I>>(base?: I): StatChunksResponse {
-    return StatChunksResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StatChunksResponse>): StatChunksResponse {
+    return StatChunksResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StatChunksResponse>, I>>(object: I): StatChunksResponse {
+  fromPartial(object: DeepPartial<StatChunksResponse>): StatChunksResponse {
     const message = createBaseStatChunksResponse();
     message.chunks = object.chunks?.map((e) => ChunkState.fromPartial(e)) || [];
     message.shards = (object.shards !== undefined && object.shards !== null)
@@ -1866,10 +1866,10 @@ export const StoredShards: MessageFns<StoredShards> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StoredShards>, I>>(base?: I): StoredShards {
-    return StoredShards.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StoredShards>): StoredShards {
+    return StoredShards.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StoredShards>, I>>(object: I): StoredShards {
+  fromPartial(object: DeepPartial<StoredShards>): StoredShards {
     const message = createBaseStoredShards();
     message.shards = object.shards?.map((e) => StoredShard.fromPartial(e)) || [];
     return message;
@@ -1954,10 +1954,10 @@ export const StoredShard: MessageFns<StoredShard> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StoredShard>, I>>(base?: I): StoredShard {
-    return StoredShard.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StoredShard>): StoredShard {
+    return StoredShard.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StoredShard>, I>>(object: I): StoredShard {
+  fromPartial(object: DeepPartial<StoredShard>): StoredShard {
     const message = createBaseStoredShard();
     message.chunk = object.chunk ?? 0;
     message.shard = (object.shard !== undefined && object.shard !== null) ? Shard.fromPartial(object.shard) : undefined;
@@ -2023,10 +2023,10 @@ export const ChunkState: MessageFns<ChunkState> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkState>, I>>(base?: I): ChunkState {
-    return ChunkState.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkState>): ChunkState {
+    return ChunkState.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkState>, I>>(object: I): ChunkState {
+  fromPartial(object: DeepPartial<ChunkState>): ChunkState {
     const message = createBaseChunkState();
     message.size = object.size ?? 0;
     message.crc32c = object.crc32c ?? 0;
@@ -2101,10 +2101,10 @@ export const FindPiecesRequest: MessageFns<FindPiecesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FindPiecesRequest>, I>>(base?: I): FindPiecesRequest {
-    return FindPiecesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FindPiecesRequest>): FindPiecesRequest {
+    return FindPiecesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FindPiecesRequest>, I>>(object: I): FindPiecesRequest {
+  fromPartial(object: DeepPartial<FindPiecesRequest>): FindPiecesRequest {
     const message = createBaseFindPiecesRequest();
     message.chunks = object.chunks?.map((e) => ChunkName.fromPartial(e)) || [];
     message.withBlocks = object.withBlocks ?? false;
@@ -2180,10 +2180,10 @@ export const ChunkName: MessageFns<ChunkName> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkName>, I>>(base?: I): ChunkName {
-    return ChunkName.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkName>): ChunkName {
+    return ChunkName.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkName>, I>>(object: I): ChunkName {
+  fromPartial(object: DeepPartial<ChunkName>): ChunkName {
     const message = createBaseChunkName();
     message.owner = (object.owner !== undefined && object.owner !== null)
       ? ChunkOwner.fromPartial(object.owner)
@@ -2250,10 +2250,10 @@ export const FindPiecesResponse: MessageFns<FindPiecesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FindPiecesResponse>, I>>(base?: I): FindPiecesResponse {
-    return FindPiecesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FindPiecesResponse>): FindPiecesResponse {
+    return FindPiecesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FindPiecesResponse>, I>>(object: I): FindPiecesResponse {
+  fromPartial(object: DeepPartial<FindPiecesResponse>): FindPiecesResponse {
     const message = createBaseFindPiecesResponse();
     message.pieces = object.pieces?.map((e) => FoundPiece.fromPartial(e)) || [];
     message.revision = object.revision ?? 0;
@@ -2375,10 +2375,10 @@ export const FoundPiece: MessageFns<FoundPiece> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FoundPiece>, I>>(base?: I): FoundPiece {
-    return FoundPiece.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FoundPiece>): FoundPiece {
+    return FoundPiece.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FoundPiece>, I>>(object: I): FoundPiece {
+  fromPartial(object: DeepPartial<FoundPiece>): FoundPiece {
     const message = createBaseFoundPiece();
     message.chunk = object.chunk ?? 0;
     message.shard = (object.shard !== undefined && object.shard !== null) ? Shard.fromPartial(object.shard) : undefined;
@@ -2490,10 +2490,10 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<KeepChunksRequest>, I>>(base?: I): KeepChunksRequest {
-    return KeepChunksRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeepChunksRequest>): KeepChunksRequest {
+    return KeepChunksRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeepChunksRequest>, I>>(object: I): KeepChunksRequest {
+  fromPartial(object: DeepPartial<KeepChunksRequest>): KeepChunksRequest {
     const message = createBaseKeepChunksRequest();
     message.owner = (object.owner !== undefined && object.owner !== null)
       ? ChunkOwner.fromPartial(object.owner)
@@ -2543,10 +2543,10 @@ export const KeepChunksResponse: MessageFns<KeepChunksResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<KeepChunksResponse>, I>>(base?: I): KeepChunksResponse {
-    return KeepChunksResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeepChunksResponse>): KeepChunksResponse {
+    return KeepChunksResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeepChunksResponse>, I>>(_: I): KeepChunksResponse {
+  fromPartial(_: DeepPartial<KeepChunksResponse>): KeepChunksResponse {
     const message = createBaseKeepChunksResponse();
     return message;
   },
@@ -2597,10 +2597,10 @@ export const ExchangeCallsRequest: MessageFns<ExchangeCallsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExchangeCallsRequest>, I>>(base?: I): ExchangeCallsRequest {
-    return ExchangeCallsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExchangeCallsRequest>): ExchangeCallsRequest {
+    return ExchangeCallsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExchangeCallsRequest>, I>>(object: I): ExchangeCallsRequest {
+  fromPartial(object: DeepPartial<ExchangeCallsRequest>): ExchangeCallsRequest {
     const message = createBaseExchangeCallsRequest();
     message.calls = object.calls?.map((e) => ChunkCall.fromPartial(e)) || [];
     return message;
@@ -2698,10 +2698,10 @@ export const ChunkCall: MessageFns<ChunkCall> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkCall>, I>>(base?: I): ChunkCall {
-    return ChunkCall.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkCall>): ChunkCall {
+    return ChunkCall.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkCall>, I>>(object: I): ChunkCall {
+  fromPartial(object: DeepPartial<ChunkCall>): ChunkCall {
     const message = createBaseChunkCall();
     message.id = object.id ?? 0;
     switch (object.call?.$case) {
@@ -2768,10 +2768,10 @@ export const ReceiptKeyRequest: MessageFns<ReceiptKeyRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReceiptKeyRequest>, I>>(base?: I): ReceiptKeyRequest {
-    return ReceiptKeyRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReceiptKeyRequest>): ReceiptKeyRequest {
+    return ReceiptKeyRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReceiptKeyRequest>, I>>(_: I): ReceiptKeyRequest {
+  fromPartial(_: DeepPartial<ReceiptKeyRequest>): ReceiptKeyRequest {
     const message = createBaseReceiptKeyRequest();
     return message;
   },
@@ -2844,10 +2844,10 @@ export const ReceiptKey: MessageFns<ReceiptKey> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReceiptKey>, I>>(base?: I): ReceiptKey {
-    return ReceiptKey.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReceiptKey>): ReceiptKey {
+    return ReceiptKey.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReceiptKey>, I>>(object: I): ReceiptKey {
+  fromPartial(object: DeepPartial<ReceiptKey>): ReceiptKey {
     const message = createBaseReceiptKey();
     message.id = object.id ?? 0;
     message.secret = object.secret ?? noBytes;
@@ -2912,10 +2912,10 @@ export const WithdrawReceiptRequest: MessageFns<WithdrawReceiptRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WithdrawReceiptRequest>, I>>(base?: I): WithdrawReceiptRequest {
-    return WithdrawReceiptRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WithdrawReceiptRequest>): WithdrawReceiptRequest {
+    return WithdrawReceiptRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WithdrawReceiptRequest>, I>>(object: I): WithdrawReceiptRequest {
+  fromPartial(object: DeepPartial<WithdrawReceiptRequest>): WithdrawReceiptRequest {
     const message = createBaseWithdrawReceiptRequest();
     message.keyId = object.keyId ?? 0;
     message.serial = object.serial ?? 0;
@@ -2968,10 +2968,10 @@ export const WithdrawReceiptResponse: MessageFns<WithdrawReceiptResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WithdrawReceiptResponse>, I>>(base?: I): WithdrawReceiptResponse {
-    return WithdrawReceiptResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WithdrawReceiptResponse>): WithdrawReceiptResponse {
+    return WithdrawReceiptResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WithdrawReceiptResponse>, I>>(object: I): WithdrawReceiptResponse {
+  fromPartial(object: DeepPartial<WithdrawReceiptResponse>): WithdrawReceiptResponse {
     const message = createBaseWithdrawReceiptResponse();
     message.unused = object.unused ?? false;
     return message;
@@ -3023,10 +3023,10 @@ export const ExchangeCallsResponse: MessageFns<ExchangeCallsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExchangeCallsResponse>, I>>(base?: I): ExchangeCallsResponse {
-    return ExchangeCallsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExchangeCallsResponse>): ExchangeCallsResponse {
+    return ExchangeCallsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExchangeCallsResponse>, I>>(object: I): ExchangeCallsResponse {
+  fromPartial(object: DeepPartial<ExchangeCallsResponse>): ExchangeCallsResponse {
     const message = createBaseExchangeCallsResponse();
     message.replies = object.replies?.map((e) => ChunkReply.fromPartial(e)) || [];
     return message;
@@ -3138,10 +3138,10 @@ export const ChunkReply: MessageFns<ChunkReply> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkReply>, I>>(base?: I): ChunkReply {
-    return ChunkReply.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkReply>): ChunkReply {
+    return ChunkReply.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkReply>, I>>(object: I): ChunkReply {
+  fromPartial(object: DeepPartial<ChunkReply>): ChunkReply {
     const message = createBaseChunkReply();
     message.id = object.id ?? 0;
     switch (object.reply?.$case) {
@@ -3236,10 +3236,10 @@ export const ListUploadsRequest: MessageFns<ListUploadsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListUploadsRequest>, I>>(base?: I): ListUploadsRequest {
-    return ListUploadsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListUploadsRequest>): ListUploadsRequest {
+    return ListUploadsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListUploadsRequest>, I>>(object: I): ListUploadsRequest {
+  fromPartial(object: DeepPartial<ListUploadsRequest>): ListUploadsRequest {
     const message = createBaseListUploadsRequest();
     message.owner = (object.owner !== undefined && object.owner !== null)
       ? ChunkOwner.fromPartial(object.owner)
@@ -3305,10 +3305,10 @@ export const ListUploadsResponse: MessageFns<ListUploadsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListUploadsResponse>, I>>(base?: I): ListUploadsResponse {
-    return ListUploadsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListUploadsResponse>): ListUploadsResponse {
+    return ListUploadsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListUploadsResponse>, I>>(object: I): ListUploadsResponse {
+  fromPartial(object: DeepPartial<ListUploadsResponse>): ListUploadsResponse {
     const message = createBaseListUploadsResponse();
     message.uploads = object.uploads?.map((e) => HeldUpload.fromPartial(e)) || [];
     message.nextAfter = object.nextAfter ?? noBytes;
@@ -3394,10 +3394,10 @@ export const HeldUpload: MessageFns<HeldUpload> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<HeldUpload>, I>>(base?: I): HeldUpload {
-    return HeldUpload.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HeldUpload>): HeldUpload {
+    return HeldUpload.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HeldUpload>, I>>(object: I): HeldUpload {
+  fromPartial(object: DeepPartial<HeldUpload>): HeldUpload {
     const message = createBaseHeldUpload();
     message.path = object.path ?? "";
     message.upload = object.upload ?? noBytes;
@@ -3463,10 +3463,10 @@ export const AbortUploadRequest: MessageFns<AbortUploadRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AbortUploadRequest>, I>>(base?: I): AbortUploadRequest {
-    return AbortUploadRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AbortUploadRequest>): AbortUploadRequest {
+    return AbortUploadRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AbortUploadRequest>, I>>(object: I): AbortUploadRequest {
+  fromPartial(object: DeepPartial<AbortUploadRequest>): AbortUploadRequest {
     const message = createBaseAbortUploadRequest();
     message.owner = (object.owner !== undefined && object.owner !== null)
       ? ChunkOwner.fromPartial(object.owner)
@@ -3532,10 +3532,10 @@ export const AbortUploadResponse: MessageFns<AbortUploadResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AbortUploadResponse>, I>>(base?: I): AbortUploadResponse {
-    return AbortUploadResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AbortUploadResponse>): AbortUploadResponse {
+    return AbortUploadResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AbortUploadResponse>, I>>(object: I): AbortUploadResponse {
+  fromPartial(object: DeepPartial<AbortUploadResponse>): AbortUploadResponse {
     const message = createBaseAbortUploadResponse();
     message.freedBytes = object.freedBytes ?? 0;
     message.keptBytes = object.keptBytes ?? 0;
@@ -3577,10 +3577,10 @@ export const ListRunningPutsRequest: MessageFns<ListRunningPutsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListRunningPutsRequest>, I>>(base?: I): ListRunningPutsRequest {
-    return ListRunningPutsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListRunningPutsRequest>): ListRunningPutsRequest {
+    return ListRunningPutsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListRunningPutsRequest>, I>>(_: I): ListRunningPutsRequest {
+  fromPartial(_: DeepPartial<ListRunningPutsRequest>): ListRunningPutsRequest {
     const message = createBaseListRunningPutsRequest();
     return message;
   },
@@ -3642,10 +3642,10 @@ export const ListRunningPutsResponse: MessageFns<ListRunningPutsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListRunningPutsResponse>, I>>(base?: I): ListRunningPutsResponse {
-    return ListRunningPutsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListRunningPutsResponse>): ListRunningPutsResponse {
+    return ListRunningPutsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListRunningPutsResponse>, I>>(object: I): ListRunningPutsResponse {
+  fromPartial(object: DeepPartial<ListRunningPutsResponse>): ListRunningPutsResponse {
     const message = createBaseListRunningPutsResponse();
     message.uploads = object.uploads?.map((e) => e) || [];
     message.revision = object.revision ?? 0;
@@ -4044,10 +4044,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -4062,6 +4058,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

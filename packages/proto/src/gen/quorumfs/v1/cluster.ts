@@ -1076,10 +1076,10 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<JoinRequest>, I>>(base?: I): JoinRequest {
-    return JoinRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<JoinRequest>): JoinRequest {
+    return JoinRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<JoinRequest>, I>>(object: I): JoinRequest {
+  fromPartial(object: DeepPartial<JoinRequest>): JoinRequest {
     const message = createBaseJoinRequest();
     message.clusterId = object.clusterId ?? "";
     message.nodeId = object.nodeId ?? 0;
@@ -1189,10 +1189,10 @@ export const JoinResponse: MessageFns<JoinResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<JoinResponse>, I>>(base?: I): JoinResponse {
-    return JoinResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<JoinResponse>): JoinResponse {
+    return JoinResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<JoinResponse>, I>>(object: I): JoinResponse {
+  fromPartial(object: DeepPartial<JoinResponse>): JoinResponse {
     const message = createBaseJoinResponse();
     message.clusterId = object.clusterId ?? "";
     message.nodeId = object.nodeId ?? 0;
@@ -1455,10 +1455,10 @@ export const Load: MessageFns<Load> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Load>, I>>(base?: I): Load {
-    return Load.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Load>): Load {
+    return Load.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Load>, I>>(object: I): Load {
+  fromPartial(object: DeepPartial<Load>): Load {
     const message = createBaseLoad();
     message.eventLoopDelayMs = object.eventLoopDelayMs ?? 0;
     message.inFlight = object.inFlight ?? 0;
@@ -1548,10 +1548,10 @@ export const MetadataSpace: MessageFns<MetadataSpace> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<MetadataSpace>, I>>(base?: I): MetadataSpace {
-    return MetadataSpace.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<MetadataSpace>): MetadataSpace {
+    return MetadataSpace.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<MetadataSpace>, I>>(object: I): MetadataSpace {
+  fromPartial(object: DeepPartial<MetadataSpace>): MetadataSpace {
     const message = createBaseMetadataSpace();
     message.usedBytes = object.usedBytes ?? 0;
     message.freeBytes = object.freeBytes ?? 0;
@@ -1626,10 +1626,10 @@ export const QuarantineUsage: MessageFns<QuarantineUsage> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<QuarantineUsage>, I>>(base?: I): QuarantineUsage {
-    return QuarantineUsage.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<QuarantineUsage>): QuarantineUsage {
+    return QuarantineUsage.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<QuarantineUsage>, I>>(object: I): QuarantineUsage {
+  fromPartial(object: DeepPartial<QuarantineUsage>): QuarantineUsage {
     const message = createBaseQuarantineUsage();
     message.chunks = object.chunks ?? 0;
     message.stores = object.stores ?? 0;
@@ -1805,10 +1805,10 @@ export const CodingStatus: MessageFns<CodingStatus> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CodingStatus>, I>>(base?: I): CodingStatus {
-    return CodingStatus.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CodingStatus>): CodingStatus {
+    return CodingStatus.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CodingStatus>, I>>(object: I): CodingStatus {
+  fromPartial(object: DeepPartial<CodingStatus>): CodingStatus {
     const message = createBaseCodingStatus();
     message.scanning = object.scanning ?? false;
     message.shards = object.shards ?? 0;
@@ -1892,10 +1892,10 @@ export const DegradedChunks: MessageFns<DegradedChunks> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DegradedChunks>, I>>(base?: I): DegradedChunks {
-    return DegradedChunks.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DegradedChunks>): DegradedChunks {
+    return DegradedChunks.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DegradedChunks>, I>>(object: I): DegradedChunks {
+  fromPartial(object: DeepPartial<DegradedChunks>): DegradedChunks {
     const message = createBaseDegradedChunks();
     message.spare = object.spare ?? 0;
     message.chunks = object.chunks ?? 0;
@@ -2011,10 +2011,10 @@ export const DamageCounts: MessageFns<DamageCounts> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DamageCounts>, I>>(base?: I): DamageCounts {
-    return DamageCounts.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DamageCounts>): DamageCounts {
+    return DamageCounts.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DamageCounts>, I>>(object: I): DamageCounts {
+  fromPartial(object: DeepPartial<DamageCounts>): DamageCounts {
     const message = createBaseDamageCounts();
     message.recordsDamaged = object.recordsDamaged ?? 0;
     message.recordsRepaired = object.recordsRepaired ?? 0;
@@ -2193,10 +2193,10 @@ export const SyncStatus: MessageFns<SyncStatus> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SyncStatus>, I>>(base?: I): SyncStatus {
-    return SyncStatus.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SyncStatus>): SyncStatus {
+    return SyncStatus.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SyncStatus>, I>>(object: I): SyncStatus {
+  fromPartial(object: DeepPartial<SyncStatus>): SyncStatus {
     const message = createBaseSyncStatus();
     message.state = object.state ?? 0;
     message.behindRecords = object.behindRecords ?? 0;
@@ -2416,10 +2416,10 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<HeartbeatRequest>, I>>(base?: I): HeartbeatRequest {
-    return HeartbeatRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HeartbeatRequest>): HeartbeatRequest {
+    return HeartbeatRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HeartbeatRequest>, I>>(object: I): HeartbeatRequest {
+  fromPartial(object: DeepPartial<HeartbeatRequest>): HeartbeatRequest {
     const message = createBaseHeartbeatRequest();
     message.nodeId = object.nodeId ?? 0;
     message.incarnation = object.incarnation ?? 0;
@@ -2499,10 +2499,10 @@ export const PartitionSync: MessageFns<PartitionSync> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PartitionSync>, I>>(base?: I): PartitionSync {
-    return PartitionSync.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PartitionSync>): PartitionSync {
+    return PartitionSync.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PartitionSync>, I>>(object: I): PartitionSync {
+  fromPartial(object: DeepPartial<PartitionSync>): PartitionSync {
     const message = createBasePartitionSync();
     message.partition = object.partition ?? 0;
     message.layout = object.layout ?? 0;
@@ -2577,10 +2577,10 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<HeartbeatResponse>, I>>(base?: I): HeartbeatResponse {
-    return HeartbeatResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<HeartbeatResponse>): HeartbeatResponse {
+    return HeartbeatResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<HeartbeatResponse>, I>>(object: I): HeartbeatResponse {
+  fromPartial(object: DeepPartial<HeartbeatResponse>): HeartbeatResponse {
     const message = createBaseHeartbeatResponse();
     message.revision = object.revision ?? 0;
     message.eventsThrough = object.eventsThrough ?? 0;
@@ -2840,10 +2840,10 @@ export const Node: MessageFns<Node> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Node>, I>>(base?: I): Node {
-    return Node.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Node>): Node {
+    return Node.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Node>, I>>(object: I): Node {
+  fromPartial(object: DeepPartial<Node>): Node {
     const message = createBaseNode();
     message.id = object.id ?? 0;
     message.address = object.address ?? "";
@@ -2956,10 +2956,10 @@ export const Layout: MessageFns<Layout> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Layout>, I>>(base?: I): Layout {
-    return Layout.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Layout>): Layout {
+    return Layout.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Layout>, I>>(object: I): Layout {
+  fromPartial(object: DeepPartial<Layout>): Layout {
     const message = createBaseLayout();
     message.number = object.number ?? 0;
     message.replicas = object.replicas ?? 0;
@@ -3064,10 +3064,10 @@ export const Recovery: MessageFns<Recovery> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Recovery>, I>>(base?: I): Recovery {
-    return Recovery.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Recovery>): Recovery {
+    return Recovery.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Recovery>, I>>(object: I): Recovery {
+  fromPartial(object: DeepPartial<Recovery>): Recovery {
     const message = createBaseRecovery();
     message.layout = object.layout ?? 0;
     message.counterBase = object.counterBase ?? 0;
@@ -3158,10 +3158,10 @@ export const GroupLoss: MessageFns<GroupLoss> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GroupLoss>, I>>(base?: I): GroupLoss {
-    return GroupLoss.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupLoss>): GroupLoss {
+    return GroupLoss.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupLoss>, I>>(object: I): GroupLoss {
+  fromPartial(object: DeepPartial<GroupLoss>): GroupLoss {
     const message = createBaseGroupLoss();
     message.replicas = object.replicas ?? 0;
     message.lost = object.lost ?? 0;
@@ -3276,10 +3276,10 @@ export const Partition: MessageFns<Partition> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Partition>, I>>(base?: I): Partition {
-    return Partition.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Partition>): Partition {
+    return Partition.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Partition>, I>>(object: I): Partition {
+  fromPartial(object: DeepPartial<Partition>): Partition {
     const message = createBasePartition();
     message.nodes = object.nodes?.map((e) => e) || [];
     message.joining = object.joining?.map((e) => e) || [];
@@ -3518,10 +3518,10 @@ export const Cluster: MessageFns<Cluster> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Cluster>, I>>(base?: I): Cluster {
-    return Cluster.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Cluster>): Cluster {
+    return Cluster.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Cluster>, I>>(object: I): Cluster {
+  fromPartial(object: DeepPartial<Cluster>): Cluster {
     const message = createBaseCluster();
     message.clusterId = object.clusterId ?? "";
     message.revision = object.revision ?? 0;
@@ -3619,10 +3619,10 @@ export const Lineage: MessageFns<Lineage> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Lineage>, I>>(base?: I): Lineage {
-    return Lineage.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Lineage>): Lineage {
+    return Lineage.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Lineage>, I>>(object: I): Lineage {
+  fromPartial(object: DeepPartial<Lineage>): Lineage {
     const message = createBaseLineage();
     message.epoch = object.epoch ?? 0;
     message.ended = object.ended?.map((e) => EndedEpoch.fromPartial(e)) || [];
@@ -3687,10 +3687,10 @@ export const EndedEpoch: MessageFns<EndedEpoch> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<EndedEpoch>, I>>(base?: I): EndedEpoch {
-    return EndedEpoch.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<EndedEpoch>): EndedEpoch {
+    return EndedEpoch.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<EndedEpoch>, I>>(object: I): EndedEpoch {
+  fromPartial(object: DeepPartial<EndedEpoch>): EndedEpoch {
     const message = createBaseEndedEpoch();
     message.epoch = object.epoch ?? 0;
     message.endRevision = object.endRevision ?? 0;
@@ -3765,10 +3765,10 @@ export const ViewPosition: MessageFns<ViewPosition> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ViewPosition>, I>>(base?: I): ViewPosition {
-    return ViewPosition.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ViewPosition>): ViewPosition {
+    return ViewPosition.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ViewPosition>, I>>(object: I): ViewPosition {
+  fromPartial(object: DeepPartial<ViewPosition>): ViewPosition {
     const message = createBaseViewPosition();
     message.clusterId = object.clusterId ?? "";
     message.epoch = object.epoch ?? 0;
@@ -3833,10 +3833,10 @@ export const Tombstones: MessageFns<Tombstones> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Tombstones>, I>>(base?: I): Tombstones {
-    return Tombstones.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Tombstones>): Tombstones {
+    return Tombstones.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Tombstones>, I>>(object: I): Tombstones {
+  fromPartial(object: DeepPartial<Tombstones>): Tombstones {
     const message = createBaseTombstones();
     message.buckets = object.buckets?.map((e) => IdRange.fromPartial(e)) || [];
     message.certificates = object.certificates?.map((e) => LostCertificate.fromPartial(e)) || [];
@@ -3900,10 +3900,10 @@ export const IdRange: MessageFns<IdRange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<IdRange>, I>>(base?: I): IdRange {
-    return IdRange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<IdRange>): IdRange {
+    return IdRange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<IdRange>, I>>(object: I): IdRange {
+  fromPartial(object: DeepPartial<IdRange>): IdRange {
     const message = createBaseIdRange();
     message.first = object.first ?? 0;
     message.last = object.last ?? 0;
@@ -3967,10 +3967,10 @@ export const LostCertificate: MessageFns<LostCertificate> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LostCertificate>, I>>(base?: I): LostCertificate {
-    return LostCertificate.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LostCertificate>): LostCertificate {
+    return LostCertificate.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LostCertificate>, I>>(object: I): LostCertificate {
+  fromPartial(object: DeepPartial<LostCertificate>): LostCertificate {
     const message = createBaseLostCertificate();
     message.node = object.node ?? 0;
     message.certificateId = object.certificateId ?? "";
@@ -4023,10 +4023,10 @@ export const ShardTables: MessageFns<ShardTables> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ShardTables>, I>>(base?: I): ShardTables {
-    return ShardTables.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ShardTables>): ShardTables {
+    return ShardTables.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ShardTables>, I>>(object: I): ShardTables {
+  fromPartial(object: DeepPartial<ShardTables>): ShardTables {
     const message = createBaseShardTables();
     message.tables = object.tables?.map((e) => ShardTable.fromPartial(e)) || [];
     return message;
@@ -4114,10 +4114,10 @@ export const ShardTable: MessageFns<ShardTable> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ShardTable>, I>>(base?: I): ShardTable {
-    return ShardTable.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ShardTable>): ShardTable {
+    return ShardTable.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ShardTable>, I>>(object: I): ShardTable {
+  fromPartial(object: DeepPartial<ShardTable>): ShardTable {
     const message = createBaseShardTable();
     message.scheme = (object.scheme !== undefined && object.scheme !== null)
       ? Scheme.fromPartial(object.scheme)
@@ -4184,10 +4184,10 @@ export const SuperNodeAddresses: MessageFns<SuperNodeAddresses> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SuperNodeAddresses>, I>>(base?: I): SuperNodeAddresses {
-    return SuperNodeAddresses.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SuperNodeAddresses>): SuperNodeAddresses {
+    return SuperNodeAddresses.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SuperNodeAddresses>, I>>(object: I): SuperNodeAddresses {
+  fromPartial(object: DeepPartial<SuperNodeAddresses>): SuperNodeAddresses {
     const message = createBaseSuperNodeAddresses();
     message.generation = object.generation ?? 0;
     message.addresses = object.addresses?.map((e) => e) || [];
@@ -4262,10 +4262,10 @@ export const WatchLayoutRequest: MessageFns<WatchLayoutRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchLayoutRequest>, I>>(base?: I): WatchLayoutRequest {
-    return WatchLayoutRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchLayoutRequest>): WatchLayoutRequest {
+    return WatchLayoutRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchLayoutRequest>, I>>(object: I): WatchLayoutRequest {
+  fromPartial(object: DeepPartial<WatchLayoutRequest>): WatchLayoutRequest {
     const message = createBaseWatchLayoutRequest();
     message.revision = object.revision ?? 0;
     message.position = (object.position !== undefined && object.position !== null)
@@ -4345,10 +4345,10 @@ export const WatchLayoutResponse: MessageFns<WatchLayoutResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WatchLayoutResponse>, I>>(base?: I): WatchLayoutResponse {
-    return WatchLayoutResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WatchLayoutResponse>): WatchLayoutResponse {
+    return WatchLayoutResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WatchLayoutResponse>, I>>(object: I): WatchLayoutResponse {
+  fromPartial(object: DeepPartial<WatchLayoutResponse>): WatchLayoutResponse {
     const message = createBaseWatchLayoutResponse();
     switch (object.update?.$case) {
       case "cluster": {
@@ -4425,10 +4425,10 @@ export const Loads: MessageFns<Loads> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Loads>, I>>(base?: I): Loads {
-    return Loads.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Loads>): Loads {
+    return Loads.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Loads>, I>>(object: I): Loads {
+  fromPartial(object: DeepPartial<Loads>): Loads {
     const message = createBaseLoads();
     message.nodes = object.nodes?.map((e) => NodeLoad.fromPartial(e)) || [];
     message.inSync = (object.inSync !== undefined && object.inSync !== null)
@@ -4483,10 +4483,10 @@ export const NodeRanges: MessageFns<NodeRanges> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NodeRanges>, I>>(base?: I): NodeRanges {
-    return NodeRanges.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NodeRanges>): NodeRanges {
+    return NodeRanges.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NodeRanges>, I>>(object: I): NodeRanges {
+  fromPartial(object: DeepPartial<NodeRanges>): NodeRanges {
     const message = createBaseNodeRanges();
     message.ranges = object.ranges?.map((e) => IdRange.fromPartial(e)) || [];
     return message;
@@ -4549,10 +4549,10 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NodeLoad>, I>>(base?: I): NodeLoad {
-    return NodeLoad.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NodeLoad>): NodeLoad {
+    return NodeLoad.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NodeLoad>, I>>(object: I): NodeLoad {
+  fromPartial(object: DeepPartial<NodeLoad>): NodeLoad {
     const message = createBaseNodeLoad();
     message.node = object.node ?? 0;
     message.load = (object.load !== undefined && object.load !== null) ? Load.fromPartial(object.load) : undefined;
@@ -4616,10 +4616,10 @@ export const LocateRequest: MessageFns<LocateRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LocateRequest>, I>>(base?: I): LocateRequest {
-    return LocateRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LocateRequest>): LocateRequest {
+    return LocateRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LocateRequest>, I>>(object: I): LocateRequest {
+  fromPartial(object: DeepPartial<LocateRequest>): LocateRequest {
     const message = createBaseLocateRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -4694,10 +4694,10 @@ export const LocateResponse: MessageFns<LocateResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LocateResponse>, I>>(base?: I): LocateResponse {
-    return LocateResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LocateResponse>): LocateResponse {
+    return LocateResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LocateResponse>, I>>(object: I): LocateResponse {
+  fromPartial(object: DeepPartial<LocateResponse>): LocateResponse {
     const message = createBaseLocateResponse();
     message.partition = object.partition ?? 0;
     message.nodes = object.nodes?.map((e) => Node.fromPartial(e)) || [];
@@ -4865,10 +4865,10 @@ export const FileState: MessageFns<FileState> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FileState>, I>>(base?: I): FileState {
-    return FileState.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FileState>): FileState {
+    return FileState.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FileState>, I>>(object: I): FileState {
+  fromPartial(object: DeepPartial<FileState>): FileState {
     const message = createBaseFileState();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -4993,10 +4993,10 @@ export const StateFilter: MessageFns<StateFilter> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StateFilter>, I>>(base?: I): StateFilter {
-    return StateFilter.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StateFilter>): StateFilter {
+    return StateFilter.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StateFilter>, I>>(object: I): StateFilter {
+  fromPartial(object: DeepPartial<StateFilter>): StateFilter {
     const message = createBaseStateFilter();
     message.bucket = object.bucket ?? "";
     message.prefix = object.prefix ?? "";
@@ -5109,10 +5109,10 @@ export const GetFileSystemStateRequest: MessageFns<GetFileSystemStateRequest> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<GetFileSystemStateRequest>, I>>(base?: I): GetFileSystemStateRequest {
-    return GetFileSystemStateRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetFileSystemStateRequest>): GetFileSystemStateRequest {
+    return GetFileSystemStateRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetFileSystemStateRequest>, I>>(object: I): GetFileSystemStateRequest {
+  fromPartial(object: DeepPartial<GetFileSystemStateRequest>): GetFileSystemStateRequest {
     const message = createBaseGetFileSystemStateRequest();
     message.filter = (object.filter !== undefined && object.filter !== null)
       ? StateFilter.fromPartial(object.filter)
@@ -5204,10 +5204,10 @@ export const GetFileSystemStateResponse: MessageFns<GetFileSystemStateResponse> 
     }
   },
 
-  create<I extends Exact<DeepPartial<GetFileSystemStateResponse>, I>>(base?: I): GetFileSystemStateResponse {
-    return GetFileSystemStateResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetFileSystemStateResponse>): GetFileSystemStateResponse {
+    return GetFileSystemStateResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetFileSystemStateResponse>, I>>(object: I): GetFileSystemStateResponse {
+  fromPartial(object: DeepPartial<GetFileSystemStateResponse>): GetFileSystemStateResponse {
     const message = createBaseGetFileSystemStateResponse();
     message.files = object.files?.map((e) => FileState.fromPartial(e)) || [];
     message.summary = (object.summary !== undefined && object.summary !== null)
@@ -5354,10 +5354,10 @@ export const StateSummary: MessageFns<StateSummary> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StateSummary>, I>>(base?: I): StateSummary {
-    return StateSummary.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StateSummary>): StateSummary {
+    return StateSummary.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StateSummary>, I>>(object: I): StateSummary {
+  fromPartial(object: DeepPartial<StateSummary>): StateSummary {
     const message = createBaseStateSummary();
     message.files = object.files ?? 0;
     message.bytes = object.bytes ?? 0;
@@ -5481,10 +5481,10 @@ export const ListFilesOnNodeRequest: MessageFns<ListFilesOnNodeRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListFilesOnNodeRequest>, I>>(base?: I): ListFilesOnNodeRequest {
-    return ListFilesOnNodeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListFilesOnNodeRequest>): ListFilesOnNodeRequest {
+    return ListFilesOnNodeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListFilesOnNodeRequest>, I>>(object: I): ListFilesOnNodeRequest {
+  fromPartial(object: DeepPartial<ListFilesOnNodeRequest>): ListFilesOnNodeRequest {
     const message = createBaseListFilesOnNodeRequest();
     message.nodeId = object.nodeId ?? 0;
     message.filter = (object.filter !== undefined && object.filter !== null)
@@ -5577,10 +5577,10 @@ export const ListFilesOnNodeResponse: MessageFns<ListFilesOnNodeResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListFilesOnNodeResponse>, I>>(base?: I): ListFilesOnNodeResponse {
-    return ListFilesOnNodeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListFilesOnNodeResponse>): ListFilesOnNodeResponse {
+    return ListFilesOnNodeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListFilesOnNodeResponse>, I>>(object: I): ListFilesOnNodeResponse {
+  fromPartial(object: DeepPartial<ListFilesOnNodeResponse>): ListFilesOnNodeResponse {
     const message = createBaseListFilesOnNodeResponse();
     message.files = object.files?.map((e) => FileState.fromPartial(e)) || [];
     message.summary = (object.summary !== undefined && object.summary !== null)
@@ -5762,10 +5762,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -5780,6 +5776,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -298,10 +298,10 @@ export const ExplainRequest: MessageFns<ExplainRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExplainRequest>, I>>(base?: I): ExplainRequest {
-    return ExplainRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExplainRequest>): ExplainRequest {
+    return ExplainRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExplainRequest>, I>>(object: I): ExplainRequest {
+  fromPartial(object: DeepPartial<ExplainRequest>): ExplainRequest {
     const message = createBaseExplainRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -548,10 +548,10 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExplainResponse>, I>>(base?: I): ExplainResponse {
-    return ExplainResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExplainResponse>): ExplainResponse {
+    return ExplainResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExplainResponse>, I>>(object: I): ExplainResponse {
+  fromPartial(object: DeepPartial<ExplainResponse>): ExplainResponse {
     const message = createBaseExplainResponse();
     message.partition = object.partition ?? 0;
     message.layout = object.layout ?? 0;
@@ -698,10 +698,10 @@ export const ChunkHolder: MessageFns<ChunkHolder> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkHolder>, I>>(base?: I): ChunkHolder {
-    return ChunkHolder.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkHolder>): ChunkHolder {
+    return ChunkHolder.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkHolder>, I>>(object: I): ChunkHolder {
+  fromPartial(object: DeepPartial<ChunkHolder>): ChunkHolder {
     const message = createBaseChunkHolder();
     message.node = object.node ?? 0;
     message.address = object.address ?? "";
@@ -834,10 +834,10 @@ export const ExplainedVersion: MessageFns<ExplainedVersion> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExplainedVersion>, I>>(base?: I): ExplainedVersion {
-    return ExplainedVersion.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExplainedVersion>): ExplainedVersion {
+    return ExplainedVersion.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExplainedVersion>, I>>(object: I): ExplainedVersion {
+  fromPartial(object: DeepPartial<ExplainedVersion>): ExplainedVersion {
     const message = createBaseExplainedVersion();
     message.version = object.version ?? 0;
     message.ballot = (object.ballot !== undefined && object.ballot !== null)
@@ -995,10 +995,10 @@ export const ReplicaVote: MessageFns<ReplicaVote> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReplicaVote>, I>>(base?: I): ReplicaVote {
-    return ReplicaVote.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplicaVote>): ReplicaVote {
+    return ReplicaVote.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplicaVote>, I>>(object: I): ReplicaVote {
+  fromPartial(object: DeepPartial<ReplicaVote>): ReplicaVote {
     const message = createBaseReplicaVote();
     message.node = object.node ?? 0;
     message.address = object.address ?? "";
@@ -1194,10 +1194,10 @@ export const ReplicaCopy: MessageFns<ReplicaCopy> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReplicaCopy>, I>>(base?: I): ReplicaCopy {
-    return ReplicaCopy.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplicaCopy>): ReplicaCopy {
+    return ReplicaCopy.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplicaCopy>, I>>(object: I): ReplicaCopy {
+  fromPartial(object: DeepPartial<ReplicaCopy>): ReplicaCopy {
     const message = createBaseReplicaCopy();
     message.state = object.state ?? 0;
     message.promised = (object.promised !== undefined && object.promised !== null)
@@ -1288,10 +1288,10 @@ export const InspectRequest: MessageFns<InspectRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<InspectRequest>, I>>(base?: I): InspectRequest {
-    return InspectRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<InspectRequest>): InspectRequest {
+    return InspectRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<InspectRequest>, I>>(object: I): InspectRequest {
+  fromPartial(object: DeepPartial<InspectRequest>): InspectRequest {
     const message = createBaseInspectRequest();
     message.bucket = object.bucket ?? 0;
     message.path = object.path ?? "";
@@ -1345,10 +1345,10 @@ export const InspectResponse: MessageFns<InspectResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<InspectResponse>, I>>(base?: I): InspectResponse {
-    return InspectResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<InspectResponse>): InspectResponse {
+    return InspectResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<InspectResponse>, I>>(object: I): InspectResponse {
+  fromPartial(object: DeepPartial<InspectResponse>): InspectResponse {
     const message = createBaseInspectResponse();
     message.copy = (object.copy !== undefined && object.copy !== null)
       ? ReplicaCopy.fromPartial(object.copy)
@@ -1413,10 +1413,10 @@ export const OperationTrace: MessageFns<OperationTrace> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<OperationTrace>, I>>(base?: I): OperationTrace {
-    return OperationTrace.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<OperationTrace>): OperationTrace {
+    return OperationTrace.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<OperationTrace>, I>>(object: I): OperationTrace {
+  fromPartial(object: DeepPartial<OperationTrace>): OperationTrace {
     const message = createBaseOperationTrace();
     message.steps = object.steps?.map((e) => TraceStep.fromPartial(e)) || [];
     message.leftOut = object.leftOut ?? 0;
@@ -1524,10 +1524,10 @@ export const TraceStep: MessageFns<TraceStep> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<TraceStep>, I>>(base?: I): TraceStep {
-    return TraceStep.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<TraceStep>): TraceStep {
+    return TraceStep.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<TraceStep>, I>>(object: I): TraceStep {
+  fromPartial(object: DeepPartial<TraceStep>): TraceStep {
     const message = createBaseTraceStep();
     message.atUs = object.atUs ?? 0;
     message.kind = object.kind ?? 0;
@@ -1550,10 +1550,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -1568,6 +1564,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

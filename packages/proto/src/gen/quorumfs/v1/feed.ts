@@ -237,10 +237,10 @@ export const StartFeedRequest: MessageFns<StartFeedRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StartFeedRequest>, I>>(base?: I): StartFeedRequest {
-    return StartFeedRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StartFeedRequest>): StartFeedRequest {
+    return StartFeedRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StartFeedRequest>, I>>(object: I): StartFeedRequest {
+  fromPartial(object: DeepPartial<StartFeedRequest>): StartFeedRequest {
     const message = createBaseStartFeedRequest();
     message.bucket = object.bucket ?? "";
     message.prefix = object.prefix ?? "";
@@ -293,10 +293,10 @@ export const StartFeedResponse: MessageFns<StartFeedResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StartFeedResponse>, I>>(base?: I): StartFeedResponse {
-    return StartFeedResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StartFeedResponse>): StartFeedResponse {
+    return StartFeedResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StartFeedResponse>, I>>(object: I): StartFeedResponse {
+  fromPartial(object: DeepPartial<StartFeedResponse>): StartFeedResponse {
     const message = createBaseStartFeedResponse();
     message.bucket = (object.bucket !== undefined && object.bucket !== null)
       ? Bucket.fromPartial(object.bucket)
@@ -361,10 +361,10 @@ export const SetFeedRequest: MessageFns<SetFeedRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetFeedRequest>, I>>(base?: I): SetFeedRequest {
-    return SetFeedRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetFeedRequest>): SetFeedRequest {
+    return SetFeedRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetFeedRequest>, I>>(object: I): SetFeedRequest {
+  fromPartial(object: DeepPartial<SetFeedRequest>): SetFeedRequest {
     const message = createBaseSetFeedRequest();
     message.name = object.name ?? "";
     message.keepMs = object.keepMs ?? 0;
@@ -417,10 +417,10 @@ export const SetFeedResponse: MessageFns<SetFeedResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetFeedResponse>, I>>(base?: I): SetFeedResponse {
-    return SetFeedResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetFeedResponse>): SetFeedResponse {
+    return SetFeedResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetFeedResponse>, I>>(object: I): SetFeedResponse {
+  fromPartial(object: DeepPartial<SetFeedResponse>): SetFeedResponse {
     const message = createBaseSetFeedResponse();
     message.bucket = (object.bucket !== undefined && object.bucket !== null)
       ? Bucket.fromPartial(object.bucket)
@@ -580,10 +580,10 @@ export const FeedCursor: MessageFns<FeedCursor> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FeedCursor>, I>>(base?: I): FeedCursor {
-    return FeedCursor.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FeedCursor>): FeedCursor {
+    return FeedCursor.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FeedCursor>, I>>(object: I): FeedCursor {
+  fromPartial(object: DeepPartial<FeedCursor>): FeedCursor {
     const message = createBaseFeedCursor();
     message.clusterId = object.clusterId ?? "";
     message.bucket = object.bucket ?? 0;
@@ -669,10 +669,10 @@ export const FeedCursor_PositionsEntry: MessageFns<FeedCursor_PositionsEntry> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<FeedCursor_PositionsEntry>, I>>(base?: I): FeedCursor_PositionsEntry {
-    return FeedCursor_PositionsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FeedCursor_PositionsEntry>): FeedCursor_PositionsEntry {
+    return FeedCursor_PositionsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FeedCursor_PositionsEntry>, I>>(object: I): FeedCursor_PositionsEntry {
+  fromPartial(object: DeepPartial<FeedCursor_PositionsEntry>): FeedCursor_PositionsEntry {
     const message = createBaseFeedCursor_PositionsEntry();
     message.key = object.key ?? 0;
     message.value = object.value ?? 0;
@@ -736,10 +736,10 @@ export const FeedCursor_StampsEntry: MessageFns<FeedCursor_StampsEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FeedCursor_StampsEntry>, I>>(base?: I): FeedCursor_StampsEntry {
-    return FeedCursor_StampsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FeedCursor_StampsEntry>): FeedCursor_StampsEntry {
+    return FeedCursor_StampsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FeedCursor_StampsEntry>, I>>(object: I): FeedCursor_StampsEntry {
+  fromPartial(object: DeepPartial<FeedCursor_StampsEntry>): FeedCursor_StampsEntry {
     const message = createBaseFeedCursor_StampsEntry();
     message.key = object.key ?? 0;
     message.value = (object.value !== undefined && object.value !== null)
@@ -805,10 +805,10 @@ export const LogStamp: MessageFns<LogStamp> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LogStamp>, I>>(base?: I): LogStamp {
-    return LogStamp.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LogStamp>): LogStamp {
+    return LogStamp.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LogStamp>, I>>(object: I): LogStamp {
+  fromPartial(object: DeepPartial<LogStamp>): LogStamp {
     const message = createBaseLogStamp();
     message.run = object.run ?? 0;
     message.count = object.count ?? 0;
@@ -916,10 +916,10 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadChangesRequest>, I>>(base?: I): ReadChangesRequest {
-    return ReadChangesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadChangesRequest>): ReadChangesRequest {
+    return ReadChangesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadChangesRequest>, I>>(object: I): ReadChangesRequest {
+  fromPartial(object: DeepPartial<ReadChangesRequest>): ReadChangesRequest {
     const message = createBaseReadChangesRequest();
     message.bucket = object.bucket ?? "";
     message.prefix = object.prefix ?? "";
@@ -1024,10 +1024,10 @@ export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadChangesResponse>, I>>(base?: I): ReadChangesResponse {
-    return ReadChangesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadChangesResponse>): ReadChangesResponse {
+    return ReadChangesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadChangesResponse>, I>>(object: I): ReadChangesResponse {
+  fromPartial(object: DeepPartial<ReadChangesResponse>): ReadChangesResponse {
     const message = createBaseReadChangesResponse();
     message.changes = object.changes?.map((e) => FileChange.fromPartial(e)) || [];
     message.cursor = (object.cursor !== undefined && object.cursor !== null)
@@ -1107,10 +1107,10 @@ export const FileChange: MessageFns<FileChange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FileChange>, I>>(base?: I): FileChange {
-    return FileChange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FileChange>): FileChange {
+    return FileChange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FileChange>, I>>(object: I): FileChange {
+  fromPartial(object: DeepPartial<FileChange>): FileChange {
     const message = createBaseFileChange();
     message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
     message.deleted = object.deleted ?? false;
@@ -1219,10 +1219,10 @@ export const ReadChangeLogRequest: MessageFns<ReadChangeLogRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadChangeLogRequest>, I>>(base?: I): ReadChangeLogRequest {
-    return ReadChangeLogRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadChangeLogRequest>): ReadChangeLogRequest {
+    return ReadChangeLogRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadChangeLogRequest>, I>>(object: I): ReadChangeLogRequest {
+  fromPartial(object: DeepPartial<ReadChangeLogRequest>): ReadChangeLogRequest {
     const message = createBaseReadChangeLogRequest();
     message.bucket = object.bucket ?? 0;
     message.epoch = object.epoch ?? 0;
@@ -1367,10 +1367,10 @@ export const ReadChangeLogResponse: MessageFns<ReadChangeLogResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadChangeLogResponse>, I>>(base?: I): ReadChangeLogResponse {
-    return ReadChangeLogResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadChangeLogResponse>): ReadChangeLogResponse {
+    return ReadChangeLogResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadChangeLogResponse>, I>>(object: I): ReadChangeLogResponse {
+  fromPartial(object: DeepPartial<ReadChangeLogResponse>): ReadChangeLogResponse {
     const message = createBaseReadChangeLogResponse();
     message.entries = object.entries?.map((e) => ChangeLogEntry.fromPartial(e)) || [];
     message.through = object.through ?? 0;
@@ -1517,10 +1517,10 @@ export const ChangeLogEntry: MessageFns<ChangeLogEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChangeLogEntry>, I>>(base?: I): ChangeLogEntry {
-    return ChangeLogEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChangeLogEntry>): ChangeLogEntry {
+    return ChangeLogEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChangeLogEntry>, I>>(object: I): ChangeLogEntry {
+  fromPartial(object: DeepPartial<ChangeLogEntry>): ChangeLogEntry {
     const message = createBaseChangeLogEntry();
     message.position = object.position ?? 0;
     message.path = object.path ?? "";
@@ -1612,10 +1612,10 @@ export const AwaitChangeLogRequest: MessageFns<AwaitChangeLogRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AwaitChangeLogRequest>, I>>(base?: I): AwaitChangeLogRequest {
-    return AwaitChangeLogRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AwaitChangeLogRequest>): AwaitChangeLogRequest {
+    return AwaitChangeLogRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AwaitChangeLogRequest>, I>>(object: I): AwaitChangeLogRequest {
+  fromPartial(object: DeepPartial<AwaitChangeLogRequest>): AwaitChangeLogRequest {
     const message = createBaseAwaitChangeLogRequest();
     message.bucket = object.bucket ?? 0;
     message.epoch = object.epoch ?? 0;
@@ -1659,10 +1659,10 @@ export const AwaitChangeLogResponse: MessageFns<AwaitChangeLogResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AwaitChangeLogResponse>, I>>(base?: I): AwaitChangeLogResponse {
-    return AwaitChangeLogResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AwaitChangeLogResponse>): AwaitChangeLogResponse {
+    return AwaitChangeLogResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AwaitChangeLogResponse>, I>>(_: I): AwaitChangeLogResponse {
+  fromPartial(_: DeepPartial<AwaitChangeLogResponse>): AwaitChangeLogResponse {
     const message = createBaseAwaitChangeLogResponse();
     return message;
   },
@@ -1840,10 +1840,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -1858,6 +1854,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -569,10 +569,10 @@ export const SessionRequest: MessageFns<SessionRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SessionRequest>, I>>(base?: I): SessionRequest {
-    return SessionRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SessionRequest>): SessionRequest {
+    return SessionRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SessionRequest>, I>>(object: I): SessionRequest {
+  fromPartial(object: DeepPartial<SessionRequest>): SessionRequest {
     const message = createBaseSessionRequest();
     message.requests = object.requests?.map((e) => FileRequest.fromPartial(e)) || [];
     return message;
@@ -800,10 +800,10 @@ export const FileRequest: MessageFns<FileRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FileRequest>, I>>(base?: I): FileRequest {
-    return FileRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FileRequest>): FileRequest {
+    return FileRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FileRequest>, I>>(object: I): FileRequest {
+  fromPartial(object: DeepPartial<FileRequest>): FileRequest {
     const message = createBaseFileRequest();
     message.id = object.id ?? 0;
     message.timeoutMs = object.timeoutMs ?? 0;
@@ -956,10 +956,10 @@ export const SessionResponse: MessageFns<SessionResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SessionResponse>, I>>(base?: I): SessionResponse {
-    return SessionResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SessionResponse>): SessionResponse {
+    return SessionResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SessionResponse>, I>>(object: I): SessionResponse {
+  fromPartial(object: DeepPartial<SessionResponse>): SessionResponse {
     const message = createBaseSessionResponse();
     message.responses = object.responses?.map((e) => FileResponse.fromPartial(e)) || [];
     message.floors = object.floors?.map((e) => e) || [];
@@ -1147,10 +1147,10 @@ export const FileResponse: MessageFns<FileResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FileResponse>, I>>(base?: I): FileResponse {
-    return FileResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FileResponse>): FileResponse {
+    return FileResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FileResponse>, I>>(object: I): FileResponse {
+  fromPartial(object: DeepPartial<FileResponse>): FileResponse {
     const message = createBaseFileResponse();
     message.id = object.id ?? 0;
     switch (object.result?.$case) {
@@ -1287,10 +1287,10 @@ export const Condition: MessageFns<Condition> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Condition>, I>>(base?: I): Condition {
-    return Condition.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Condition>): Condition {
+    return Condition.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Condition>, I>>(object: I): Condition {
+  fromPartial(object: DeepPartial<Condition>): Condition {
     const message = createBaseCondition();
     switch (object.test?.$case) {
       case "ifVersion": {
@@ -1471,10 +1471,10 @@ export const Mutation: MessageFns<Mutation> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Mutation>, I>>(base?: I): Mutation {
-    return Mutation.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Mutation>): Mutation {
+    return Mutation.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Mutation>, I>>(object: I): Mutation {
+  fromPartial(object: DeepPartial<Mutation>): Mutation {
     const message = createBaseMutation();
     message.requestId = object.requestId ?? noBytes;
     message.mayHaveRun = object.mayHaveRun ?? false;
@@ -1572,10 +1572,10 @@ export const Origin: MessageFns<Origin> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Origin>, I>>(base?: I): Origin {
-    return Origin.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Origin>): Origin {
+    return Origin.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Origin>, I>>(object: I): Origin {
+  fromPartial(object: DeepPartial<Origin>): Origin {
     const message = createBaseOrigin();
     message.modifiedAtMs = object.modifiedAtMs ?? 0;
     message.versionId = object.versionId ?? "";
@@ -1731,10 +1731,10 @@ export const FileInfo: MessageFns<FileInfo> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FileInfo>, I>>(base?: I): FileInfo {
-    return FileInfo.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FileInfo>): FileInfo {
+    return FileInfo.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FileInfo>, I>>(object: I): FileInfo {
+  fromPartial(object: DeepPartial<FileInfo>): FileInfo {
     const message = createBaseFileInfo();
     message.path = object.path ?? "";
     message.version = object.version ?? 0;
@@ -1815,10 +1815,10 @@ export const FileInfo_AttributesEntry: MessageFns<FileInfo_AttributesEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FileInfo_AttributesEntry>, I>>(base?: I): FileInfo_AttributesEntry {
-    return FileInfo_AttributesEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FileInfo_AttributesEntry>): FileInfo_AttributesEntry {
+    return FileInfo_AttributesEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FileInfo_AttributesEntry>, I>>(object: I): FileInfo_AttributesEntry {
+  fromPartial(object: DeepPartial<FileInfo_AttributesEntry>): FileInfo_AttributesEntry {
     const message = createBaseFileInfo_AttributesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -1882,10 +1882,10 @@ export const VersionLock: MessageFns<VersionLock> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<VersionLock>, I>>(base?: I): VersionLock {
-    return VersionLock.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<VersionLock>): VersionLock {
+    return VersionLock.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<VersionLock>, I>>(object: I): VersionLock {
+  fromPartial(object: DeepPartial<VersionLock>): VersionLock {
     const message = createBaseVersionLock();
     message.retention = (object.retention !== undefined && object.retention !== null)
       ? Retention.fromPartial(object.retention)
@@ -1951,10 +1951,10 @@ export const Retention: MessageFns<Retention> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Retention>, I>>(base?: I): Retention {
-    return Retention.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Retention>): Retention {
+    return Retention.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Retention>, I>>(object: I): Retention {
+  fromPartial(object: DeepPartial<Retention>): Retention {
     const message = createBaseRetention();
     message.mode = object.mode ?? 0;
     message.untilMs = object.untilMs ?? 0;
@@ -2057,10 +2057,10 @@ export const Vote: MessageFns<Vote> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Vote>, I>>(base?: I): Vote {
-    return Vote.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Vote>): Vote {
+    return Vote.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Vote>, I>>(object: I): Vote {
+  fromPartial(object: DeepPartial<Vote>): Vote {
     const message = createBaseVote();
     message.nodes = object.nodes?.map((e) => e) || [];
     message.replicas = object.replicas?.map((e) => e) || [];
@@ -2263,10 +2263,10 @@ export const PutRequest: MessageFns<PutRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PutRequest>, I>>(base?: I): PutRequest {
-    return PutRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PutRequest>): PutRequest {
+    return PutRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PutRequest>, I>>(object: I): PutRequest {
+  fromPartial(object: DeepPartial<PutRequest>): PutRequest {
     const message = createBasePutRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -2353,10 +2353,10 @@ export const PutRequest_AttributesEntry: MessageFns<PutRequest_AttributesEntry> 
     }
   },
 
-  create<I extends Exact<DeepPartial<PutRequest_AttributesEntry>, I>>(base?: I): PutRequest_AttributesEntry {
-    return PutRequest_AttributesEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PutRequest_AttributesEntry>): PutRequest_AttributesEntry {
+    return PutRequest_AttributesEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PutRequest_AttributesEntry>, I>>(object: I): PutRequest_AttributesEntry {
+  fromPartial(object: DeepPartial<PutRequest_AttributesEntry>): PutRequest_AttributesEntry {
     const message = createBasePutRequest_AttributesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -2431,10 +2431,10 @@ export const PutResponse: MessageFns<PutResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PutResponse>, I>>(base?: I): PutResponse {
-    return PutResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PutResponse>): PutResponse {
+    return PutResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PutResponse>, I>>(object: I): PutResponse {
+  fromPartial(object: DeepPartial<PutResponse>): PutResponse {
     const message = createBasePutResponse();
     message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
     message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
@@ -2550,10 +2550,10 @@ export const GetRequest: MessageFns<GetRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetRequest>, I>>(base?: I): GetRequest {
-    return GetRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetRequest>): GetRequest {
+    return GetRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetRequest>, I>>(object: I): GetRequest {
+  fromPartial(object: DeepPartial<GetRequest>): GetRequest {
     const message = createBaseGetRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -2660,10 +2660,10 @@ export const GetResponse: MessageFns<GetResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetResponse>, I>>(base?: I): GetResponse {
-    return GetResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetResponse>): GetResponse {
+    return GetResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetResponse>, I>>(object: I): GetResponse {
+  fromPartial(object: DeepPartial<GetResponse>): GetResponse {
     const message = createBaseGetResponse();
     message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
     message.content = object.content ?? noBytes;
@@ -2741,10 +2741,10 @@ export const StatRequest: MessageFns<StatRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StatRequest>, I>>(base?: I): StatRequest {
-    return StatRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StatRequest>): StatRequest {
+    return StatRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StatRequest>, I>>(object: I): StatRequest {
+  fromPartial(object: DeepPartial<StatRequest>): StatRequest {
     const message = createBaseStatRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -2809,10 +2809,10 @@ export const StatResponse: MessageFns<StatResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StatResponse>, I>>(base?: I): StatResponse {
-    return StatResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StatResponse>): StatResponse {
+    return StatResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StatResponse>, I>>(object: I): StatResponse {
+  fromPartial(object: DeepPartial<StatResponse>): StatResponse {
     const message = createBaseStatResponse();
     message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
     message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
@@ -2898,10 +2898,10 @@ export const DeleteRequest: MessageFns<DeleteRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DeleteRequest>, I>>(base?: I): DeleteRequest {
-    return DeleteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeleteRequest>): DeleteRequest {
+    return DeleteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteRequest>, I>>(object: I): DeleteRequest {
+  fromPartial(object: DeepPartial<DeleteRequest>): DeleteRequest {
     const message = createBaseDeleteRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -2980,10 +2980,10 @@ export const DeleteResponse: MessageFns<DeleteResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DeleteResponse>, I>>(base?: I): DeleteResponse {
-    return DeleteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeleteResponse>): DeleteResponse {
+    return DeleteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteResponse>, I>>(object: I): DeleteResponse {
+  fromPartial(object: DeepPartial<DeleteResponse>): DeleteResponse {
     const message = createBaseDeleteResponse();
     message.version = object.version ?? 0;
     message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
@@ -3092,10 +3092,10 @@ export const ListRequest: MessageFns<ListRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListRequest>, I>>(base?: I): ListRequest {
-    return ListRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListRequest>): ListRequest {
+    return ListRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListRequest>, I>>(object: I): ListRequest {
+  fromPartial(object: DeepPartial<ListRequest>): ListRequest {
     const message = createBaseListRequest();
     message.bucket = object.bucket ?? "";
     message.prefix = object.prefix ?? "";
@@ -3185,10 +3185,10 @@ export const ListResponse: MessageFns<ListResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListResponse>, I>>(base?: I): ListResponse {
-    return ListResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListResponse>): ListResponse {
+    return ListResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListResponse>, I>>(object: I): ListResponse {
+  fromPartial(object: DeepPartial<ListResponse>): ListResponse {
     const message = createBaseListResponse();
     message.files = object.files?.map((e) => FileInfo.fromPartial(e)) || [];
     message.commonPrefixes = object.commonPrefixes?.map((e) => e) || [];
@@ -3317,10 +3317,10 @@ export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadVersionRequest>, I>>(base?: I): ReadVersionRequest {
-    return ReadVersionRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadVersionRequest>): ReadVersionRequest {
+    return ReadVersionRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadVersionRequest>, I>>(object: I): ReadVersionRequest {
+  fromPartial(object: DeepPartial<ReadVersionRequest>): ReadVersionRequest {
     const message = createBaseReadVersionRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -3428,10 +3428,10 @@ export const ReadVersionResponse: MessageFns<ReadVersionResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadVersionResponse>, I>>(base?: I): ReadVersionResponse {
-    return ReadVersionResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadVersionResponse>): ReadVersionResponse {
+    return ReadVersionResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadVersionResponse>, I>>(object: I): ReadVersionResponse {
+  fromPartial(object: DeepPartial<ReadVersionResponse>): ReadVersionResponse {
     const message = createBaseReadVersionResponse();
     message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
     message.content = object.content ?? noBytes;
@@ -3585,10 +3585,10 @@ export const ChangeVersionRequest: MessageFns<ChangeVersionRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChangeVersionRequest>, I>>(base?: I): ChangeVersionRequest {
-    return ChangeVersionRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChangeVersionRequest>): ChangeVersionRequest {
+    return ChangeVersionRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChangeVersionRequest>, I>>(object: I): ChangeVersionRequest {
+  fromPartial(object: DeepPartial<ChangeVersionRequest>): ChangeVersionRequest {
     const message = createBaseChangeVersionRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -3656,10 +3656,10 @@ export const PurgeVersion: MessageFns<PurgeVersion> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PurgeVersion>, I>>(base?: I): PurgeVersion {
-    return PurgeVersion.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PurgeVersion>): PurgeVersion {
+    return PurgeVersion.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PurgeVersion>, I>>(_: I): PurgeVersion {
+  fromPartial(_: DeepPartial<PurgeVersion>): PurgeVersion {
     const message = createBasePurgeVersion();
     return message;
   },
@@ -3699,10 +3699,10 @@ export const RestoreVersion: MessageFns<RestoreVersion> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RestoreVersion>, I>>(base?: I): RestoreVersion {
-    return RestoreVersion.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RestoreVersion>): RestoreVersion {
+    return RestoreVersion.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RestoreVersion>, I>>(_: I): RestoreVersion {
+  fromPartial(_: DeepPartial<RestoreVersion>): RestoreVersion {
     const message = createBaseRestoreVersion();
     return message;
   },
@@ -3786,10 +3786,10 @@ export const AmendVersion: MessageFns<AmendVersion> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AmendVersion>, I>>(base?: I): AmendVersion {
-    return AmendVersion.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AmendVersion>): AmendVersion {
+    return AmendVersion.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AmendVersion>, I>>(object: I): AmendVersion {
+  fromPartial(object: DeepPartial<AmendVersion>): AmendVersion {
     const message = createBaseAmendVersion();
     message.attributes = (object.attributes !== undefined && object.attributes !== null)
       ? VersionAttributes.fromPartial(object.attributes)
@@ -3851,10 +3851,10 @@ export const VersionAttributes: MessageFns<VersionAttributes> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<VersionAttributes>, I>>(base?: I): VersionAttributes {
-    return VersionAttributes.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<VersionAttributes>): VersionAttributes {
+    return VersionAttributes.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<VersionAttributes>, I>>(object: I): VersionAttributes {
+  fromPartial(object: DeepPartial<VersionAttributes>): VersionAttributes {
     const message = createBaseVersionAttributes();
     message.attributes = (() => {
       const m = new Map();
@@ -3925,14 +3925,10 @@ export const VersionAttributes_AttributesEntry: MessageFns<VersionAttributes_Att
     }
   },
 
-  create<I extends Exact<DeepPartial<VersionAttributes_AttributesEntry>, I>>(
-    base?: I,
-  ): VersionAttributes_AttributesEntry {
-    return VersionAttributes_AttributesEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<VersionAttributes_AttributesEntry>): VersionAttributes_AttributesEntry {
+    return VersionAttributes_AttributesEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<VersionAttributes_AttributesEntry>, I>>(
-    object: I,
-  ): VersionAttributes_AttributesEntry {
+  fromPartial(object: DeepPartial<VersionAttributes_AttributesEntry>): VersionAttributes_AttributesEntry {
     const message = createBaseVersionAttributes_AttributesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -4018,10 +4014,10 @@ export const ChangeVersionResponse: MessageFns<ChangeVersionResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChangeVersionResponse>, I>>(base?: I): ChangeVersionResponse {
-    return ChangeVersionResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChangeVersionResponse>): ChangeVersionResponse {
+    return ChangeVersionResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChangeVersionResponse>, I>>(object: I): ChangeVersionResponse {
+  fromPartial(object: DeepPartial<ChangeVersionResponse>): ChangeVersionResponse {
     const message = createBaseChangeVersionResponse();
     message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
     message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
@@ -4142,10 +4138,10 @@ export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListVersionsRequest>, I>>(base?: I): ListVersionsRequest {
-    return ListVersionsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListVersionsRequest>): ListVersionsRequest {
+    return ListVersionsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListVersionsRequest>, I>>(object: I): ListVersionsRequest {
+  fromPartial(object: DeepPartial<ListVersionsRequest>): ListVersionsRequest {
     const message = createBaseListVersionsRequest();
     message.bucket = object.bucket ?? "";
     message.prefix = object.prefix ?? "";
@@ -4236,10 +4232,10 @@ export const ListVersionsResponse: MessageFns<ListVersionsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListVersionsResponse>, I>>(base?: I): ListVersionsResponse {
-    return ListVersionsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListVersionsResponse>): ListVersionsResponse {
+    return ListVersionsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListVersionsResponse>, I>>(object: I): ListVersionsResponse {
+  fromPartial(object: DeepPartial<ListVersionsResponse>): ListVersionsResponse {
     const message = createBaseListVersionsResponse();
     message.versions = object.versions?.map((e) => ListedVersion.fromPartial(e)) || [];
     message.commonPrefixes = object.commonPrefixes?.map((e) => e) || [];
@@ -4327,10 +4323,10 @@ export const ListedVersion: MessageFns<ListedVersion> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListedVersion>, I>>(base?: I): ListedVersion {
-    return ListedVersion.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListedVersion>): ListedVersion {
+    return ListedVersion.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListedVersion>, I>>(object: I): ListedVersion {
+  fromPartial(object: DeepPartial<ListedVersion>): ListedVersion {
     const message = createBaseListedVersion();
     message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
     message.latest = object.latest ?? false;
@@ -4612,10 +4608,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -4630,6 +4622,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -320,10 +320,10 @@ export const KeyIdentity: MessageFns<KeyIdentity> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<KeyIdentity>, I>>(base?: I): KeyIdentity {
-    return KeyIdentity.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyIdentity>): KeyIdentity {
+    return KeyIdentity.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyIdentity>, I>>(object: I): KeyIdentity {
+  fromPartial(object: DeepPartial<KeyIdentity>): KeyIdentity {
     const message = createBaseKeyIdentity();
     message.groups = object.groups?.map((e) => e) || [];
     message.policies = object.policies?.map((e) => e) || [];
@@ -483,10 +483,10 @@ export const RoleTrust: MessageFns<RoleTrust> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RoleTrust>, I>>(base?: I): RoleTrust {
-    return RoleTrust.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RoleTrust>): RoleTrust {
+    return RoleTrust.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RoleTrust>, I>>(object: I): RoleTrust {
+  fromPartial(object: DeepPartial<RoleTrust>): RoleTrust {
     const message = createBaseRoleTrust();
     message.issuer = object.issuer ?? "";
     message.audience = object.audience ?? "";
@@ -565,10 +565,10 @@ export const RoleTrust_GroupByClaimEntry: MessageFns<RoleTrust_GroupByClaimEntry
     }
   },
 
-  create<I extends Exact<DeepPartial<RoleTrust_GroupByClaimEntry>, I>>(base?: I): RoleTrust_GroupByClaimEntry {
-    return RoleTrust_GroupByClaimEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RoleTrust_GroupByClaimEntry>): RoleTrust_GroupByClaimEntry {
+    return RoleTrust_GroupByClaimEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RoleTrust_GroupByClaimEntry>, I>>(object: I): RoleTrust_GroupByClaimEntry {
+  fromPartial(object: DeepPartial<RoleTrust_GroupByClaimEntry>): RoleTrust_GroupByClaimEntry {
     const message = createBaseRoleTrust_GroupByClaimEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -683,10 +683,10 @@ export const KeyIdentityChange: MessageFns<KeyIdentityChange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<KeyIdentityChange>, I>>(base?: I): KeyIdentityChange {
-    return KeyIdentityChange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeyIdentityChange>): KeyIdentityChange {
+    return KeyIdentityChange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeyIdentityChange>, I>>(object: I): KeyIdentityChange {
+  fromPartial(object: DeepPartial<KeyIdentityChange>): KeyIdentityChange {
     const message = createBaseKeyIdentityChange();
     message.groups = (object.groups !== undefined && object.groups !== null)
       ? NameChange.fromPartial(object.groups)
@@ -771,10 +771,10 @@ export const NameChange: MessageFns<NameChange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NameChange>, I>>(base?: I): NameChange {
-    return NameChange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NameChange>): NameChange {
+    return NameChange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NameChange>, I>>(object: I): NameChange {
+  fromPartial(object: DeepPartial<NameChange>): NameChange {
     const message = createBaseNameChange();
     message.add = object.add?.map((e) => e) || [];
     message.remove = object.remove?.map((e) => e) || [];
@@ -850,10 +850,10 @@ export const AccessDocument: MessageFns<AccessDocument> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AccessDocument>, I>>(base?: I): AccessDocument {
-    return AccessDocument.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AccessDocument>): AccessDocument {
+    return AccessDocument.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AccessDocument>, I>>(object: I): AccessDocument {
+  fromPartial(object: DeepPartial<AccessDocument>): AccessDocument {
     const message = createBaseAccessDocument();
     message.kind = object.kind ?? "";
     message.name = object.name ?? "";
@@ -918,10 +918,10 @@ export const SetAccessDocumentRequest: MessageFns<SetAccessDocumentRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetAccessDocumentRequest>, I>>(base?: I): SetAccessDocumentRequest {
-    return SetAccessDocumentRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetAccessDocumentRequest>): SetAccessDocumentRequest {
+    return SetAccessDocumentRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetAccessDocumentRequest>, I>>(object: I): SetAccessDocumentRequest {
+  fromPartial(object: DeepPartial<SetAccessDocumentRequest>): SetAccessDocumentRequest {
     const message = createBaseSetAccessDocumentRequest();
     message.document = (object.document !== undefined && object.document !== null)
       ? AccessDocument.fromPartial(object.document)
@@ -976,10 +976,10 @@ export const SetAccessDocumentResponse: MessageFns<SetAccessDocumentResponse> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<SetAccessDocumentResponse>, I>>(base?: I): SetAccessDocumentResponse {
-    return SetAccessDocumentResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetAccessDocumentResponse>): SetAccessDocumentResponse {
+    return SetAccessDocumentResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetAccessDocumentResponse>, I>>(object: I): SetAccessDocumentResponse {
+  fromPartial(object: DeepPartial<SetAccessDocumentResponse>): SetAccessDocumentResponse {
     const message = createBaseSetAccessDocumentResponse();
     message.changed = object.changed ?? false;
     return message;
@@ -1020,10 +1020,10 @@ export const ListAccessDocumentsRequest: MessageFns<ListAccessDocumentsRequest> 
     }
   },
 
-  create<I extends Exact<DeepPartial<ListAccessDocumentsRequest>, I>>(base?: I): ListAccessDocumentsRequest {
-    return ListAccessDocumentsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListAccessDocumentsRequest>): ListAccessDocumentsRequest {
+    return ListAccessDocumentsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListAccessDocumentsRequest>, I>>(_: I): ListAccessDocumentsRequest {
+  fromPartial(_: DeepPartial<ListAccessDocumentsRequest>): ListAccessDocumentsRequest {
     const message = createBaseListAccessDocumentsRequest();
     return message;
   },
@@ -1074,10 +1074,10 @@ export const ListAccessDocumentsResponse: MessageFns<ListAccessDocumentsResponse
     }
   },
 
-  create<I extends Exact<DeepPartial<ListAccessDocumentsResponse>, I>>(base?: I): ListAccessDocumentsResponse {
-    return ListAccessDocumentsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListAccessDocumentsResponse>): ListAccessDocumentsResponse {
+    return ListAccessDocumentsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListAccessDocumentsResponse>, I>>(object: I): ListAccessDocumentsResponse {
+  fromPartial(object: DeepPartial<ListAccessDocumentsResponse>): ListAccessDocumentsResponse {
     const message = createBaseListAccessDocumentsResponse();
     message.documents = object.documents?.map((e) => AccessDocument.fromPartial(e)) || [];
     return message;
@@ -1176,10 +1176,10 @@ export const CheckAccessRequest: MessageFns<CheckAccessRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CheckAccessRequest>, I>>(base?: I): CheckAccessRequest {
-    return CheckAccessRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CheckAccessRequest>): CheckAccessRequest {
+    return CheckAccessRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CheckAccessRequest>, I>>(object: I): CheckAccessRequest {
+  fromPartial(object: DeepPartial<CheckAccessRequest>): CheckAccessRequest {
     const message = createBaseCheckAccessRequest();
     message.who = object.who ?? "";
     message.action = object.action ?? "";
@@ -1254,12 +1254,10 @@ export const CheckAccessRequest_ContextEntry: MessageFns<CheckAccessRequest_Cont
     }
   },
 
-  create<I extends Exact<DeepPartial<CheckAccessRequest_ContextEntry>, I>>(base?: I): CheckAccessRequest_ContextEntry {
-    return CheckAccessRequest_ContextEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CheckAccessRequest_ContextEntry>): CheckAccessRequest_ContextEntry {
+    return CheckAccessRequest_ContextEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CheckAccessRequest_ContextEntry>, I>>(
-    object: I,
-  ): CheckAccessRequest_ContextEntry {
+  fromPartial(object: DeepPartial<CheckAccessRequest_ContextEntry>): CheckAccessRequest_ContextEntry {
     const message = createBaseCheckAccessRequest_ContextEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -1334,10 +1332,10 @@ export const CheckAccessResponse: MessageFns<CheckAccessResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CheckAccessResponse>, I>>(base?: I): CheckAccessResponse {
-    return CheckAccessResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CheckAccessResponse>): CheckAccessResponse {
+    return CheckAccessResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CheckAccessResponse>, I>>(object: I): CheckAccessResponse {
+  fromPartial(object: DeepPartial<CheckAccessResponse>): CheckAccessResponse {
     const message = createBaseCheckAccessResponse();
     message.allowed = object.allowed ?? false;
     message.reason = object.reason ?? "";
@@ -1391,10 +1389,10 @@ export const ListBucketAccessRequest: MessageFns<ListBucketAccessRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListBucketAccessRequest>, I>>(base?: I): ListBucketAccessRequest {
-    return ListBucketAccessRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListBucketAccessRequest>): ListBucketAccessRequest {
+    return ListBucketAccessRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListBucketAccessRequest>, I>>(object: I): ListBucketAccessRequest {
+  fromPartial(object: DeepPartial<ListBucketAccessRequest>): ListBucketAccessRequest {
     const message = createBaseListBucketAccessRequest();
     message.bucket = object.bucket ?? "";
     return message;
@@ -1446,10 +1444,10 @@ export const ListBucketAccessResponse: MessageFns<ListBucketAccessResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListBucketAccessResponse>, I>>(base?: I): ListBucketAccessResponse {
-    return ListBucketAccessResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListBucketAccessResponse>): ListBucketAccessResponse {
+    return ListBucketAccessResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListBucketAccessResponse>, I>>(object: I): ListBucketAccessResponse {
+  fromPartial(object: DeepPartial<ListBucketAccessResponse>): ListBucketAccessResponse {
     const message = createBaseListBucketAccessResponse();
     message.entries = object.entries?.map((e) => BucketAccess.fromPartial(e)) || [];
     return message;
@@ -1534,10 +1532,10 @@ export const BucketAccess: MessageFns<BucketAccess> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketAccess>, I>>(base?: I): BucketAccess {
-    return BucketAccess.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketAccess>): BucketAccess {
+    return BucketAccess.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketAccess>, I>>(object: I): BucketAccess {
+  fromPartial(object: DeepPartial<BucketAccess>): BucketAccess {
     const message = createBaseBucketAccess();
     message.who = object.who ?? "";
     message.rules = object.rules?.map((e) => e) || [];
@@ -1581,10 +1579,10 @@ export const ListLoginRolesRequest: MessageFns<ListLoginRolesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListLoginRolesRequest>, I>>(base?: I): ListLoginRolesRequest {
-    return ListLoginRolesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListLoginRolesRequest>): ListLoginRolesRequest {
+    return ListLoginRolesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListLoginRolesRequest>, I>>(_: I): ListLoginRolesRequest {
+  fromPartial(_: DeepPartial<ListLoginRolesRequest>): ListLoginRolesRequest {
     const message = createBaseListLoginRolesRequest();
     return message;
   },
@@ -1635,10 +1633,10 @@ export const ListLoginRolesResponse: MessageFns<ListLoginRolesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListLoginRolesResponse>, I>>(base?: I): ListLoginRolesResponse {
-    return ListLoginRolesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListLoginRolesResponse>): ListLoginRolesResponse {
+    return ListLoginRolesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListLoginRolesResponse>, I>>(object: I): ListLoginRolesResponse {
+  fromPartial(object: DeepPartial<ListLoginRolesResponse>): ListLoginRolesResponse {
     const message = createBaseListLoginRolesResponse();
     message.roles = object.roles?.map((e) => e) || [];
     return message;
@@ -1701,10 +1699,10 @@ export const BeginLoginRequest: MessageFns<BeginLoginRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BeginLoginRequest>, I>>(base?: I): BeginLoginRequest {
-    return BeginLoginRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BeginLoginRequest>): BeginLoginRequest {
+    return BeginLoginRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BeginLoginRequest>, I>>(object: I): BeginLoginRequest {
+  fromPartial(object: DeepPartial<BeginLoginRequest>): BeginLoginRequest {
     const message = createBaseBeginLoginRequest();
     message.role = object.role ?? "";
     message.redirectUri = object.redirectUri ?? "";
@@ -1790,10 +1788,10 @@ export const BeginLoginResponse: MessageFns<BeginLoginResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BeginLoginResponse>, I>>(base?: I): BeginLoginResponse {
-    return BeginLoginResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BeginLoginResponse>): BeginLoginResponse {
+    return BeginLoginResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BeginLoginResponse>, I>>(object: I): BeginLoginResponse {
+  fromPartial(object: DeepPartial<BeginLoginResponse>): BeginLoginResponse {
     const message = createBaseBeginLoginResponse();
     message.ticket = object.ticket ?? "";
     message.url = object.url ?? "";
@@ -1859,10 +1857,10 @@ export const FinishLoginRequest: MessageFns<FinishLoginRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FinishLoginRequest>, I>>(base?: I): FinishLoginRequest {
-    return FinishLoginRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FinishLoginRequest>): FinishLoginRequest {
+    return FinishLoginRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FinishLoginRequest>, I>>(object: I): FinishLoginRequest {
+  fromPartial(object: DeepPartial<FinishLoginRequest>): FinishLoginRequest {
     const message = createBaseFinishLoginRequest();
     message.ticket = object.ticket ?? "";
     message.callbackQuery = object.callbackQuery ?? "";
@@ -1926,10 +1924,10 @@ export const FinishLoginResponse: MessageFns<FinishLoginResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FinishLoginResponse>, I>>(base?: I): FinishLoginResponse {
-    return FinishLoginResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FinishLoginResponse>): FinishLoginResponse {
+    return FinishLoginResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FinishLoginResponse>, I>>(object: I): FinishLoginResponse {
+  fromPartial(object: DeepPartial<FinishLoginResponse>): FinishLoginResponse {
     const message = createBaseFinishLoginResponse();
     message.session = (object.session !== undefined && object.session !== null)
       ? SessionCredentials.fromPartial(object.session)
@@ -1995,10 +1993,10 @@ export const ExchangeTokenRequest: MessageFns<ExchangeTokenRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExchangeTokenRequest>, I>>(base?: I): ExchangeTokenRequest {
-    return ExchangeTokenRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExchangeTokenRequest>): ExchangeTokenRequest {
+    return ExchangeTokenRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExchangeTokenRequest>, I>>(object: I): ExchangeTokenRequest {
+  fromPartial(object: DeepPartial<ExchangeTokenRequest>): ExchangeTokenRequest {
     const message = createBaseExchangeTokenRequest();
     message.role = object.role ?? "";
     message.token = object.token ?? "";
@@ -2051,10 +2049,10 @@ export const ExchangeTokenResponse: MessageFns<ExchangeTokenResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExchangeTokenResponse>, I>>(base?: I): ExchangeTokenResponse {
-    return ExchangeTokenResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExchangeTokenResponse>): ExchangeTokenResponse {
+    return ExchangeTokenResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExchangeTokenResponse>, I>>(object: I): ExchangeTokenResponse {
+  fromPartial(object: DeepPartial<ExchangeTokenResponse>): ExchangeTokenResponse {
     const message = createBaseExchangeTokenResponse();
     message.session = (object.session !== undefined && object.session !== null)
       ? SessionCredentials.fromPartial(object.session)
@@ -2174,10 +2172,10 @@ export const SessionCredentials: MessageFns<SessionCredentials> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SessionCredentials>, I>>(base?: I): SessionCredentials {
-    return SessionCredentials.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SessionCredentials>): SessionCredentials {
+    return SessionCredentials.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SessionCredentials>, I>>(object: I): SessionCredentials {
+  fromPartial(object: DeepPartial<SessionCredentials>): SessionCredentials {
     const message = createBaseSessionCredentials();
     message.accessKey = object.accessKey ?? "";
     message.secretKey = object.secretKey ?? "";
@@ -2464,10 +2462,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -2482,6 +2476,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -366,10 +366,10 @@ export const GetSpaceRequest: MessageFns<GetSpaceRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetSpaceRequest>, I>>(base?: I): GetSpaceRequest {
-    return GetSpaceRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetSpaceRequest>): GetSpaceRequest {
+    return GetSpaceRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetSpaceRequest>, I>>(_: I): GetSpaceRequest {
+  fromPartial(_: DeepPartial<GetSpaceRequest>): GetSpaceRequest {
     const message = createBaseGetSpaceRequest();
     return message;
   },
@@ -431,10 +431,10 @@ export const GetSpaceResponse: MessageFns<GetSpaceResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetSpaceResponse>, I>>(base?: I): GetSpaceResponse {
-    return GetSpaceResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetSpaceResponse>): GetSpaceResponse {
+    return GetSpaceResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetSpaceResponse>, I>>(object: I): GetSpaceResponse {
+  fromPartial(object: DeepPartial<GetSpaceResponse>): GetSpaceResponse {
     const message = createBaseGetSpaceResponse();
     message.volumes = object.volumes?.map((e) => MeasuredVolume.fromPartial(e)) || [];
     message.content = (object.content !== undefined && object.content !== null)
@@ -544,10 +544,10 @@ export const MeasuredVolume: MessageFns<MeasuredVolume> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<MeasuredVolume>, I>>(base?: I): MeasuredVolume {
-    return MeasuredVolume.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<MeasuredVolume>): MeasuredVolume {
+    return MeasuredVolume.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<MeasuredVolume>, I>>(object: I): MeasuredVolume {
+  fromPartial(object: DeepPartial<MeasuredVolume>): MeasuredVolume {
     const message = createBaseMeasuredVolume();
     message.id = object.id ?? "";
     message.host = object.host ?? "";
@@ -626,10 +626,10 @@ export const MeasuredEntry: MessageFns<MeasuredEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<MeasuredEntry>, I>>(base?: I): MeasuredEntry {
-    return MeasuredEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<MeasuredEntry>): MeasuredEntry {
+    return MeasuredEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<MeasuredEntry>, I>>(object: I): MeasuredEntry {
+  fromPartial(object: DeepPartial<MeasuredEntry>): MeasuredEntry {
     const message = createBaseMeasuredEntry();
     message.inode = object.inode ?? "";
     message.part = object.part ?? "";
@@ -757,10 +757,10 @@ export const ContentSpace: MessageFns<ContentSpace> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ContentSpace>, I>>(base?: I): ContentSpace {
-    return ContentSpace.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ContentSpace>): ContentSpace {
+    return ContentSpace.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ContentSpace>, I>>(object: I): ContentSpace {
+  fromPartial(object: DeepPartial<ContentSpace>): ContentSpace {
     const message = createBaseContentSpace();
     message.chunkVolume = object.chunkVolume ?? "";
     message.recordVolume = object.recordVolume ?? "";
@@ -873,10 +873,10 @@ export const BucketContent: MessageFns<BucketContent> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketContent>, I>>(base?: I): BucketContent {
-    return BucketContent.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketContent>): BucketContent {
+    return BucketContent.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketContent>, I>>(object: I): BucketContent {
+  fromPartial(object: DeepPartial<BucketContent>): BucketContent {
     const message = createBaseBucketContent();
     message.id = object.id ?? 0;
     message.name = object.name ?? "";
@@ -952,10 +952,10 @@ export const FileBytes: MessageFns<FileBytes> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FileBytes>, I>>(base?: I): FileBytes {
-    return FileBytes.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FileBytes>): FileBytes {
+    return FileBytes.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FileBytes>, I>>(object: I): FileBytes {
+  fromPartial(object: DeepPartial<FileBytes>): FileBytes {
     const message = createBaseFileBytes();
     message.inline = object.inline ?? 0;
     message.chunked = object.chunked ?? 0;
@@ -1082,10 +1082,10 @@ export const ChunkSpace: MessageFns<ChunkSpace> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkSpace>, I>>(base?: I): ChunkSpace {
-    return ChunkSpace.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkSpace>): ChunkSpace {
+    return ChunkSpace.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkSpace>, I>>(object: I): ChunkSpace {
+  fromPartial(object: DeepPartial<ChunkSpace>): ChunkSpace {
     const message = createBaseChunkSpace();
     message.keptBytes = object.keptBytes ?? 0;
     message.copyBytes = object.copyBytes ?? 0;
@@ -1132,10 +1132,10 @@ export const CheckHealthRequest: MessageFns<CheckHealthRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CheckHealthRequest>, I>>(base?: I): CheckHealthRequest {
-    return CheckHealthRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CheckHealthRequest>): CheckHealthRequest {
+    return CheckHealthRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CheckHealthRequest>, I>>(_: I): CheckHealthRequest {
+  fromPartial(_: DeepPartial<CheckHealthRequest>): CheckHealthRequest {
     const message = createBaseCheckHealthRequest();
     return message;
   },
@@ -1186,10 +1186,10 @@ export const CheckHealthResponse: MessageFns<CheckHealthResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CheckHealthResponse>, I>>(base?: I): CheckHealthResponse {
-    return CheckHealthResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CheckHealthResponse>): CheckHealthResponse {
+    return CheckHealthResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CheckHealthResponse>, I>>(object: I): CheckHealthResponse {
+  fromPartial(object: DeepPartial<CheckHealthResponse>): CheckHealthResponse {
     const message = createBaseCheckHealthResponse();
     message.fault = object.fault ?? "";
     return message;
@@ -1252,10 +1252,10 @@ export const StartScrubRequest: MessageFns<StartScrubRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StartScrubRequest>, I>>(base?: I): StartScrubRequest {
-    return StartScrubRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StartScrubRequest>): StartScrubRequest {
+    return StartScrubRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StartScrubRequest>, I>>(object: I): StartScrubRequest {
+  fromPartial(object: DeepPartial<StartScrubRequest>): StartScrubRequest {
     const message = createBaseStartScrubRequest();
     message.bytesPerSecond = object.bytesPerSecond ?? 0;
     message.restart = object.restart ?? false;
@@ -1308,10 +1308,10 @@ export const StartScrubResponse: MessageFns<StartScrubResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StartScrubResponse>, I>>(base?: I): StartScrubResponse {
-    return StartScrubResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StartScrubResponse>): StartScrubResponse {
+    return StartScrubResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StartScrubResponse>, I>>(object: I): StartScrubResponse {
+  fromPartial(object: DeepPartial<StartScrubResponse>): StartScrubResponse {
     const message = createBaseStartScrubResponse();
     message.status = (object.status !== undefined && object.status !== null)
       ? ScrubStatus.fromPartial(object.status)
@@ -1354,10 +1354,10 @@ export const PauseScrubRequest: MessageFns<PauseScrubRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PauseScrubRequest>, I>>(base?: I): PauseScrubRequest {
-    return PauseScrubRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PauseScrubRequest>): PauseScrubRequest {
+    return PauseScrubRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PauseScrubRequest>, I>>(_: I): PauseScrubRequest {
+  fromPartial(_: DeepPartial<PauseScrubRequest>): PauseScrubRequest {
     const message = createBasePauseScrubRequest();
     return message;
   },
@@ -1408,10 +1408,10 @@ export const PauseScrubResponse: MessageFns<PauseScrubResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PauseScrubResponse>, I>>(base?: I): PauseScrubResponse {
-    return PauseScrubResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PauseScrubResponse>): PauseScrubResponse {
+    return PauseScrubResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PauseScrubResponse>, I>>(object: I): PauseScrubResponse {
+  fromPartial(object: DeepPartial<PauseScrubResponse>): PauseScrubResponse {
     const message = createBasePauseScrubResponse();
     message.status = (object.status !== undefined && object.status !== null)
       ? ScrubStatus.fromPartial(object.status)
@@ -1454,10 +1454,10 @@ export const GetScrubRequest: MessageFns<GetScrubRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetScrubRequest>, I>>(base?: I): GetScrubRequest {
-    return GetScrubRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetScrubRequest>): GetScrubRequest {
+    return GetScrubRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetScrubRequest>, I>>(_: I): GetScrubRequest {
+  fromPartial(_: DeepPartial<GetScrubRequest>): GetScrubRequest {
     const message = createBaseGetScrubRequest();
     return message;
   },
@@ -1508,10 +1508,10 @@ export const GetScrubResponse: MessageFns<GetScrubResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetScrubResponse>, I>>(base?: I): GetScrubResponse {
-    return GetScrubResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetScrubResponse>): GetScrubResponse {
+    return GetScrubResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetScrubResponse>, I>>(object: I): GetScrubResponse {
+  fromPartial(object: DeepPartial<GetScrubResponse>): GetScrubResponse {
     const message = createBaseGetScrubResponse();
     message.status = (object.status !== undefined && object.status !== null)
       ? ScrubStatus.fromPartial(object.status)
@@ -1663,10 +1663,10 @@ export const ScrubStatus: MessageFns<ScrubStatus> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ScrubStatus>, I>>(base?: I): ScrubStatus {
-    return ScrubStatus.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScrubStatus>): ScrubStatus {
+    return ScrubStatus.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScrubStatus>, I>>(object: I): ScrubStatus {
+  fromPartial(object: DeepPartial<ScrubStatus>): ScrubStatus {
     const message = createBaseScrubStatus();
     message.state = object.state ?? 0;
     message.passStartedAtMs = object.passStartedAtMs ?? 0;
@@ -1717,10 +1717,10 @@ export const ListJobsRequest: MessageFns<ListJobsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListJobsRequest>, I>>(base?: I): ListJobsRequest {
-    return ListJobsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListJobsRequest>): ListJobsRequest {
+    return ListJobsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListJobsRequest>, I>>(_: I): ListJobsRequest {
+  fromPartial(_: DeepPartial<ListJobsRequest>): ListJobsRequest {
     const message = createBaseListJobsRequest();
     return message;
   },
@@ -1782,10 +1782,10 @@ export const ListJobsResponse: MessageFns<ListJobsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListJobsResponse>, I>>(base?: I): ListJobsResponse {
-    return ListJobsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListJobsResponse>): ListJobsResponse {
+    return ListJobsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListJobsResponse>, I>>(object: I): ListJobsResponse {
+  fromPartial(object: DeepPartial<ListJobsResponse>): ListJobsResponse {
     const message = createBaseListJobsResponse();
     message.jobs = object.jobs?.map((e) => JobStatus.fromPartial(e)) || [];
     message.limitBytesPerSecond = object.limitBytesPerSecond ?? undefined;
@@ -1936,10 +1936,10 @@ export const JobStatus: MessageFns<JobStatus> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<JobStatus>, I>>(base?: I): JobStatus {
-    return JobStatus.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<JobStatus>): JobStatus {
+    return JobStatus.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<JobStatus>, I>>(object: I): JobStatus {
+  fromPartial(object: DeepPartial<JobStatus>): JobStatus {
     const message = createBaseJobStatus();
     message.name = object.name ?? "";
     message.state = object.state ?? 0;
@@ -1988,10 +1988,10 @@ export const EmptyQuarantineRequest: MessageFns<EmptyQuarantineRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<EmptyQuarantineRequest>, I>>(base?: I): EmptyQuarantineRequest {
-    return EmptyQuarantineRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<EmptyQuarantineRequest>): EmptyQuarantineRequest {
+    return EmptyQuarantineRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<EmptyQuarantineRequest>, I>>(_: I): EmptyQuarantineRequest {
+  fromPartial(_: DeepPartial<EmptyQuarantineRequest>): EmptyQuarantineRequest {
     const message = createBaseEmptyQuarantineRequest();
     return message;
   },
@@ -2053,10 +2053,10 @@ export const EmptyQuarantineResponse: MessageFns<EmptyQuarantineResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<EmptyQuarantineResponse>, I>>(base?: I): EmptyQuarantineResponse {
-    return EmptyQuarantineResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<EmptyQuarantineResponse>): EmptyQuarantineResponse {
+    return EmptyQuarantineResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<EmptyQuarantineResponse>, I>>(object: I): EmptyQuarantineResponse {
+  fromPartial(object: DeepPartial<EmptyQuarantineResponse>): EmptyQuarantineResponse {
     const message = createBaseEmptyQuarantineResponse();
     message.before = (object.before !== undefined && object.before !== null)
       ? QuarantineUsage.fromPartial(object.before)
@@ -2113,10 +2113,10 @@ export const GetMemoryRequest: MessageFns<GetMemoryRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetMemoryRequest>, I>>(base?: I): GetMemoryRequest {
-    return GetMemoryRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetMemoryRequest>): GetMemoryRequest {
+    return GetMemoryRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetMemoryRequest>, I>>(object: I): GetMemoryRequest {
+  fromPartial(object: DeepPartial<GetMemoryRequest>): GetMemoryRequest {
     const message = createBaseGetMemoryRequest();
     message.withKeys = object.withKeys ?? undefined;
     return message;
@@ -2223,10 +2223,10 @@ export const GetMemoryResponse: MessageFns<GetMemoryResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GetMemoryResponse>, I>>(base?: I): GetMemoryResponse {
-    return GetMemoryResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GetMemoryResponse>): GetMemoryResponse {
+    return GetMemoryResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GetMemoryResponse>, I>>(object: I): GetMemoryResponse {
+  fromPartial(object: DeepPartial<GetMemoryResponse>): GetMemoryResponse {
     const message = createBaseGetMemoryResponse();
     message.clusterId = object.clusterId ?? "";
     message.nodeId = object.nodeId ?? 0;
@@ -2309,10 +2309,10 @@ export const RememberedKeys: MessageFns<RememberedKeys> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RememberedKeys>, I>>(base?: I): RememberedKeys {
-    return RememberedKeys.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RememberedKeys>): RememberedKeys {
+    return RememberedKeys.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RememberedKeys>, I>>(object: I): RememberedKeys {
+  fromPartial(object: DeepPartial<RememberedKeys>): RememberedKeys {
     const message = createBaseRememberedKeys();
     message.revision = object.revision ?? 0;
     message.pairs = object.pairs?.map((e) => RememberedPair.fromPartial(e)) || [];
@@ -2410,10 +2410,10 @@ export const RememberedPair: MessageFns<RememberedPair> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RememberedPair>, I>>(base?: I): RememberedPair {
-    return RememberedPair.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RememberedPair>): RememberedPair {
+    return RememberedPair.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RememberedPair>, I>>(object: I): RememberedPair {
+  fromPartial(object: DeepPartial<RememberedPair>): RememberedPair {
     const message = createBaseRememberedPair();
     message.accessKey = object.accessKey ?? "";
     message.createdAtMs = object.createdAtMs ?? 0;
@@ -2458,10 +2458,10 @@ export const DescribeProcessRequest: MessageFns<DescribeProcessRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DescribeProcessRequest>, I>>(base?: I): DescribeProcessRequest {
-    return DescribeProcessRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DescribeProcessRequest>): DescribeProcessRequest {
+    return DescribeProcessRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DescribeProcessRequest>, I>>(_: I): DescribeProcessRequest {
+  fromPartial(_: DeepPartial<DescribeProcessRequest>): DescribeProcessRequest {
     const message = createBaseDescribeProcessRequest();
     return message;
   },
@@ -2523,10 +2523,10 @@ export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DescribeProcessResponse>, I>>(base?: I): DescribeProcessResponse {
-    return DescribeProcessResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DescribeProcessResponse>): DescribeProcessResponse {
+    return DescribeProcessResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DescribeProcessResponse>, I>>(object: I): DescribeProcessResponse {
+  fromPartial(object: DeepPartial<DescribeProcessResponse>): DescribeProcessResponse {
     const message = createBaseDescribeProcessResponse();
     message.process = (object.process !== undefined && object.process !== null)
       ? ProcessFacts.fromPartial(object.process)
@@ -2616,10 +2616,10 @@ export const ClusterTime: MessageFns<ClusterTime> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ClusterTime>, I>>(base?: I): ClusterTime {
-    return ClusterTime.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ClusterTime>): ClusterTime {
+    return ClusterTime.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ClusterTime>, I>>(object: I): ClusterTime {
+  fromPartial(object: DeepPartial<ClusterTime>): ClusterTime {
     const message = createBaseClusterTime();
     message.state = object.state ?? 0;
     message.timeMs = object.timeMs ?? 0;
@@ -2663,10 +2663,10 @@ export const AcceptClockRequest: MessageFns<AcceptClockRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AcceptClockRequest>, I>>(base?: I): AcceptClockRequest {
-    return AcceptClockRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AcceptClockRequest>): AcceptClockRequest {
+    return AcceptClockRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AcceptClockRequest>, I>>(_: I): AcceptClockRequest {
+  fromPartial(_: DeepPartial<AcceptClockRequest>): AcceptClockRequest {
     const message = createBaseAcceptClockRequest();
     return message;
   },
@@ -2717,10 +2717,10 @@ export const AcceptClockResponse: MessageFns<AcceptClockResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AcceptClockResponse>, I>>(base?: I): AcceptClockResponse {
-    return AcceptClockResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AcceptClockResponse>): AcceptClockResponse {
+    return AcceptClockResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AcceptClockResponse>, I>>(object: I): AcceptClockResponse {
+  fromPartial(object: DeepPartial<AcceptClockResponse>): AcceptClockResponse {
     const message = createBaseAcceptClockResponse();
     message.time = (object.time !== undefined && object.time !== null)
       ? ClusterTime.fromPartial(object.time)
@@ -2774,10 +2774,10 @@ export const ProbeDiskRequest: MessageFns<ProbeDiskRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ProbeDiskRequest>, I>>(base?: I): ProbeDiskRequest {
-    return ProbeDiskRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ProbeDiskRequest>): ProbeDiskRequest {
+    return ProbeDiskRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ProbeDiskRequest>, I>>(object: I): ProbeDiskRequest {
+  fromPartial(object: DeepPartial<ProbeDiskRequest>): ProbeDiskRequest {
     const message = createBaseProbeDiskRequest();
     message.files = object.files ?? 0;
     return message;
@@ -2843,10 +2843,10 @@ export const ProbeDiskResponse: MessageFns<ProbeDiskResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ProbeDiskResponse>, I>>(base?: I): ProbeDiskResponse {
-    return ProbeDiskResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ProbeDiskResponse>): ProbeDiskResponse {
+    return ProbeDiskResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ProbeDiskResponse>, I>>(object: I): ProbeDiskResponse {
+  fromPartial(object: DeepPartial<ProbeDiskResponse>): ProbeDiskResponse {
     const message = createBaseProbeDiskResponse();
     message.tookUs = object.tookUs?.map((e) => e) || [];
     return message;
@@ -2887,10 +2887,10 @@ export const ListPlaintextCallersRequest: MessageFns<ListPlaintextCallersRequest
     }
   },
 
-  create<I extends Exact<DeepPartial<ListPlaintextCallersRequest>, I>>(base?: I): ListPlaintextCallersRequest {
-    return ListPlaintextCallersRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListPlaintextCallersRequest>): ListPlaintextCallersRequest {
+    return ListPlaintextCallersRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListPlaintextCallersRequest>, I>>(_: I): ListPlaintextCallersRequest {
+  fromPartial(_: DeepPartial<ListPlaintextCallersRequest>): ListPlaintextCallersRequest {
     const message = createBaseListPlaintextCallersRequest();
     return message;
   },
@@ -2941,10 +2941,10 @@ export const ListPlaintextCallersResponse: MessageFns<ListPlaintextCallersRespon
     }
   },
 
-  create<I extends Exact<DeepPartial<ListPlaintextCallersResponse>, I>>(base?: I): ListPlaintextCallersResponse {
-    return ListPlaintextCallersResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListPlaintextCallersResponse>): ListPlaintextCallersResponse {
+    return ListPlaintextCallersResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListPlaintextCallersResponse>, I>>(object: I): ListPlaintextCallersResponse {
+  fromPartial(object: DeepPartial<ListPlaintextCallersResponse>): ListPlaintextCallersResponse {
     const message = createBaseListPlaintextCallersResponse();
     message.callers = object.callers?.map((e) => PlaintextCaller.fromPartial(e)) || [];
     return message;
@@ -3029,10 +3029,10 @@ export const PlaintextCaller: MessageFns<PlaintextCaller> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PlaintextCaller>, I>>(base?: I): PlaintextCaller {
-    return PlaintextCaller.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PlaintextCaller>): PlaintextCaller {
+    return PlaintextCaller.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PlaintextCaller>, I>>(object: I): PlaintextCaller {
+  fromPartial(object: DeepPartial<PlaintextCaller>): PlaintextCaller {
     const message = createBasePlaintextCaller();
     message.address = object.address ?? "";
     message.node = object.node ?? 0;
@@ -3428,10 +3428,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -3446,6 +3442,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -261,10 +261,10 @@ export const PlanRecoveryRequest: MessageFns<PlanRecoveryRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PlanRecoveryRequest>, I>>(base?: I): PlanRecoveryRequest {
-    return PlanRecoveryRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PlanRecoveryRequest>): PlanRecoveryRequest {
+    return PlanRecoveryRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PlanRecoveryRequest>, I>>(object: I): PlanRecoveryRequest {
+  fromPartial(object: DeepPartial<PlanRecoveryRequest>): PlanRecoveryRequest {
     const message = createBasePlanRecoveryRequest();
     message.lostNodes = object.lostNodes?.map((e) => e) || [];
     return message;
@@ -316,10 +316,10 @@ export const PlanRecoveryResponse: MessageFns<PlanRecoveryResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PlanRecoveryResponse>, I>>(base?: I): PlanRecoveryResponse {
-    return PlanRecoveryResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PlanRecoveryResponse>): PlanRecoveryResponse {
+    return PlanRecoveryResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PlanRecoveryResponse>, I>>(object: I): PlanRecoveryResponse {
+  fromPartial(object: DeepPartial<PlanRecoveryResponse>): PlanRecoveryResponse {
     const message = createBasePlanRecoveryResponse();
     message.plan = (object.plan !== undefined && object.plan !== null)
       ? RecoveryPlan.fromPartial(object.plan)
@@ -461,10 +461,10 @@ export const RecoveryPlan: MessageFns<RecoveryPlan> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RecoveryPlan>, I>>(base?: I): RecoveryPlan {
-    return RecoveryPlan.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RecoveryPlan>): RecoveryPlan {
+    return RecoveryPlan.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RecoveryPlan>, I>>(object: I): RecoveryPlan {
+  fromPartial(object: DeepPartial<RecoveryPlan>): RecoveryPlan {
     const message = createBaseRecoveryPlan();
     message.baseLayout = object.baseLayout ?? 0;
     message.lostNodes = object.lostNodes?.map((e) => e) || [];
@@ -533,10 +533,10 @@ export const BucketAtRisk: MessageFns<BucketAtRisk> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketAtRisk>, I>>(base?: I): BucketAtRisk {
-    return BucketAtRisk.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketAtRisk>): BucketAtRisk {
+    return BucketAtRisk.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketAtRisk>, I>>(object: I): BucketAtRisk {
+  fromPartial(object: DeepPartial<BucketAtRisk>): BucketAtRisk {
     const message = createBaseBucketAtRisk();
     message.name = object.name ?? "";
     message.partitions = object.partitions ?? 0;
@@ -614,10 +614,10 @@ export const StartRecoveryRequest: MessageFns<StartRecoveryRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StartRecoveryRequest>, I>>(base?: I): StartRecoveryRequest {
-    return StartRecoveryRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StartRecoveryRequest>): StartRecoveryRequest {
+    return StartRecoveryRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StartRecoveryRequest>, I>>(object: I): StartRecoveryRequest {
+  fromPartial(object: DeepPartial<StartRecoveryRequest>): StartRecoveryRequest {
     const message = createBaseStartRecoveryRequest();
     message.lostNodes = object.lostNodes?.map((e) => e) || [];
     message.baseLayout = object.baseLayout ?? 0;
@@ -670,10 +670,10 @@ export const StartRecoveryResponse: MessageFns<StartRecoveryResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StartRecoveryResponse>, I>>(base?: I): StartRecoveryResponse {
-    return StartRecoveryResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StartRecoveryResponse>): StartRecoveryResponse {
+    return StartRecoveryResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StartRecoveryResponse>, I>>(object: I): StartRecoveryResponse {
+  fromPartial(object: DeepPartial<StartRecoveryResponse>): StartRecoveryResponse {
     const message = createBaseStartRecoveryResponse();
     message.change = (object.change !== undefined && object.change !== null)
       ? LayoutChange.fromPartial(object.change)
@@ -716,10 +716,10 @@ export const FinishRecoveryRequest: MessageFns<FinishRecoveryRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FinishRecoveryRequest>, I>>(base?: I): FinishRecoveryRequest {
-    return FinishRecoveryRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FinishRecoveryRequest>): FinishRecoveryRequest {
+    return FinishRecoveryRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FinishRecoveryRequest>, I>>(_: I): FinishRecoveryRequest {
+  fromPartial(_: DeepPartial<FinishRecoveryRequest>): FinishRecoveryRequest {
     const message = createBaseFinishRecoveryRequest();
     return message;
   },
@@ -759,10 +759,10 @@ export const FinishRecoveryResponse: MessageFns<FinishRecoveryResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FinishRecoveryResponse>, I>>(base?: I): FinishRecoveryResponse {
-    return FinishRecoveryResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FinishRecoveryResponse>): FinishRecoveryResponse {
+    return FinishRecoveryResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FinishRecoveryResponse>, I>>(_: I): FinishRecoveryResponse {
+  fromPartial(_: DeepPartial<FinishRecoveryResponse>): FinishRecoveryResponse {
     const message = createBaseFinishRecoveryResponse();
     return message;
   },
@@ -824,10 +824,10 @@ export const ReinstateVersionsRequest: MessageFns<ReinstateVersionsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReinstateVersionsRequest>, I>>(base?: I): ReinstateVersionsRequest {
-    return ReinstateVersionsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReinstateVersionsRequest>): ReinstateVersionsRequest {
+    return ReinstateVersionsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReinstateVersionsRequest>, I>>(object: I): ReinstateVersionsRequest {
+  fromPartial(object: DeepPartial<ReinstateVersionsRequest>): ReinstateVersionsRequest {
     const message = createBaseReinstateVersionsRequest();
     message.layout = object.layout ?? 0;
     message.bucket = object.bucket ?? "";
@@ -869,10 +869,10 @@ export const ReinstateVersionsResponse: MessageFns<ReinstateVersionsResponse> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<ReinstateVersionsResponse>, I>>(base?: I): ReinstateVersionsResponse {
-    return ReinstateVersionsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReinstateVersionsResponse>): ReinstateVersionsResponse {
+    return ReinstateVersionsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReinstateVersionsResponse>, I>>(_: I): ReinstateVersionsResponse {
+  fromPartial(_: DeepPartial<ReinstateVersionsResponse>): ReinstateVersionsResponse {
     const message = createBaseReinstateVersionsResponse();
     return message;
   },
@@ -923,10 +923,10 @@ export const ListLostVersionsRequest: MessageFns<ListLostVersionsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListLostVersionsRequest>, I>>(base?: I): ListLostVersionsRequest {
-    return ListLostVersionsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListLostVersionsRequest>): ListLostVersionsRequest {
+    return ListLostVersionsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListLostVersionsRequest>, I>>(object: I): ListLostVersionsRequest {
+  fromPartial(object: DeepPartial<ListLostVersionsRequest>): ListLostVersionsRequest {
     const message = createBaseListLostVersionsRequest();
     message.layout = object.layout ?? 0;
     return message;
@@ -978,10 +978,10 @@ export const ListLostVersionsResponse: MessageFns<ListLostVersionsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListLostVersionsResponse>, I>>(base?: I): ListLostVersionsResponse {
-    return ListLostVersionsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListLostVersionsResponse>): ListLostVersionsResponse {
+    return ListLostVersionsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListLostVersionsResponse>, I>>(object: I): ListLostVersionsResponse {
+  fromPartial(object: DeepPartial<ListLostVersionsResponse>): ListLostVersionsResponse {
     const message = createBaseListLostVersionsResponse();
     message.files = object.files?.map((e) => FileLoss.fromPartial(e)) || [];
     return message;
@@ -1022,10 +1022,10 @@ export const AcceptLostRecordsRequest: MessageFns<AcceptLostRecordsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AcceptLostRecordsRequest>, I>>(base?: I): AcceptLostRecordsRequest {
-    return AcceptLostRecordsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AcceptLostRecordsRequest>): AcceptLostRecordsRequest {
+    return AcceptLostRecordsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AcceptLostRecordsRequest>, I>>(_: I): AcceptLostRecordsRequest {
+  fromPartial(_: DeepPartial<AcceptLostRecordsRequest>): AcceptLostRecordsRequest {
     const message = createBaseAcceptLostRecordsRequest();
     return message;
   },
@@ -1065,10 +1065,10 @@ export const AcceptLostRecordsResponse: MessageFns<AcceptLostRecordsResponse> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<AcceptLostRecordsResponse>, I>>(base?: I): AcceptLostRecordsResponse {
-    return AcceptLostRecordsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AcceptLostRecordsResponse>): AcceptLostRecordsResponse {
+    return AcceptLostRecordsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AcceptLostRecordsResponse>, I>>(_: I): AcceptLostRecordsResponse {
+  fromPartial(_: DeepPartial<AcceptLostRecordsResponse>): AcceptLostRecordsResponse {
     const message = createBaseAcceptLostRecordsResponse();
     return message;
   },
@@ -1130,10 +1130,10 @@ export const CheckFilesRequest: MessageFns<CheckFilesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CheckFilesRequest>, I>>(base?: I): CheckFilesRequest {
-    return CheckFilesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CheckFilesRequest>): CheckFilesRequest {
+    return CheckFilesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CheckFilesRequest>, I>>(object: I): CheckFilesRequest {
+  fromPartial(object: DeepPartial<CheckFilesRequest>): CheckFilesRequest {
     const message = createBaseCheckFilesRequest();
     message.layout = object.layout ?? 0;
     message.bucket = object.bucket ?? "";
@@ -1186,10 +1186,10 @@ export const CheckFilesResponse: MessageFns<CheckFilesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CheckFilesResponse>, I>>(base?: I): CheckFilesResponse {
-    return CheckFilesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CheckFilesResponse>): CheckFilesResponse {
+    return CheckFilesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CheckFilesResponse>, I>>(object: I): CheckFilesResponse {
+  fromPartial(object: DeepPartial<CheckFilesResponse>): CheckFilesResponse {
     const message = createBaseCheckFilesResponse();
     message.files = object.files?.map((e) => FileLoss.fromPartial(e)) || [];
     return message;
@@ -1327,10 +1327,10 @@ export const FileLoss: MessageFns<FileLoss> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FileLoss>, I>>(base?: I): FileLoss {
-    return FileLoss.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FileLoss>): FileLoss {
+    return FileLoss.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FileLoss>, I>>(object: I): FileLoss {
+  fromPartial(object: DeepPartial<FileLoss>): FileLoss {
     const message = createBaseFileLoss();
     message.kind = object.kind ?? 0;
     message.bucket = object.bucket ?? "";
@@ -1391,10 +1391,10 @@ export const LostPaths: MessageFns<LostPaths> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LostPaths>, I>>(base?: I): LostPaths {
-    return LostPaths.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LostPaths>): LostPaths {
+    return LostPaths.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LostPaths>, I>>(object: I): LostPaths {
+  fromPartial(object: DeepPartial<LostPaths>): LostPaths {
     const message = createBaseLostPaths();
     message.to = object.to ?? undefined;
     return message;
@@ -1435,10 +1435,10 @@ export const ListConflictsRequest: MessageFns<ListConflictsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListConflictsRequest>, I>>(base?: I): ListConflictsRequest {
-    return ListConflictsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListConflictsRequest>): ListConflictsRequest {
+    return ListConflictsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListConflictsRequest>, I>>(_: I): ListConflictsRequest {
+  fromPartial(_: DeepPartial<ListConflictsRequest>): ListConflictsRequest {
     const message = createBaseListConflictsRequest();
     return message;
   },
@@ -1544,10 +1544,10 @@ export const ListConflictsResponse: MessageFns<ListConflictsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListConflictsResponse>, I>>(base?: I): ListConflictsResponse {
-    return ListConflictsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListConflictsResponse>): ListConflictsResponse {
+    return ListConflictsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListConflictsResponse>, I>>(object: I): ListConflictsResponse {
+  fromPartial(object: DeepPartial<ListConflictsResponse>): ListConflictsResponse {
     const message = createBaseListConflictsResponse();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -1637,10 +1637,10 @@ export const ReadConflictRequest: MessageFns<ReadConflictRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadConflictRequest>, I>>(base?: I): ReadConflictRequest {
-    return ReadConflictRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadConflictRequest>): ReadConflictRequest {
+    return ReadConflictRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadConflictRequest>, I>>(object: I): ReadConflictRequest {
+  fromPartial(object: DeepPartial<ReadConflictRequest>): ReadConflictRequest {
     const message = createBaseReadConflictRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -1695,10 +1695,10 @@ export const ReadConflictResponse: MessageFns<ReadConflictResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadConflictResponse>, I>>(base?: I): ReadConflictResponse {
-    return ReadConflictResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadConflictResponse>): ReadConflictResponse {
+    return ReadConflictResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadConflictResponse>, I>>(object: I): ReadConflictResponse {
+  fromPartial(object: DeepPartial<ReadConflictResponse>): ReadConflictResponse {
     const message = createBaseReadConflictResponse();
     message.content = object.content ?? noBytes;
     return message;
@@ -1772,10 +1772,10 @@ export const DropConflictRequest: MessageFns<DropConflictRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DropConflictRequest>, I>>(base?: I): DropConflictRequest {
-    return DropConflictRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DropConflictRequest>): DropConflictRequest {
+    return DropConflictRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DropConflictRequest>, I>>(object: I): DropConflictRequest {
+  fromPartial(object: DeepPartial<DropConflictRequest>): DropConflictRequest {
     const message = createBaseDropConflictRequest();
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
@@ -1818,10 +1818,10 @@ export const DropConflictResponse: MessageFns<DropConflictResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DropConflictResponse>, I>>(base?: I): DropConflictResponse {
-    return DropConflictResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DropConflictResponse>): DropConflictResponse {
+    return DropConflictResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DropConflictResponse>, I>>(_: I): DropConflictResponse {
+  fromPartial(_: DeepPartial<DropConflictResponse>): DropConflictResponse {
     const message = createBaseDropConflictResponse();
     return message;
   },
@@ -1934,10 +1934,10 @@ export const KeptVersion: MessageFns<KeptVersion> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<KeptVersion>, I>>(base?: I): KeptVersion {
-    return KeptVersion.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeptVersion>): KeptVersion {
+    return KeptVersion.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeptVersion>, I>>(object: I): KeptVersion {
+  fromPartial(object: DeepPartial<KeptVersion>): KeptVersion {
     const message = createBaseKeptVersion();
     message.version = object.version ?? 0;
     message.size = object.size ?? 0;
@@ -1983,10 +1983,10 @@ export const FollowKeyRecordRequest: MessageFns<FollowKeyRecordRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FollowKeyRecordRequest>, I>>(base?: I): FollowKeyRecordRequest {
-    return FollowKeyRecordRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FollowKeyRecordRequest>): FollowKeyRecordRequest {
+    return FollowKeyRecordRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FollowKeyRecordRequest>, I>>(_: I): FollowKeyRecordRequest {
+  fromPartial(_: DeepPartial<FollowKeyRecordRequest>): FollowKeyRecordRequest {
     const message = createBaseFollowKeyRecordRequest();
     return message;
   },
@@ -2026,10 +2026,10 @@ export const FollowKeyRecordResponse: MessageFns<FollowKeyRecordResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FollowKeyRecordResponse>, I>>(base?: I): FollowKeyRecordResponse {
-    return FollowKeyRecordResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FollowKeyRecordResponse>): FollowKeyRecordResponse {
+    return FollowKeyRecordResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FollowKeyRecordResponse>, I>>(_: I): FollowKeyRecordResponse {
+  fromPartial(_: DeepPartial<FollowKeyRecordResponse>): FollowKeyRecordResponse {
     const message = createBaseFollowKeyRecordResponse();
     return message;
   },
@@ -2080,10 +2080,10 @@ export const SettleBucketRequest: MessageFns<SettleBucketRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SettleBucketRequest>, I>>(base?: I): SettleBucketRequest {
-    return SettleBucketRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SettleBucketRequest>): SettleBucketRequest {
+    return SettleBucketRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SettleBucketRequest>, I>>(object: I): SettleBucketRequest {
+  fromPartial(object: DeepPartial<SettleBucketRequest>): SettleBucketRequest {
     const message = createBaseSettleBucketRequest();
     message.bucket = object.bucket ?? "";
     return message;
@@ -2124,10 +2124,10 @@ export const SettleBucketResponse: MessageFns<SettleBucketResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SettleBucketResponse>, I>>(base?: I): SettleBucketResponse {
-    return SettleBucketResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SettleBucketResponse>): SettleBucketResponse {
+    return SettleBucketResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SettleBucketResponse>, I>>(_: I): SettleBucketResponse {
+  fromPartial(_: DeepPartial<SettleBucketResponse>): SettleBucketResponse {
     const message = createBaseSettleBucketResponse();
     return message;
   },
@@ -2532,10 +2532,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -2550,6 +2546,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -447,10 +447,10 @@ export const ExchangeRequest: MessageFns<ExchangeRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExchangeRequest>, I>>(base?: I): ExchangeRequest {
-    return ExchangeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExchangeRequest>): ExchangeRequest {
+    return ExchangeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExchangeRequest>, I>>(object: I): ExchangeRequest {
+  fromPartial(object: DeepPartial<ExchangeRequest>): ExchangeRequest {
     const message = createBaseExchangeRequest();
     message.requests = object.requests?.map((e) => ReplicaRequest.fromPartial(e)) || [];
     message.droppedVotes = object.droppedVotes ?? undefined;
@@ -668,10 +668,10 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReplicaRequest>, I>>(base?: I): ReplicaRequest {
-    return ReplicaRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplicaRequest>): ReplicaRequest {
+    return ReplicaRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplicaRequest>, I>>(object: I): ReplicaRequest {
+  fromPartial(object: DeepPartial<ReplicaRequest>): ReplicaRequest {
     const message = createBaseReplicaRequest();
     message.id = object.id ?? 0;
     message.bucket = object.bucket ?? 0;
@@ -790,10 +790,10 @@ export const ReadVote: MessageFns<ReadVote> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReadVote>, I>>(base?: I): ReadVote {
-    return ReadVote.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReadVote>): ReadVote {
+    return ReadVote.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReadVote>, I>>(object: I): ReadVote {
+  fromPartial(object: DeepPartial<ReadVote>): ReadVote {
     const message = createBaseReadVote();
     message.withContent = object.withContent ?? false;
     message.have = (object.have !== undefined && object.have !== null) ? Ballot.fromPartial(object.have) : undefined;
@@ -857,10 +857,10 @@ export const PrepareVote: MessageFns<PrepareVote> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PrepareVote>, I>>(base?: I): PrepareVote {
-    return PrepareVote.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PrepareVote>): PrepareVote {
+    return PrepareVote.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PrepareVote>, I>>(object: I): PrepareVote {
+  fromPartial(object: DeepPartial<PrepareVote>): PrepareVote {
     const message = createBasePrepareVote();
     message.ballot = (object.ballot !== undefined && object.ballot !== null)
       ? Ballot.fromPartial(object.ballot)
@@ -977,10 +977,10 @@ export const AcceptVote: MessageFns<AcceptVote> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<AcceptVote>, I>>(base?: I): AcceptVote {
-    return AcceptVote.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<AcceptVote>): AcceptVote {
+    return AcceptVote.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<AcceptVote>, I>>(object: I): AcceptVote {
+  fromPartial(object: DeepPartial<AcceptVote>): AcceptVote {
     const message = createBaseAcceptVote();
     message.ballot = (object.ballot !== undefined && object.ballot !== null)
       ? Ballot.fromPartial(object.ballot)
@@ -1050,10 +1050,10 @@ export const ReplaceVote: MessageFns<ReplaceVote> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReplaceVote>, I>>(base?: I): ReplaceVote {
-    return ReplaceVote.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplaceVote>): ReplaceVote {
+    return ReplaceVote.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplaceVote>, I>>(object: I): ReplaceVote {
+  fromPartial(object: DeepPartial<ReplaceVote>): ReplaceVote {
     const message = createBaseReplaceVote();
     message.accept = (object.accept !== undefined && object.accept !== null)
       ? AcceptVote.fromPartial(object.accept)
@@ -1110,10 +1110,10 @@ export const CommitVote: MessageFns<CommitVote> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CommitVote>, I>>(base?: I): CommitVote {
-    return CommitVote.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CommitVote>): CommitVote {
+    return CommitVote.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CommitVote>, I>>(object: I): CommitVote {
+  fromPartial(object: DeepPartial<CommitVote>): CommitVote {
     const message = createBaseCommitVote();
     message.ballot = (object.ballot !== undefined && object.ballot !== null)
       ? Ballot.fromPartial(object.ballot)
@@ -1167,10 +1167,10 @@ export const EraseVote: MessageFns<EraseVote> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<EraseVote>, I>>(base?: I): EraseVote {
-    return EraseVote.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<EraseVote>): EraseVote {
+    return EraseVote.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<EraseVote>, I>>(object: I): EraseVote {
+  fromPartial(object: DeepPartial<EraseVote>): EraseVote {
     const message = createBaseEraseVote();
     message.ballot = (object.ballot !== undefined && object.ballot !== null)
       ? Ballot.fromPartial(object.ballot)
@@ -1274,10 +1274,10 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ExchangeResponse>, I>>(base?: I): ExchangeResponse {
-    return ExchangeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ExchangeResponse>): ExchangeResponse {
+    return ExchangeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ExchangeResponse>, I>>(object: I): ExchangeResponse {
+  fromPartial(object: DeepPartial<ExchangeResponse>): ExchangeResponse {
     const message = createBaseExchangeResponse();
     message.responses = object.responses?.map((e) => ReplicaResponse.fromPartial(e)) || [];
     message.takesRecords = object.takesRecords ?? undefined;
@@ -1412,10 +1412,10 @@ export const ReplicaResponse: MessageFns<ReplicaResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReplicaResponse>, I>>(base?: I): ReplicaResponse {
-    return ReplicaResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplicaResponse>): ReplicaResponse {
+    return ReplicaResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplicaResponse>, I>>(object: I): ReplicaResponse {
+  fromPartial(object: DeepPartial<ReplicaResponse>): ReplicaResponse {
     const message = createBaseReplicaResponse();
     message.id = object.id ?? 0;
     switch (object.reply?.$case) {
@@ -1555,10 +1555,10 @@ export const ReplicaState: MessageFns<ReplicaState> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReplicaState>, I>>(base?: I): ReplicaState {
-    return ReplicaState.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReplicaState>): ReplicaState {
+    return ReplicaState.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReplicaState>, I>>(object: I): ReplicaState {
+  fromPartial(object: DeepPartial<ReplicaState>): ReplicaState {
     const message = createBaseReplicaState();
     message.accepted = (object.accepted !== undefined && object.accepted !== null)
       ? Ballot.fromPartial(object.accepted)
@@ -1607,10 +1607,10 @@ export const VoteOk: MessageFns<VoteOk> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<VoteOk>, I>>(base?: I): VoteOk {
-    return VoteOk.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<VoteOk>): VoteOk {
+    return VoteOk.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<VoteOk>, I>>(_: I): VoteOk {
+  fromPartial(_: DeepPartial<VoteOk>): VoteOk {
     const message = createBaseVoteOk();
     return message;
   },
@@ -1672,10 +1672,10 @@ export const VoteNack: MessageFns<VoteNack> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<VoteNack>, I>>(base?: I): VoteNack {
-    return VoteNack.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<VoteNack>): VoteNack {
+    return VoteNack.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<VoteNack>, I>>(object: I): VoteNack {
+  fromPartial(object: DeepPartial<VoteNack>): VoteNack {
     const message = createBaseVoteNack();
     message.promised = (object.promised !== undefined && object.promised !== null)
       ? Ballot.fromPartial(object.promised)
@@ -1719,10 +1719,10 @@ export const VoteCorrupt: MessageFns<VoteCorrupt> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<VoteCorrupt>, I>>(base?: I): VoteCorrupt {
-    return VoteCorrupt.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<VoteCorrupt>): VoteCorrupt {
+    return VoteCorrupt.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<VoteCorrupt>, I>>(_: I): VoteCorrupt {
+  fromPartial(_: DeepPartial<VoteCorrupt>): VoteCorrupt {
     const message = createBaseVoteCorrupt();
     return message;
   },
@@ -1773,10 +1773,10 @@ export const StaleLayout: MessageFns<StaleLayout> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StaleLayout>, I>>(base?: I): StaleLayout {
-    return StaleLayout.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StaleLayout>): StaleLayout {
+    return StaleLayout.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StaleLayout>, I>>(object: I): StaleLayout {
+  fromPartial(object: DeepPartial<StaleLayout>): StaleLayout {
     const message = createBaseStaleLayout();
     message.layout = object.layout ?? 0;
     return message;
@@ -1938,10 +1938,10 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RangeReadRequest>, I>>(base?: I): RangeReadRequest {
-    return RangeReadRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RangeReadRequest>): RangeReadRequest {
+    return RangeReadRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RangeReadRequest>, I>>(object: I): RangeReadRequest {
+  fromPartial(object: DeepPartial<RangeReadRequest>): RangeReadRequest {
     const message = createBaseRangeReadRequest();
     message.bucket = object.bucket ?? 0;
     message.prefix = object.prefix ?? "";
@@ -2046,10 +2046,10 @@ export const RangeReadResponse: MessageFns<RangeReadResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RangeReadResponse>, I>>(base?: I): RangeReadResponse {
-    return RangeReadResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RangeReadResponse>): RangeReadResponse {
+    return RangeReadResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RangeReadResponse>, I>>(object: I): RangeReadResponse {
+  fromPartial(object: DeepPartial<RangeReadResponse>): RangeReadResponse {
     const message = createBaseRangeReadResponse();
     message.entries = object.entries?.map((e) => RangeEntry.fromPartial(e)) || [];
     message.lastPath = object.lastPath ?? "";
@@ -2160,10 +2160,10 @@ export const RangeEntry: MessageFns<RangeEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RangeEntry>, I>>(base?: I): RangeEntry {
-    return RangeEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RangeEntry>): RangeEntry {
+    return RangeEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RangeEntry>, I>>(object: I): RangeEntry {
+  fromPartial(object: DeepPartial<RangeEntry>): RangeEntry {
     const message = createBaseRangeEntry();
     message.path = object.path ?? "";
     message.accepted = (object.accepted !== undefined && object.accepted !== null)
@@ -2310,10 +2310,10 @@ export const ScanWindowRequest: MessageFns<ScanWindowRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ScanWindowRequest>, I>>(base?: I): ScanWindowRequest {
-    return ScanWindowRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScanWindowRequest>): ScanWindowRequest {
+    return ScanWindowRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScanWindowRequest>, I>>(object: I): ScanWindowRequest {
+  fromPartial(object: DeepPartial<ScanWindowRequest>): ScanWindowRequest {
     const message = createBaseScanWindowRequest();
     message.bucket = object.bucket ?? 0;
     message.prefix = object.prefix ?? "";
@@ -2427,10 +2427,10 @@ export const ScanWindowResponse: MessageFns<ScanWindowResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ScanWindowResponse>, I>>(base?: I): ScanWindowResponse {
-    return ScanWindowResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ScanWindowResponse>): ScanWindowResponse {
+    return ScanWindowResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ScanWindowResponse>, I>>(object: I): ScanWindowResponse {
+  fromPartial(object: DeepPartial<ScanWindowResponse>): ScanWindowResponse {
     const message = createBaseScanWindowResponse();
     message.truncated = object.truncated ?? false;
     message.lastPath = object.lastPath ?? "";
@@ -2489,10 +2489,10 @@ export const ListChangedBucketsRequest: MessageFns<ListChangedBucketsRequest> = 
     }
   },
 
-  create<I extends Exact<DeepPartial<ListChangedBucketsRequest>, I>>(base?: I): ListChangedBucketsRequest {
-    return ListChangedBucketsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListChangedBucketsRequest>): ListChangedBucketsRequest {
+    return ListChangedBucketsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListChangedBucketsRequest>, I>>(object: I): ListChangedBucketsRequest {
+  fromPartial(object: DeepPartial<ListChangedBucketsRequest>): ListChangedBucketsRequest {
     const message = createBaseListChangedBucketsRequest();
     message.cursor = object.cursor ?? "";
     return message;
@@ -2580,10 +2580,10 @@ export const ListChangedBucketsResponse: MessageFns<ListChangedBucketsResponse> 
     }
   },
 
-  create<I extends Exact<DeepPartial<ListChangedBucketsResponse>, I>>(base?: I): ListChangedBucketsResponse {
-    return ListChangedBucketsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListChangedBucketsResponse>): ListChangedBucketsResponse {
+    return ListChangedBucketsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListChangedBucketsResponse>, I>>(object: I): ListChangedBucketsResponse {
+  fromPartial(object: DeepPartial<ListChangedBucketsResponse>): ListChangedBucketsResponse {
     const message = createBaseListChangedBucketsResponse();
     message.cursor = object.cursor ?? "";
     message.buckets = object.buckets?.map((e) => e) || [];
@@ -2676,10 +2676,10 @@ export const CountBucketsRequest: MessageFns<CountBucketsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CountBucketsRequest>, I>>(base?: I): CountBucketsRequest {
-    return CountBucketsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CountBucketsRequest>): CountBucketsRequest {
+    return CountBucketsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CountBucketsRequest>, I>>(object: I): CountBucketsRequest {
+  fromPartial(object: DeepPartial<CountBucketsRequest>): CountBucketsRequest {
     const message = createBaseCountBucketsRequest();
     message.buckets = object.buckets?.map((e) => e) || [];
     message.weights = object.weights?.map((e) => e) || [];
@@ -2732,10 +2732,10 @@ export const CountBucketsResponse: MessageFns<CountBucketsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CountBucketsResponse>, I>>(base?: I): CountBucketsResponse {
-    return CountBucketsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CountBucketsResponse>): CountBucketsResponse {
+    return CountBucketsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CountBucketsResponse>, I>>(object: I): CountBucketsResponse {
+  fromPartial(object: DeepPartial<CountBucketsResponse>): CountBucketsResponse {
     const message = createBaseCountBucketsResponse();
     message.counts = object.counts?.map((e) => BucketCount.fromPartial(e)) || [];
     return message;
@@ -2842,10 +2842,10 @@ export const BucketCount: MessageFns<BucketCount> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketCount>, I>>(base?: I): BucketCount {
-    return BucketCount.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketCount>): BucketCount {
+    return BucketCount.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketCount>, I>>(object: I): BucketCount {
+  fromPartial(object: DeepPartial<BucketCount>): BucketCount {
     const message = createBaseBucketCount();
     message.bucket = object.bucket ?? 0;
     message.files = object.files ?? 0;
@@ -2902,10 +2902,10 @@ export const WitnessRequest: MessageFns<WitnessRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WitnessRequest>, I>>(base?: I): WitnessRequest {
-    return WitnessRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WitnessRequest>): WitnessRequest {
+    return WitnessRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WitnessRequest>, I>>(object: I): WitnessRequest {
+  fromPartial(object: DeepPartial<WitnessRequest>): WitnessRequest {
     const message = createBaseWitnessRequest();
     message.statement = (object.statement !== undefined && object.statement !== null)
       ? WitnessStatement.fromPartial(object.statement)
@@ -2959,10 +2959,10 @@ export const WitnessResponse: MessageFns<WitnessResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WitnessResponse>, I>>(base?: I): WitnessResponse {
-    return WitnessResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WitnessResponse>): WitnessResponse {
+    return WitnessResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WitnessResponse>, I>>(object: I): WitnessResponse {
+  fromPartial(object: DeepPartial<WitnessResponse>): WitnessResponse {
     const message = createBaseWitnessResponse();
     message.statement = (object.statement !== undefined && object.statement !== null)
       ? WitnessStatement.fromPartial(object.statement)
@@ -3168,10 +3168,10 @@ export const WitnessStatement: MessageFns<WitnessStatement> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<WitnessStatement>, I>>(base?: I): WitnessStatement {
-    return WitnessStatement.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<WitnessStatement>): WitnessStatement {
+    return WitnessStatement.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<WitnessStatement>, I>>(object: I): WitnessStatement {
+  fromPartial(object: DeepPartial<WitnessStatement>): WitnessStatement {
     const message = createBaseWitnessStatement();
     message.to = object.to ?? 0;
     message.position = (object.position !== undefined && object.position !== null)
@@ -3409,10 +3409,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -3427,6 +3423,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

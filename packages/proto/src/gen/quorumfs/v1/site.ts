@@ -244,10 +244,10 @@ export const Site: MessageFns<Site> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Site>, I>>(base?: I): Site {
-    return Site.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Site>): Site {
+    return Site.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Site>, I>>(object: I): Site {
+  fromPartial(object: DeepPartial<Site>): Site {
     const message = createBaseSite();
     message.name = object.name ?? "";
     message.clusterId = object.clusterId ?? "";
@@ -314,10 +314,10 @@ export const SetSiteRequest: MessageFns<SetSiteRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetSiteRequest>, I>>(base?: I): SetSiteRequest {
-    return SetSiteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetSiteRequest>): SetSiteRequest {
+    return SetSiteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetSiteRequest>, I>>(object: I): SetSiteRequest {
+  fromPartial(object: DeepPartial<SetSiteRequest>): SetSiteRequest {
     const message = createBaseSetSiteRequest();
     message.site = (object.site !== undefined && object.site !== null) ? Site.fromPartial(object.site) : undefined;
     message.force = object.force ?? undefined;
@@ -359,10 +359,10 @@ export const SetSiteResponse: MessageFns<SetSiteResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetSiteResponse>, I>>(base?: I): SetSiteResponse {
-    return SetSiteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetSiteResponse>): SetSiteResponse {
+    return SetSiteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetSiteResponse>, I>>(_: I): SetSiteResponse {
+  fromPartial(_: DeepPartial<SetSiteResponse>): SetSiteResponse {
     const message = createBaseSetSiteResponse();
     return message;
   },
@@ -413,10 +413,10 @@ export const CheckSiteRequest: MessageFns<CheckSiteRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CheckSiteRequest>, I>>(base?: I): CheckSiteRequest {
-    return CheckSiteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CheckSiteRequest>): CheckSiteRequest {
+    return CheckSiteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CheckSiteRequest>, I>>(object: I): CheckSiteRequest {
+  fromPartial(object: DeepPartial<CheckSiteRequest>): CheckSiteRequest {
     const message = createBaseCheckSiteRequest();
     message.name = object.name ?? "";
     return message;
@@ -468,10 +468,10 @@ export const CheckSiteResponse: MessageFns<CheckSiteResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CheckSiteResponse>, I>>(base?: I): CheckSiteResponse {
-    return CheckSiteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CheckSiteResponse>): CheckSiteResponse {
+    return CheckSiteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CheckSiteResponse>, I>>(object: I): CheckSiteResponse {
+  fromPartial(object: DeepPartial<CheckSiteResponse>): CheckSiteResponse {
     const message = createBaseCheckSiteResponse();
     message.unreached = object.unreached?.map((e) => UnreachedNode.fromPartial(e)) || [];
     return message;
@@ -534,10 +534,10 @@ export const UnreachedNode: MessageFns<UnreachedNode> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<UnreachedNode>, I>>(base?: I): UnreachedNode {
-    return UnreachedNode.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<UnreachedNode>): UnreachedNode {
+    return UnreachedNode.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<UnreachedNode>, I>>(object: I): UnreachedNode {
+  fromPartial(object: DeepPartial<UnreachedNode>): UnreachedNode {
     const message = createBaseUnreachedNode();
     message.node = object.node ?? undefined;
     message.reason = object.reason ?? "";
@@ -590,10 +590,10 @@ export const ListSitesRequest: MessageFns<ListSitesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListSitesRequest>, I>>(base?: I): ListSitesRequest {
-    return ListSitesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListSitesRequest>): ListSitesRequest {
+    return ListSitesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListSitesRequest>, I>>(object: I): ListSitesRequest {
+  fromPartial(object: DeepPartial<ListSitesRequest>): ListSitesRequest {
     const message = createBaseListSitesRequest();
     message.usersFor = object.usersFor ?? undefined;
     return message;
@@ -689,10 +689,10 @@ export const ListSitesResponse: MessageFns<ListSitesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListSitesResponse>, I>>(base?: I): ListSitesResponse {
-    return ListSitesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListSitesResponse>): ListSitesResponse {
+    return ListSitesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListSitesResponse>, I>>(object: I): ListSitesResponse {
+  fromPartial(object: DeepPartial<ListSitesResponse>): ListSitesResponse {
     const message = createBaseListSitesResponse();
     message.clusterId = object.clusterId ?? "";
     message.sites = object.sites?.map((e) => Site.fromPartial(e)) || [];
@@ -775,10 +775,10 @@ export const UserChanges: MessageFns<UserChanges> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<UserChanges>, I>>(base?: I): UserChanges {
-    return UserChanges.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<UserChanges>): UserChanges {
+    return UserChanges.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<UserChanges>, I>>(object: I): UserChanges {
+  fromPartial(object: DeepPartial<UserChanges>): UserChanges {
     const message = createBaseUserChanges();
     message.histories = object.histories?.map((e) => ChangeHistory.fromPartial(e)) || [];
     message.missed = object.missed?.map((e) => MissedChange.fromPartial(e)) || [];
@@ -851,14 +851,10 @@ export const UserChanges_RevokedSessionsEntry: MessageFns<UserChanges_RevokedSes
     }
   },
 
-  create<I extends Exact<DeepPartial<UserChanges_RevokedSessionsEntry>, I>>(
-    base?: I,
-  ): UserChanges_RevokedSessionsEntry {
-    return UserChanges_RevokedSessionsEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<UserChanges_RevokedSessionsEntry>): UserChanges_RevokedSessionsEntry {
+    return UserChanges_RevokedSessionsEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<UserChanges_RevokedSessionsEntry>, I>>(
-    object: I,
-  ): UserChanges_RevokedSessionsEntry {
+  fromPartial(object: DeepPartial<UserChanges_RevokedSessionsEntry>): UserChanges_RevokedSessionsEntry {
     const message = createBaseUserChanges_RevokedSessionsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? 0;
@@ -922,10 +918,10 @@ export const ChangeHistory: MessageFns<ChangeHistory> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChangeHistory>, I>>(base?: I): ChangeHistory {
-    return ChangeHistory.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChangeHistory>): ChangeHistory {
+    return ChangeHistory.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChangeHistory>, I>>(object: I): ChangeHistory {
+  fromPartial(object: DeepPartial<ChangeHistory>): ChangeHistory {
     const message = createBaseChangeHistory();
     message.title = object.title ?? "";
     message.ids = object.ids?.map((e) => e) || [];
@@ -989,10 +985,10 @@ export const MissedChange: MessageFns<MissedChange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<MissedChange>, I>>(base?: I): MissedChange {
-    return MissedChange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<MissedChange>): MissedChange {
+    return MissedChange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<MissedChange>, I>>(object: I): MissedChange {
+  fromPartial(object: DeepPartial<MissedChange>): MissedChange {
     const message = createBaseMissedChange();
     message.title = object.title ?? "";
     message.id = object.id ?? "";
@@ -1167,10 +1163,10 @@ export const SiteBucket: MessageFns<SiteBucket> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SiteBucket>, I>>(base?: I): SiteBucket {
-    return SiteBucket.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SiteBucket>): SiteBucket {
+    return SiteBucket.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SiteBucket>, I>>(object: I): SiteBucket {
+  fromPartial(object: DeepPartial<SiteBucket>): SiteBucket {
     const message = createBaseSiteBucket();
     message.name = object.name ?? "";
     message.site = (object.site !== undefined && object.site !== null)
@@ -1344,10 +1340,10 @@ export const SetBucketSiteRequest: MessageFns<SetBucketSiteRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetBucketSiteRequest>, I>>(base?: I): SetBucketSiteRequest {
-    return SetBucketSiteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetBucketSiteRequest>): SetBucketSiteRequest {
+    return SetBucketSiteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetBucketSiteRequest>, I>>(object: I): SetBucketSiteRequest {
+  fromPartial(object: DeepPartial<SetBucketSiteRequest>): SetBucketSiteRequest {
     const message = createBaseSetBucketSiteRequest();
     message.name = object.name ?? "";
     message.action = object.action ?? "";
@@ -1399,10 +1395,10 @@ export const SetBucketSiteResponse: MessageFns<SetBucketSiteResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SetBucketSiteResponse>, I>>(base?: I): SetBucketSiteResponse {
-    return SetBucketSiteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SetBucketSiteResponse>): SetBucketSiteResponse {
+    return SetBucketSiteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SetBucketSiteResponse>, I>>(_: I): SetBucketSiteResponse {
+  fromPartial(_: DeepPartial<SetBucketSiteResponse>): SetBucketSiteResponse {
     const message = createBaseSetBucketSiteResponse();
     return message;
   },
@@ -1464,10 +1460,10 @@ export const RestoreUsersRequest: MessageFns<RestoreUsersRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RestoreUsersRequest>, I>>(base?: I): RestoreUsersRequest {
-    return RestoreUsersRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RestoreUsersRequest>): RestoreUsersRequest {
+    return RestoreUsersRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RestoreUsersRequest>, I>>(object: I): RestoreUsersRequest {
+  fromPartial(object: DeepPartial<RestoreUsersRequest>): RestoreUsersRequest {
     const message = createBaseRestoreUsersRequest();
     message.bucket = object.bucket ?? "";
     message.snapshot = object.snapshot ?? "";
@@ -1531,10 +1527,10 @@ export const RestoreUsersResponse: MessageFns<RestoreUsersResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RestoreUsersResponse>, I>>(base?: I): RestoreUsersResponse {
-    return RestoreUsersResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RestoreUsersResponse>): RestoreUsersResponse {
+    return RestoreUsersResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RestoreUsersResponse>, I>>(object: I): RestoreUsersResponse {
+  fromPartial(object: DeepPartial<RestoreUsersResponse>): RestoreUsersResponse {
     const message = createBaseRestoreUsersResponse();
     message.restored = object.restored?.map((e) => e) || [];
     message.deleted = object.deleted?.map((e) => e) || [];
@@ -1710,10 +1706,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -1728,6 +1720,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -205,10 +205,10 @@ export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateSnapshotRequest>, I>>(base?: I): CreateSnapshotRequest {
-    return CreateSnapshotRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateSnapshotRequest>): CreateSnapshotRequest {
+    return CreateSnapshotRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateSnapshotRequest>, I>>(object: I): CreateSnapshotRequest {
+  fromPartial(object: DeepPartial<CreateSnapshotRequest>): CreateSnapshotRequest {
     const message = createBaseCreateSnapshotRequest();
     message.bucket = object.bucket ?? "";
     message.name = object.name ?? "";
@@ -263,10 +263,10 @@ export const CreateSnapshotResponse: MessageFns<CreateSnapshotResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateSnapshotResponse>, I>>(base?: I): CreateSnapshotResponse {
-    return CreateSnapshotResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateSnapshotResponse>): CreateSnapshotResponse {
+    return CreateSnapshotResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateSnapshotResponse>, I>>(object: I): CreateSnapshotResponse {
+  fromPartial(object: DeepPartial<CreateSnapshotResponse>): CreateSnapshotResponse {
     const message = createBaseCreateSnapshotResponse();
     message.snapshot = (object.snapshot !== undefined && object.snapshot !== null)
       ? Snapshot.fromPartial(object.snapshot)
@@ -342,10 +342,10 @@ export const ListSnapshotsRequest: MessageFns<ListSnapshotsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListSnapshotsRequest>, I>>(base?: I): ListSnapshotsRequest {
-    return ListSnapshotsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListSnapshotsRequest>): ListSnapshotsRequest {
+    return ListSnapshotsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListSnapshotsRequest>, I>>(object: I): ListSnapshotsRequest {
+  fromPartial(object: DeepPartial<ListSnapshotsRequest>): ListSnapshotsRequest {
     const message = createBaseListSnapshotsRequest();
     message.bucket = object.bucket ?? "";
     message.withSpace = object.withSpace ?? false;
@@ -424,10 +424,10 @@ export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListSnapshotsResponse>, I>>(base?: I): ListSnapshotsResponse {
-    return ListSnapshotsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListSnapshotsResponse>): ListSnapshotsResponse {
+    return ListSnapshotsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListSnapshotsResponse>, I>>(object: I): ListSnapshotsResponse {
+  fromPartial(object: DeepPartial<ListSnapshotsResponse>): ListSnapshotsResponse {
     const message = createBaseListSnapshotsResponse();
     message.snapshots = object.snapshots?.map((e) => Snapshot.fromPartial(e)) || [];
     message.space = (() => {
@@ -502,14 +502,10 @@ export const ListSnapshotsResponse_SpaceEntry: MessageFns<ListSnapshotsResponse_
     }
   },
 
-  create<I extends Exact<DeepPartial<ListSnapshotsResponse_SpaceEntry>, I>>(
-    base?: I,
-  ): ListSnapshotsResponse_SpaceEntry {
-    return ListSnapshotsResponse_SpaceEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListSnapshotsResponse_SpaceEntry>): ListSnapshotsResponse_SpaceEntry {
+    return ListSnapshotsResponse_SpaceEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListSnapshotsResponse_SpaceEntry>, I>>(
-    object: I,
-  ): ListSnapshotsResponse_SpaceEntry {
+  fromPartial(object: DeepPartial<ListSnapshotsResponse_SpaceEntry>): ListSnapshotsResponse_SpaceEntry {
     const message = createBaseListSnapshotsResponse_SpaceEntry();
     message.key = object.key ?? "";
     message.value = (object.value !== undefined && object.value !== null)
@@ -575,10 +571,10 @@ export const SnapshotSpace: MessageFns<SnapshotSpace> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SnapshotSpace>, I>>(base?: I): SnapshotSpace {
-    return SnapshotSpace.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SnapshotSpace>): SnapshotSpace {
+    return SnapshotSpace.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SnapshotSpace>, I>>(object: I): SnapshotSpace {
+  fromPartial(object: DeepPartial<SnapshotSpace>): SnapshotSpace {
     const message = createBaseSnapshotSpace();
     message.heldBytes = object.heldBytes ?? 0;
     message.exclusiveBytes = object.exclusiveBytes ?? 0;
@@ -653,10 +649,10 @@ export const LockSnapshotRequest: MessageFns<LockSnapshotRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LockSnapshotRequest>, I>>(base?: I): LockSnapshotRequest {
-    return LockSnapshotRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LockSnapshotRequest>): LockSnapshotRequest {
+    return LockSnapshotRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LockSnapshotRequest>, I>>(object: I): LockSnapshotRequest {
+  fromPartial(object: DeepPartial<LockSnapshotRequest>): LockSnapshotRequest {
     const message = createBaseLockSnapshotRequest();
     message.bucket = object.bucket ?? "";
     message.name = object.name ?? "";
@@ -710,10 +706,10 @@ export const LockSnapshotResponse: MessageFns<LockSnapshotResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<LockSnapshotResponse>, I>>(base?: I): LockSnapshotResponse {
-    return LockSnapshotResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<LockSnapshotResponse>): LockSnapshotResponse {
+    return LockSnapshotResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<LockSnapshotResponse>, I>>(object: I): LockSnapshotResponse {
+  fromPartial(object: DeepPartial<LockSnapshotResponse>): LockSnapshotResponse {
     const message = createBaseLockSnapshotResponse();
     message.snapshot = (object.snapshot !== undefined && object.snapshot !== null)
       ? Snapshot.fromPartial(object.snapshot)
@@ -789,10 +785,10 @@ export const DeleteSnapshotRequest: MessageFns<DeleteSnapshotRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DeleteSnapshotRequest>, I>>(base?: I): DeleteSnapshotRequest {
-    return DeleteSnapshotRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeleteSnapshotRequest>): DeleteSnapshotRequest {
+    return DeleteSnapshotRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteSnapshotRequest>, I>>(object: I): DeleteSnapshotRequest {
+  fromPartial(object: DeepPartial<DeleteSnapshotRequest>): DeleteSnapshotRequest {
     const message = createBaseDeleteSnapshotRequest();
     message.bucket = object.bucket ?? "";
     message.name = object.name ?? "";
@@ -835,10 +831,10 @@ export const DeleteSnapshotResponse: MessageFns<DeleteSnapshotResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DeleteSnapshotResponse>, I>>(base?: I): DeleteSnapshotResponse {
-    return DeleteSnapshotResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeleteSnapshotResponse>): DeleteSnapshotResponse {
+    return DeleteSnapshotResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeleteSnapshotResponse>, I>>(_: I): DeleteSnapshotResponse {
+  fromPartial(_: DeepPartial<DeleteSnapshotResponse>): DeleteSnapshotResponse {
     const message = createBaseDeleteSnapshotResponse();
     return message;
   },
@@ -900,10 +896,10 @@ export const FollowSnapshotsRequest: MessageFns<FollowSnapshotsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FollowSnapshotsRequest>, I>>(base?: I): FollowSnapshotsRequest {
-    return FollowSnapshotsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FollowSnapshotsRequest>): FollowSnapshotsRequest {
+    return FollowSnapshotsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FollowSnapshotsRequest>, I>>(object: I): FollowSnapshotsRequest {
+  fromPartial(object: DeepPartial<FollowSnapshotsRequest>): FollowSnapshotsRequest {
     const message = createBaseFollowSnapshotsRequest();
     message.bucket = object.bucket ?? 0;
     message.revision = object.revision ?? 0;
@@ -956,10 +952,10 @@ export const FollowSnapshotsResponse: MessageFns<FollowSnapshotsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FollowSnapshotsResponse>, I>>(base?: I): FollowSnapshotsResponse {
-    return FollowSnapshotsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FollowSnapshotsResponse>): FollowSnapshotsResponse {
+    return FollowSnapshotsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FollowSnapshotsResponse>, I>>(object: I): FollowSnapshotsResponse {
+  fromPartial(object: DeepPartial<FollowSnapshotsResponse>): FollowSnapshotsResponse {
     const message = createBaseFollowSnapshotsResponse();
     message.pausedEpoch = object.pausedEpoch ?? 0;
     return message;
@@ -1033,10 +1029,10 @@ export const SettleVotesRequest: MessageFns<SettleVotesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SettleVotesRequest>, I>>(base?: I): SettleVotesRequest {
-    return SettleVotesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SettleVotesRequest>): SettleVotesRequest {
+    return SettleVotesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SettleVotesRequest>, I>>(object: I): SettleVotesRequest {
+  fromPartial(object: DeepPartial<SettleVotesRequest>): SettleVotesRequest {
     const message = createBaseSettleVotesRequest();
     message.bucket = object.bucket ?? 0;
     message.revision = object.revision ?? 0;
@@ -1079,10 +1075,10 @@ export const SettleVotesResponse: MessageFns<SettleVotesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SettleVotesResponse>, I>>(base?: I): SettleVotesResponse {
-    return SettleVotesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SettleVotesResponse>): SettleVotesResponse {
+    return SettleVotesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SettleVotesResponse>, I>>(_: I): SettleVotesResponse {
+  fromPartial(_: DeepPartial<SettleVotesResponse>): SettleVotesResponse {
     const message = createBaseSettleVotesResponse();
     return message;
   },
@@ -1166,10 +1162,10 @@ export const ReviewPreservedRequest: MessageFns<ReviewPreservedRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReviewPreservedRequest>, I>>(base?: I): ReviewPreservedRequest {
-    return ReviewPreservedRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReviewPreservedRequest>): ReviewPreservedRequest {
+    return ReviewPreservedRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReviewPreservedRequest>, I>>(object: I): ReviewPreservedRequest {
+  fromPartial(object: DeepPartial<ReviewPreservedRequest>): ReviewPreservedRequest {
     const message = createBaseReviewPreservedRequest();
     message.bucket = object.bucket ?? 0;
     message.revision = object.revision ?? 0;
@@ -1249,10 +1245,10 @@ export const ReviewPreservedResponse: MessageFns<ReviewPreservedResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReviewPreservedResponse>, I>>(base?: I): ReviewPreservedResponse {
-    return ReviewPreservedResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReviewPreservedResponse>): ReviewPreservedResponse {
+    return ReviewPreservedResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReviewPreservedResponse>, I>>(object: I): ReviewPreservedResponse {
+  fromPartial(object: DeepPartial<ReviewPreservedResponse>): ReviewPreservedResponse {
     const message = createBaseReviewPreservedResponse();
     message.space = (() => {
       const m = new Map();
@@ -1325,14 +1321,10 @@ export const ReviewPreservedResponse_SpaceEntry: MessageFns<ReviewPreservedRespo
     }
   },
 
-  create<I extends Exact<DeepPartial<ReviewPreservedResponse_SpaceEntry>, I>>(
-    base?: I,
-  ): ReviewPreservedResponse_SpaceEntry {
-    return ReviewPreservedResponse_SpaceEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReviewPreservedResponse_SpaceEntry>): ReviewPreservedResponse_SpaceEntry {
+    return ReviewPreservedResponse_SpaceEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReviewPreservedResponse_SpaceEntry>, I>>(
-    object: I,
-  ): ReviewPreservedResponse_SpaceEntry {
+  fromPartial(object: DeepPartial<ReviewPreservedResponse_SpaceEntry>): ReviewPreservedResponse_SpaceEntry {
     const message = createBaseReviewPreservedResponse_SpaceEntry();
     message.key = object.key ?? "";
     message.value = (object.value !== undefined && object.value !== null)
@@ -1577,10 +1569,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -1595,6 +1583,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

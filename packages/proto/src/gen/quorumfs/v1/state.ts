@@ -165,10 +165,10 @@ export const FileColumns: MessageFns<FileColumns> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FileColumns>, I>>(base?: I): FileColumns {
-    return FileColumns.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FileColumns>): FileColumns {
+    return FileColumns.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FileColumns>, I>>(object: I): FileColumns {
+  fromPartial(object: DeepPartial<FileColumns>): FileColumns {
     const message = createBaseFileColumns();
     message.count = object.count ?? 0;
     message.paths = object.paths ?? noBytes;
@@ -265,10 +265,10 @@ export const Placement: MessageFns<Placement> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Placement>, I>>(base?: I): Placement {
-    return Placement.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Placement>): Placement {
+    return Placement.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Placement>, I>>(object: I): Placement {
+  fromPartial(object: DeepPartial<Placement>): Placement {
     const message = createBasePlacement();
     message.holders = object.holders?.map((e) => e) || [];
     message.behind = object.behind?.map((e) => e) || [];
@@ -354,10 +354,10 @@ export const FilePage: MessageFns<FilePage> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FilePage>, I>>(base?: I): FilePage {
-    return FilePage.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FilePage>): FilePage {
+    return FilePage.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FilePage>, I>>(object: I): FilePage {
+  fromPartial(object: DeepPartial<FilePage>): FilePage {
     const message = createBaseFilePage();
     message.bucket = object.bucket ?? "";
     message.files = (object.files !== undefined && object.files !== null)
@@ -378,13 +378,9 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -317,10 +317,10 @@ export const ReseedRequest: MessageFns<ReseedRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReseedRequest>, I>>(base?: I): ReseedRequest {
-    return ReseedRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReseedRequest>): ReseedRequest {
+    return ReseedRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReseedRequest>, I>>(object: I): ReseedRequest {
+  fromPartial(object: DeepPartial<ReseedRequest>): ReseedRequest {
     const message = createBaseReseedRequest();
     message.addresses = object.addresses?.map((e) => e) || [];
     message.lostNodes = object.lostNodes?.map((e) => e) || [];
@@ -384,10 +384,10 @@ export const ReseedResponse: MessageFns<ReseedResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ReseedResponse>, I>>(base?: I): ReseedResponse {
-    return ReseedResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ReseedResponse>): ReseedResponse {
+    return ReseedResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ReseedResponse>, I>>(object: I): ReseedResponse {
+  fromPartial(object: DeepPartial<ReseedResponse>): ReseedResponse {
     const message = createBaseReseedResponse();
     message.rebuilt = object.rebuilt ?? false;
     message.warnings = object.warnings?.map((e) => e) || [];
@@ -429,10 +429,10 @@ export const FindLeaderRequest: MessageFns<FindLeaderRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FindLeaderRequest>, I>>(base?: I): FindLeaderRequest {
-    return FindLeaderRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FindLeaderRequest>): FindLeaderRequest {
+    return FindLeaderRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FindLeaderRequest>, I>>(_: I): FindLeaderRequest {
+  fromPartial(_: DeepPartial<FindLeaderRequest>): FindLeaderRequest {
     const message = createBaseFindLeaderRequest();
     return message;
   },
@@ -557,10 +557,10 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<FindLeaderResponse>, I>>(base?: I): FindLeaderResponse {
-    return FindLeaderResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<FindLeaderResponse>): FindLeaderResponse {
+    return FindLeaderResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<FindLeaderResponse>, I>>(object: I): FindLeaderResponse {
+  fromPartial(object: DeepPartial<FindLeaderResponse>): FindLeaderResponse {
     const message = createBaseFindLeaderResponse();
     message.clusterId = object.clusterId ?? "";
     message.superNodes = (object.superNodes !== undefined && object.superNodes !== null)
@@ -631,10 +631,10 @@ export const RelayRequest: MessageFns<RelayRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RelayRequest>, I>>(base?: I): RelayRequest {
-    return RelayRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RelayRequest>): RelayRequest {
+    return RelayRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RelayRequest>, I>>(object: I): RelayRequest {
+  fromPartial(object: DeepPartial<RelayRequest>): RelayRequest {
     const message = createBaseRelayRequest();
     message.call = (object.call !== undefined && object.call !== null)
       ? RelayedCall.fromPartial(object.call)
@@ -689,10 +689,10 @@ export const RelayResponse: MessageFns<RelayResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RelayResponse>, I>>(base?: I): RelayResponse {
-    return RelayResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RelayResponse>): RelayResponse {
+    return RelayResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RelayResponse>, I>>(object: I): RelayResponse {
+  fromPartial(object: DeepPartial<RelayResponse>): RelayResponse {
     const message = createBaseRelayResponse();
     message.message = object.message ?? noBytes;
     return message;
@@ -780,10 +780,10 @@ export const RelayedCall: MessageFns<RelayedCall> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RelayedCall>, I>>(base?: I): RelayedCall {
-    return RelayedCall.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RelayedCall>): RelayedCall {
+    return RelayedCall.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RelayedCall>, I>>(object: I): RelayedCall {
+  fromPartial(object: DeepPartial<RelayedCall>): RelayedCall {
     const message = createBaseRelayedCall();
     message.path = object.path ?? "";
     message.peer = object.peer ?? "";
@@ -859,10 +859,10 @@ export const RelayedCall_HeadersEntry: MessageFns<RelayedCall_HeadersEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RelayedCall_HeadersEntry>, I>>(base?: I): RelayedCall_HeadersEntry {
-    return RelayedCall_HeadersEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RelayedCall_HeadersEntry>): RelayedCall_HeadersEntry {
+    return RelayedCall_HeadersEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RelayedCall_HeadersEntry>, I>>(object: I): RelayedCall_HeadersEntry {
+  fromPartial(object: DeepPartial<RelayedCall_HeadersEntry>): RelayedCall_HeadersEntry {
     const message = createBaseRelayedCall_HeadersEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -948,10 +948,10 @@ export const RelayedHandshake: MessageFns<RelayedHandshake> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RelayedHandshake>, I>>(base?: I): RelayedHandshake {
-    return RelayedHandshake.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RelayedHandshake>): RelayedHandshake {
+    return RelayedHandshake.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RelayedHandshake>, I>>(object: I): RelayedHandshake {
+  fromPartial(object: DeepPartial<RelayedHandshake>): RelayedHandshake {
     const message = createBaseRelayedHandshake();
     message.name = object.name ?? "";
     message.issuedAtMs = object.issuedAtMs ?? 0;
@@ -1041,10 +1041,10 @@ export const UntimelyCertificate: MessageFns<UntimelyCertificate> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<UntimelyCertificate>, I>>(base?: I): UntimelyCertificate {
-    return UntimelyCertificate.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<UntimelyCertificate>): UntimelyCertificate {
+    return UntimelyCertificate.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<UntimelyCertificate>, I>>(object: I): UntimelyCertificate {
+  fromPartial(object: DeepPartial<UntimelyCertificate>): UntimelyCertificate {
     const message = createBaseUntimelyCertificate();
     message.name = object.name ?? "";
     message.issuedAtMs = object.issuedAtMs ?? 0;
@@ -1121,10 +1121,10 @@ export const RelayToDataNodeRequest: MessageFns<RelayToDataNodeRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RelayToDataNodeRequest>, I>>(base?: I): RelayToDataNodeRequest {
-    return RelayToDataNodeRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RelayToDataNodeRequest>): RelayToDataNodeRequest {
+    return RelayToDataNodeRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RelayToDataNodeRequest>, I>>(object: I): RelayToDataNodeRequest {
+  fromPartial(object: DeepPartial<RelayToDataNodeRequest>): RelayToDataNodeRequest {
     const message = createBaseRelayToDataNodeRequest();
     message.node = object.node ?? 0;
     message.path = object.path ?? "";
@@ -1178,10 +1178,10 @@ export const RelayToDataNodeResponse: MessageFns<RelayToDataNodeResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RelayToDataNodeResponse>, I>>(base?: I): RelayToDataNodeResponse {
-    return RelayToDataNodeResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RelayToDataNodeResponse>): RelayToDataNodeResponse {
+    return RelayToDataNodeResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RelayToDataNodeResponse>, I>>(object: I): RelayToDataNodeResponse {
+  fromPartial(object: DeepPartial<RelayToDataNodeResponse>): RelayToDataNodeResponse {
     const message = createBaseRelayToDataNodeResponse();
     message.message = object.message ?? noBytes;
     return message;
@@ -1288,10 +1288,10 @@ export const GroupMember: MessageFns<GroupMember> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<GroupMember>, I>>(base?: I): GroupMember {
-    return GroupMember.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<GroupMember>): GroupMember {
+    return GroupMember.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<GroupMember>, I>>(object: I): GroupMember {
+  fromPartial(object: DeepPartial<GroupMember>): GroupMember {
     const message = createBaseGroupMember();
     message.id = object.id ?? 0;
     message.address = object.address ?? "";
@@ -1456,10 +1456,10 @@ export const Group: MessageFns<Group> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Group>, I>>(base?: I): Group {
-    return Group.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Group>): Group {
+    return Group.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Group>, I>>(object: I): Group {
+  fromPartial(object: DeepPartial<Group>): Group {
     const message = createBaseGroup();
     message.clusterId = object.clusterId ?? "";
     message.generation = object.generation ?? 0;
@@ -1561,10 +1561,10 @@ export const VoterRecord: MessageFns<VoterRecord> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<VoterRecord>, I>>(base?: I): VoterRecord {
-    return VoterRecord.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<VoterRecord>): VoterRecord {
+    return VoterRecord.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<VoterRecord>, I>>(object: I): VoterRecord {
+  fromPartial(object: DeepPartial<VoterRecord>): VoterRecord {
     const message = createBaseVoterRecord();
     message.id = object.id ?? 0;
     message.promised = (object.promised !== undefined && object.promised !== null)
@@ -1646,10 +1646,10 @@ export const ControlRow: MessageFns<ControlRow> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ControlRow>, I>>(base?: I): ControlRow {
-    return ControlRow.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ControlRow>): ControlRow {
+    return ControlRow.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ControlRow>, I>>(object: I): ControlRow {
+  fromPartial(object: DeepPartial<ControlRow>): ControlRow {
     const message = createBaseControlRow();
     message.table = object.table ?? "";
     message.key = object.key ?? noBytes;
@@ -1714,10 +1714,10 @@ export const ControlPrepare: MessageFns<ControlPrepare> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ControlPrepare>, I>>(base?: I): ControlPrepare {
-    return ControlPrepare.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ControlPrepare>): ControlPrepare {
+    return ControlPrepare.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ControlPrepare>, I>>(object: I): ControlPrepare {
+  fromPartial(object: DeepPartial<ControlPrepare>): ControlPrepare {
     const message = createBaseControlPrepare();
     message.accepted = (object.accepted !== undefined && object.accepted !== null)
       ? Ballot.fromPartial(object.accepted)
@@ -1805,10 +1805,10 @@ export const ControlAccept: MessageFns<ControlAccept> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ControlAccept>, I>>(base?: I): ControlAccept {
-    return ControlAccept.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ControlAccept>): ControlAccept {
+    return ControlAccept.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ControlAccept>, I>>(object: I): ControlAccept {
+  fromPartial(object: DeepPartial<ControlAccept>): ControlAccept {
     const message = createBaseControlAccept();
     message.base = (object.base !== undefined && object.base !== null) ? Ballot.fromPartial(object.base) : undefined;
     message.rows = object.rows?.map((e) => ControlRow.fromPartial(e)) || [];
@@ -1909,10 +1909,10 @@ export const ControlVoteRequest: MessageFns<ControlVoteRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ControlVoteRequest>, I>>(base?: I): ControlVoteRequest {
-    return ControlVoteRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ControlVoteRequest>): ControlVoteRequest {
+    return ControlVoteRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ControlVoteRequest>, I>>(object: I): ControlVoteRequest {
+  fromPartial(object: DeepPartial<ControlVoteRequest>): ControlVoteRequest {
     const message = createBaseControlVoteRequest();
     message.to = object.to ?? 0;
     message.ballot = (object.ballot !== undefined && object.ballot !== null)
@@ -2015,10 +2015,10 @@ export const ControlVoteResponse: MessageFns<ControlVoteResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ControlVoteResponse>, I>>(base?: I): ControlVoteResponse {
-    return ControlVoteResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ControlVoteResponse>): ControlVoteResponse {
+    return ControlVoteResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ControlVoteResponse>, I>>(object: I): ControlVoteResponse {
+  fromPartial(object: DeepPartial<ControlVoteResponse>): ControlVoteResponse {
     const message = createBaseControlVoteResponse();
     message.granted = object.granted ?? false;
     message.voter = (object.voter !== undefined && object.voter !== null)
@@ -2097,10 +2097,10 @@ export const JoinGroupRequest: MessageFns<JoinGroupRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<JoinGroupRequest>, I>>(base?: I): JoinGroupRequest {
-    return JoinGroupRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<JoinGroupRequest>): JoinGroupRequest {
+    return JoinGroupRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<JoinGroupRequest>, I>>(object: I): JoinGroupRequest {
+  fromPartial(object: DeepPartial<JoinGroupRequest>): JoinGroupRequest {
     const message = createBaseJoinGroupRequest();
     message.id = object.id ?? 0;
     message.address = object.address ?? "";
@@ -2143,10 +2143,10 @@ export const JoinGroupResponse: MessageFns<JoinGroupResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<JoinGroupResponse>, I>>(base?: I): JoinGroupResponse {
-    return JoinGroupResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<JoinGroupResponse>): JoinGroupResponse {
+    return JoinGroupResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<JoinGroupResponse>, I>>(_: I): JoinGroupResponse {
+  fromPartial(_: DeepPartial<JoinGroupResponse>): JoinGroupResponse {
     const message = createBaseJoinGroupResponse();
     return message;
   },
@@ -2241,10 +2241,10 @@ export const SuperNodeStatus: MessageFns<SuperNodeStatus> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SuperNodeStatus>, I>>(base?: I): SuperNodeStatus {
-    return SuperNodeStatus.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SuperNodeStatus>): SuperNodeStatus {
+    return SuperNodeStatus.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SuperNodeStatus>, I>>(object: I): SuperNodeStatus {
+  fromPartial(object: DeepPartial<SuperNodeStatus>): SuperNodeStatus {
     const message = createBaseSuperNodeStatus();
     message.address = object.address ?? "";
     message.leader = object.leader ?? false;
@@ -2289,10 +2289,10 @@ export const ListSuperNodesRequest: MessageFns<ListSuperNodesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListSuperNodesRequest>, I>>(base?: I): ListSuperNodesRequest {
-    return ListSuperNodesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListSuperNodesRequest>): ListSuperNodesRequest {
+    return ListSuperNodesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListSuperNodesRequest>, I>>(_: I): ListSuperNodesRequest {
+  fromPartial(_: DeepPartial<ListSuperNodesRequest>): ListSuperNodesRequest {
     const message = createBaseListSuperNodesRequest();
     return message;
   },
@@ -2343,10 +2343,10 @@ export const ListSuperNodesResponse: MessageFns<ListSuperNodesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListSuperNodesResponse>, I>>(base?: I): ListSuperNodesResponse {
-    return ListSuperNodesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListSuperNodesResponse>): ListSuperNodesResponse {
+    return ListSuperNodesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListSuperNodesResponse>, I>>(object: I): ListSuperNodesResponse {
+  fromPartial(object: DeepPartial<ListSuperNodesResponse>): ListSuperNodesResponse {
     const message = createBaseListSuperNodesResponse();
     message.superNodes = object.superNodes?.map((e) => SuperNodeStatus.fromPartial(e)) || [];
     return message;
@@ -2409,10 +2409,10 @@ export const ChangeSuperNodesRequest: MessageFns<ChangeSuperNodesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChangeSuperNodesRequest>, I>>(base?: I): ChangeSuperNodesRequest {
-    return ChangeSuperNodesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChangeSuperNodesRequest>): ChangeSuperNodesRequest {
+    return ChangeSuperNodesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChangeSuperNodesRequest>, I>>(object: I): ChangeSuperNodesRequest {
+  fromPartial(object: DeepPartial<ChangeSuperNodesRequest>): ChangeSuperNodesRequest {
     const message = createBaseChangeSuperNodesRequest();
     message.add = object.add ?? "";
     message.remove = object.remove ?? "";
@@ -2454,10 +2454,10 @@ export const ChangeSuperNodesResponse: MessageFns<ChangeSuperNodesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChangeSuperNodesResponse>, I>>(base?: I): ChangeSuperNodesResponse {
-    return ChangeSuperNodesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChangeSuperNodesResponse>): ChangeSuperNodesResponse {
+    return ChangeSuperNodesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChangeSuperNodesResponse>, I>>(_: I): ChangeSuperNodesResponse {
+  fromPartial(_: DeepPartial<ChangeSuperNodesResponse>): ChangeSuperNodesResponse {
     const message = createBaseChangeSuperNodesResponse();
     return message;
   },
@@ -2736,10 +2736,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -2754,6 +2750,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

@@ -240,10 +240,10 @@ export const PartitionVersion: MessageFns<PartitionVersion> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PartitionVersion>, I>>(base?: I): PartitionVersion {
-    return PartitionVersion.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PartitionVersion>): PartitionVersion {
+    return PartitionVersion.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PartitionVersion>, I>>(object: I): PartitionVersion {
+  fromPartial(object: DeepPartial<PartitionVersion>): PartitionVersion {
     const message = createBasePartitionVersion();
     message.partition = object.partition ?? 0;
     message.layout = object.layout ?? 0;
@@ -296,10 +296,10 @@ export const CompareDigestsRequest: MessageFns<CompareDigestsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CompareDigestsRequest>, I>>(base?: I): CompareDigestsRequest {
-    return CompareDigestsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CompareDigestsRequest>): CompareDigestsRequest {
+    return CompareDigestsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CompareDigestsRequest>, I>>(object: I): CompareDigestsRequest {
+  fromPartial(object: DeepPartial<CompareDigestsRequest>): CompareDigestsRequest {
     const message = createBaseCompareDigestsRequest();
     message.partitions = object.partitions?.map((e) => PartitionDigest.fromPartial(e)) || [];
     return message;
@@ -373,10 +373,10 @@ export const PartitionDigest: MessageFns<PartitionDigest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PartitionDigest>, I>>(base?: I): PartitionDigest {
-    return PartitionDigest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PartitionDigest>): PartitionDigest {
+    return PartitionDigest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PartitionDigest>, I>>(object: I): PartitionDigest {
+  fromPartial(object: DeepPartial<PartitionDigest>): PartitionDigest {
     const message = createBasePartitionDigest();
     message.partition = (object.partition !== undefined && object.partition !== null)
       ? PartitionVersion.fromPartial(object.partition)
@@ -443,10 +443,10 @@ export const CompareDigestsResponse: MessageFns<CompareDigestsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CompareDigestsResponse>, I>>(base?: I): CompareDigestsResponse {
-    return CompareDigestsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CompareDigestsResponse>): CompareDigestsResponse {
+    return CompareDigestsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CompareDigestsResponse>, I>>(object: I): CompareDigestsResponse {
+  fromPartial(object: DeepPartial<CompareDigestsResponse>): CompareDigestsResponse {
     const message = createBaseCompareDigestsResponse();
     message.partitions = object.partitions?.map((e) => PartitionDigest.fromPartial(e)) || [];
     message.notReady = object.notReady ?? false;
@@ -532,10 +532,10 @@ export const PullRecordsRequest: MessageFns<PullRecordsRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PullRecordsRequest>, I>>(base?: I): PullRecordsRequest {
-    return PullRecordsRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PullRecordsRequest>): PullRecordsRequest {
+    return PullRecordsRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PullRecordsRequest>, I>>(object: I): PullRecordsRequest {
+  fromPartial(object: DeepPartial<PullRecordsRequest>): PullRecordsRequest {
     const message = createBasePullRecordsRequest();
     message.partitions = object.partitions?.map((e) => PartitionSelection.fromPartial(e)) || [];
     message.afterBucket = object.afterBucket ?? 0;
@@ -601,10 +601,10 @@ export const PartitionSelection: MessageFns<PartitionSelection> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PartitionSelection>, I>>(base?: I): PartitionSelection {
-    return PartitionSelection.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PartitionSelection>): PartitionSelection {
+    return PartitionSelection.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PartitionSelection>, I>>(object: I): PartitionSelection {
+  fromPartial(object: DeepPartial<PartitionSelection>): PartitionSelection {
     const message = createBasePartitionSelection();
     message.partition = (object.partition !== undefined && object.partition !== null)
       ? PartitionVersion.fromPartial(object.partition)
@@ -681,10 +681,10 @@ export const PullRecordsResponse: MessageFns<PullRecordsResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PullRecordsResponse>, I>>(base?: I): PullRecordsResponse {
-    return PullRecordsResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PullRecordsResponse>): PullRecordsResponse {
+    return PullRecordsResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PullRecordsResponse>, I>>(object: I): PullRecordsResponse {
+  fromPartial(object: DeepPartial<PullRecordsResponse>): PullRecordsResponse {
     const message = createBasePullRecordsResponse();
     message.records = object.records?.map((e) => PulledRecord.fromPartial(e)) || [];
     message.floors = object.floors?.map((e) => PartitionFloor.fromPartial(e)) || [];
@@ -804,10 +804,10 @@ export const PulledRecord: MessageFns<PulledRecord> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PulledRecord>, I>>(base?: I): PulledRecord {
-    return PulledRecord.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PulledRecord>): PulledRecord {
+    return PulledRecord.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PulledRecord>, I>>(object: I): PulledRecord {
+  fromPartial(object: DeepPartial<PulledRecord>): PulledRecord {
     const message = createBasePulledRecord();
     message.bucket = object.bucket ?? 0;
     message.path = object.path ?? "";
@@ -880,10 +880,10 @@ export const PartitionFloor: MessageFns<PartitionFloor> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PartitionFloor>, I>>(base?: I): PartitionFloor {
-    return PartitionFloor.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PartitionFloor>): PartitionFloor {
+    return PartitionFloor.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PartitionFloor>, I>>(object: I): PartitionFloor {
+  fromPartial(object: DeepPartial<PartitionFloor>): PartitionFloor {
     const message = createBasePartitionFloor();
     message.partition = object.partition ?? 0;
     message.floor = object.floor ?? 0;
@@ -936,10 +936,10 @@ export const PullChunksRequest: MessageFns<PullChunksRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PullChunksRequest>, I>>(base?: I): PullChunksRequest {
-    return PullChunksRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PullChunksRequest>): PullChunksRequest {
+    return PullChunksRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PullChunksRequest>, I>>(object: I): PullChunksRequest {
+  fromPartial(object: DeepPartial<PullChunksRequest>): PullChunksRequest {
     const message = createBasePullChunksRequest();
     message.partitions = object.partitions?.map((e) => PartitionVersion.fromPartial(e)) || [];
     return message;
@@ -991,10 +991,10 @@ export const PullChunksResponse: MessageFns<PullChunksResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PullChunksResponse>, I>>(base?: I): PullChunksResponse {
-    return PullChunksResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PullChunksResponse>): PullChunksResponse {
+    return PullChunksResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PullChunksResponse>, I>>(object: I): PullChunksResponse {
+  fromPartial(object: DeepPartial<PullChunksResponse>): PullChunksResponse {
     const message = createBasePullChunksResponse();
     message.chunks = object.chunks?.map((e) => PulledChunk.fromPartial(e)) || [];
     return message;
@@ -1101,10 +1101,10 @@ export const PulledChunk: MessageFns<PulledChunk> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<PulledChunk>, I>>(base?: I): PulledChunk {
-    return PulledChunk.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<PulledChunk>): PulledChunk {
+    return PulledChunk.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<PulledChunk>, I>>(object: I): PulledChunk {
+  fromPartial(object: DeepPartial<PulledChunk>): PulledChunk {
     const message = createBasePulledChunk();
     message.bucket = object.bucket ?? 0;
     message.path = object.path ?? "";
@@ -1197,10 +1197,10 @@ export const CompareChunksRequest: MessageFns<CompareChunksRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CompareChunksRequest>, I>>(base?: I): CompareChunksRequest {
-    return CompareChunksRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CompareChunksRequest>): CompareChunksRequest {
+    return CompareChunksRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CompareChunksRequest>, I>>(object: I): CompareChunksRequest {
+  fromPartial(object: DeepPartial<CompareChunksRequest>): CompareChunksRequest {
     const message = createBaseCompareChunksRequest();
     message.layout = object.layout ?? 0;
     message.groups = object.groups?.map((e) => e) || [];
@@ -1276,10 +1276,10 @@ export const CompareChunksResponse: MessageFns<CompareChunksResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CompareChunksResponse>, I>>(base?: I): CompareChunksResponse {
-    return CompareChunksResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CompareChunksResponse>): CompareChunksResponse {
+    return CompareChunksResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CompareChunksResponse>, I>>(object: I): CompareChunksResponse {
+  fromPartial(object: DeepPartial<CompareChunksResponse>): CompareChunksResponse {
     const message = createBaseCompareChunksResponse();
     message.differing = object.differing?.map((e) => ChunkGroupDigests.fromPartial(e)) || [];
     message.notReady = object.notReady ?? false;
@@ -1344,10 +1344,10 @@ export const ChunkGroupDigests: MessageFns<ChunkGroupDigests> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkGroupDigests>, I>>(base?: I): ChunkGroupDigests {
-    return ChunkGroupDigests.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkGroupDigests>): ChunkGroupDigests {
+    return ChunkGroupDigests.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkGroupDigests>, I>>(object: I): ChunkGroupDigests {
+  fromPartial(object: DeepPartial<ChunkGroupDigests>): ChunkGroupDigests {
     const message = createBaseChunkGroupDigests();
     message.group = object.group ?? 0;
     message.subRanges = object.subRanges ?? noBytes;
@@ -1400,10 +1400,10 @@ export const ListKeptChunksRequest: MessageFns<ListKeptChunksRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListKeptChunksRequest>, I>>(base?: I): ListKeptChunksRequest {
-    return ListKeptChunksRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListKeptChunksRequest>): ListKeptChunksRequest {
+    return ListKeptChunksRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListKeptChunksRequest>, I>>(object: I): ListKeptChunksRequest {
+  fromPartial(object: DeepPartial<ListKeptChunksRequest>): ListKeptChunksRequest {
     const message = createBaseListKeptChunksRequest();
     message.subRanges = object.subRanges?.map((e) => ChunkSubRange.fromPartial(e)) || [];
     return message;
@@ -1466,10 +1466,10 @@ export const ChunkSubRange: MessageFns<ChunkSubRange> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChunkSubRange>, I>>(base?: I): ChunkSubRange {
-    return ChunkSubRange.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ChunkSubRange>): ChunkSubRange {
+    return ChunkSubRange.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ChunkSubRange>, I>>(object: I): ChunkSubRange {
+  fromPartial(object: DeepPartial<ChunkSubRange>): ChunkSubRange {
     const message = createBaseChunkSubRange();
     message.group = object.group ?? 0;
     message.subRange = object.subRange ?? 0;
@@ -1522,10 +1522,10 @@ export const ListKeptChunksResponse: MessageFns<ListKeptChunksResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ListKeptChunksResponse>, I>>(base?: I): ListKeptChunksResponse {
-    return ListKeptChunksResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ListKeptChunksResponse>): ListKeptChunksResponse {
+    return ListKeptChunksResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ListKeptChunksResponse>, I>>(object: I): ListKeptChunksResponse {
+  fromPartial(object: DeepPartial<ListKeptChunksResponse>): ListKeptChunksResponse {
     const message = createBaseListKeptChunksResponse();
     message.lists = object.lists?.map((e) => KeptChunks.fromPartial(e)) || [];
     return message;
@@ -1577,10 +1577,10 @@ export const KeptChunks: MessageFns<KeptChunks> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<KeptChunks>, I>>(base?: I): KeptChunks {
-    return KeptChunks.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<KeptChunks>): KeptChunks {
+    return KeptChunks.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<KeptChunks>, I>>(object: I): KeptChunks {
+  fromPartial(object: DeepPartial<KeptChunks>): KeptChunks {
     const message = createBaseKeptChunks();
     message.chunks = object.chunks?.map((e) => ChunkName.fromPartial(e)) || [];
     return message;
@@ -1632,10 +1632,10 @@ export const ConfirmNoticesRequest: MessageFns<ConfirmNoticesRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ConfirmNoticesRequest>, I>>(base?: I): ConfirmNoticesRequest {
-    return ConfirmNoticesRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConfirmNoticesRequest>): ConfirmNoticesRequest {
+    return ConfirmNoticesRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConfirmNoticesRequest>, I>>(object: I): ConfirmNoticesRequest {
+  fromPartial(object: DeepPartial<ConfirmNoticesRequest>): ConfirmNoticesRequest {
     const message = createBaseConfirmNoticesRequest();
     message.notices = object.notices?.map((e) => DeliveredNotice.fromPartial(e)) || [];
     return message;
@@ -1709,10 +1709,10 @@ export const DeliveredNotice: MessageFns<DeliveredNotice> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DeliveredNotice>, I>>(base?: I): DeliveredNotice {
-    return DeliveredNotice.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DeliveredNotice>): DeliveredNotice {
+    return DeliveredNotice.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DeliveredNotice>, I>>(object: I): DeliveredNotice {
+  fromPartial(object: DeepPartial<DeliveredNotice>): DeliveredNotice {
     const message = createBaseDeliveredNotice();
     message.owner = (object.owner !== undefined && object.owner !== null)
       ? ChunkOwner.fromPartial(object.owner)
@@ -1757,10 +1757,10 @@ export const ConfirmNoticesResponse: MessageFns<ConfirmNoticesResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ConfirmNoticesResponse>, I>>(base?: I): ConfirmNoticesResponse {
-    return ConfirmNoticesResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ConfirmNoticesResponse>): ConfirmNoticesResponse {
+    return ConfirmNoticesResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ConfirmNoticesResponse>, I>>(_: I): ConfirmNoticesResponse {
+  fromPartial(_: DeepPartial<ConfirmNoticesResponse>): ConfirmNoticesResponse {
     const message = createBaseConfirmNoticesResponse();
     return message;
   },
@@ -1964,10 +1964,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -1982,6 +1978,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

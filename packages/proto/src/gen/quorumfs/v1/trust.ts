@@ -218,10 +218,10 @@ export const IssueCertificateRequest: MessageFns<IssueCertificateRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<IssueCertificateRequest>, I>>(base?: I): IssueCertificateRequest {
-    return IssueCertificateRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<IssueCertificateRequest>): IssueCertificateRequest {
+    return IssueCertificateRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<IssueCertificateRequest>, I>>(object: I): IssueCertificateRequest {
+  fromPartial(object: DeepPartial<IssueCertificateRequest>): IssueCertificateRequest {
     const message = createBaseIssueCertificateRequest();
     message.joinToken = object.joinToken ?? "";
     message.publicKey = object.publicKey ?? noBytes;
@@ -289,10 +289,10 @@ export const IssueCertificateResponse: MessageFns<IssueCertificateResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<IssueCertificateResponse>, I>>(base?: I): IssueCertificateResponse {
-    return IssueCertificateResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<IssueCertificateResponse>): IssueCertificateResponse {
+    return IssueCertificateResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<IssueCertificateResponse>, I>>(object: I): IssueCertificateResponse {
+  fromPartial(object: DeepPartial<IssueCertificateResponse>): IssueCertificateResponse {
     const message = createBaseIssueCertificateResponse();
     message.chain = object.chain ?? "";
     message.authority = object.authority ?? "";
@@ -356,10 +356,10 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateJoinTokenRequest>, I>>(base?: I): CreateJoinTokenRequest {
-    return CreateJoinTokenRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateJoinTokenRequest>): CreateJoinTokenRequest {
+    return CreateJoinTokenRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateJoinTokenRequest>, I>>(object: I): CreateJoinTokenRequest {
+  fromPartial(object: DeepPartial<CreateJoinTokenRequest>): CreateJoinTokenRequest {
     const message = createBaseCreateJoinTokenRequest();
     message.validMs = object.validMs ?? 0;
     message.superNode = object.superNode ?? undefined;
@@ -423,10 +423,10 @@ export const CreateJoinTokenResponse: MessageFns<CreateJoinTokenResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CreateJoinTokenResponse>, I>>(base?: I): CreateJoinTokenResponse {
-    return CreateJoinTokenResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CreateJoinTokenResponse>): CreateJoinTokenResponse {
+    return CreateJoinTokenResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CreateJoinTokenResponse>, I>>(object: I): CreateJoinTokenResponse {
+  fromPartial(object: DeepPartial<CreateJoinTokenResponse>): CreateJoinTokenResponse {
     const message = createBaseCreateJoinTokenResponse();
     message.joinToken = object.joinToken ?? "";
     message.expiresAtMs = object.expiresAtMs ?? 0;
@@ -501,12 +501,10 @@ export const IssueClientCertificateRequest: MessageFns<IssueClientCertificateReq
     }
   },
 
-  create<I extends Exact<DeepPartial<IssueClientCertificateRequest>, I>>(base?: I): IssueClientCertificateRequest {
-    return IssueClientCertificateRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<IssueClientCertificateRequest>): IssueClientCertificateRequest {
+    return IssueClientCertificateRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<IssueClientCertificateRequest>, I>>(
-    object: I,
-  ): IssueClientCertificateRequest {
+  fromPartial(object: DeepPartial<IssueClientCertificateRequest>): IssueClientCertificateRequest {
     const message = createBaseIssueClientCertificateRequest();
     message.name = object.name ?? "";
     message.publicKey = object.publicKey ?? noBytes;
@@ -582,12 +580,10 @@ export const IssueClientCertificateResponse: MessageFns<IssueClientCertificateRe
     }
   },
 
-  create<I extends Exact<DeepPartial<IssueClientCertificateResponse>, I>>(base?: I): IssueClientCertificateResponse {
-    return IssueClientCertificateResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<IssueClientCertificateResponse>): IssueClientCertificateResponse {
+    return IssueClientCertificateResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<IssueClientCertificateResponse>, I>>(
-    object: I,
-  ): IssueClientCertificateResponse {
+  fromPartial(object: DeepPartial<IssueClientCertificateResponse>): IssueClientCertificateResponse {
     const message = createBaseIssueClientCertificateResponse();
     message.chain = object.chain ?? "";
     message.authority = object.authority ?? "";
@@ -674,10 +670,10 @@ export const ProveAuthorityRequest: MessageFns<ProveAuthorityRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ProveAuthorityRequest>, I>>(base?: I): ProveAuthorityRequest {
-    return ProveAuthorityRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ProveAuthorityRequest>): ProveAuthorityRequest {
+    return ProveAuthorityRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ProveAuthorityRequest>, I>>(object: I): ProveAuthorityRequest {
+  fromPartial(object: DeepPartial<ProveAuthorityRequest>): ProveAuthorityRequest {
     const message = createBaseProveAuthorityRequest();
     message.accessKey = object.accessKey ?? "";
     message.atSeconds = object.atSeconds ?? 0;
@@ -743,10 +739,10 @@ export const ProveAuthorityResponse: MessageFns<ProveAuthorityResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ProveAuthorityResponse>, I>>(base?: I): ProveAuthorityResponse {
-    return ProveAuthorityResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ProveAuthorityResponse>): ProveAuthorityResponse {
+    return ProveAuthorityResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ProveAuthorityResponse>, I>>(object: I): ProveAuthorityResponse {
+  fromPartial(object: DeepPartial<ProveAuthorityResponse>): ProveAuthorityResponse {
     const message = createBaseProveAuthorityResponse();
     message.proof = object.proof ?? noBytes;
     message.clusterId = object.clusterId ?? "";
@@ -799,10 +795,10 @@ export const ShareAuthorityRequest: MessageFns<ShareAuthorityRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ShareAuthorityRequest>, I>>(base?: I): ShareAuthorityRequest {
-    return ShareAuthorityRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ShareAuthorityRequest>): ShareAuthorityRequest {
+    return ShareAuthorityRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ShareAuthorityRequest>, I>>(object: I): ShareAuthorityRequest {
+  fromPartial(object: DeepPartial<ShareAuthorityRequest>): ShareAuthorityRequest {
     const message = createBaseShareAuthorityRequest();
     message.joinToken = object.joinToken ?? "";
     return message;
@@ -887,10 +883,10 @@ export const ShareAuthorityResponse: MessageFns<ShareAuthorityResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ShareAuthorityResponse>, I>>(base?: I): ShareAuthorityResponse {
-    return ShareAuthorityResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ShareAuthorityResponse>): ShareAuthorityResponse {
+    return ShareAuthorityResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ShareAuthorityResponse>, I>>(object: I): ShareAuthorityResponse {
+  fromPartial(object: DeepPartial<ShareAuthorityResponse>): ShareAuthorityResponse {
     const message = createBaseShareAuthorityResponse();
     message.clusterId = object.clusterId ?? "";
     message.chain = object.chain ?? "";
@@ -1089,10 +1085,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -1107,6 +1099,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

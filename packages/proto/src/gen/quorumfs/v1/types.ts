@@ -589,10 +589,10 @@ export const Ballot: MessageFns<Ballot> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Ballot>, I>>(base?: I): Ballot {
-    return Ballot.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Ballot>): Ballot {
+    return Ballot.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Ballot>, I>>(object: I): Ballot {
+  fromPartial(object: DeepPartial<Ballot>): Ballot {
     const message = createBaseBallot();
     message.counter = object.counter ?? 0;
     message.node = object.node ?? 0;
@@ -657,10 +657,10 @@ export const RequestMark: MessageFns<RequestMark> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RequestMark>, I>>(base?: I): RequestMark {
-    return RequestMark.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<RequestMark>): RequestMark {
+    return RequestMark.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<RequestMark>, I>>(object: I): RequestMark {
+  fromPartial(object: DeepPartial<RequestMark>): RequestMark {
     const message = createBaseRequestMark();
     message.requestId = object.requestId ?? noBytes;
     message.counter = object.counter ?? 0;
@@ -815,10 +815,10 @@ export const Value: MessageFns<Value> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Value>, I>>(base?: I): Value {
-    return Value.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Value>): Value {
+    return Value.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Value>, I>>(object: I): Value {
+  fromPartial(object: DeepPartial<Value>): Value {
     const message = createBaseValue();
     message.tombstone = object.tombstone ?? false;
     message.version = (object.version !== undefined && object.version !== null)
@@ -911,10 +911,10 @@ export const Value_AttributesEntry: MessageFns<Value_AttributesEntry> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Value_AttributesEntry>, I>>(base?: I): Value_AttributesEntry {
-    return Value_AttributesEntry.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Value_AttributesEntry>): Value_AttributesEntry {
+    return Value_AttributesEntry.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Value_AttributesEntry>, I>>(object: I): Value_AttributesEntry {
+  fromPartial(object: DeepPartial<Value_AttributesEntry>): Value_AttributesEntry {
     const message = createBaseValue_AttributesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
@@ -989,10 +989,10 @@ export const Manifest: MessageFns<Manifest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Manifest>, I>>(base?: I): Manifest {
-    return Manifest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Manifest>): Manifest {
+    return Manifest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Manifest>, I>>(object: I): Manifest {
+  fromPartial(object: DeepPartial<Manifest>): Manifest {
     const message = createBaseManifest();
     message.extents = object.extents?.map((e) => Extent.fromPartial(e)) || [];
     message.pages = (object.pages !== undefined && object.pages !== null)
@@ -1106,10 +1106,10 @@ export const Extent: MessageFns<Extent> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Extent>, I>>(base?: I): Extent {
-    return Extent.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Extent>): Extent {
+    return Extent.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Extent>, I>>(object: I): Extent {
+  fromPartial(object: DeepPartial<Extent>): Extent {
     const message = createBaseExtent();
     message.upload = object.upload ?? noBytes;
     message.first = object.first ?? 0;
@@ -1407,10 +1407,10 @@ export const Bucket: MessageFns<Bucket> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Bucket>, I>>(base?: I): Bucket {
-    return Bucket.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Bucket>): Bucket {
+    return Bucket.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Bucket>, I>>(object: I): Bucket {
+  fromPartial(object: DeepPartial<Bucket>): Bucket {
     const message = createBaseBucket();
     message.id = object.id ?? 0;
     message.name = object.name ?? "";
@@ -1551,10 +1551,10 @@ export const BucketSnapshots: MessageFns<BucketSnapshots> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketSnapshots>, I>>(base?: I): BucketSnapshots {
-    return BucketSnapshots.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketSnapshots>): BucketSnapshots {
+    return BucketSnapshots.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketSnapshots>, I>>(object: I): BucketSnapshots {
+  fromPartial(object: DeepPartial<BucketSnapshots>): BucketSnapshots {
     const message = createBaseBucketSnapshots();
     message.revision = object.revision ?? 0;
     message.epoch = object.epoch ?? 0;
@@ -1627,10 +1627,10 @@ export const SnapshotIds: MessageFns<SnapshotIds> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SnapshotIds>, I>>(base?: I): SnapshotIds {
-    return SnapshotIds.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<SnapshotIds>): SnapshotIds {
+    return SnapshotIds.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<SnapshotIds>, I>>(object: I): SnapshotIds {
+  fromPartial(object: DeepPartial<SnapshotIds>): SnapshotIds {
     const message = createBaseSnapshotIds();
     message.ids = object.ids?.map((e) => e) || [];
     return message;
@@ -1818,10 +1818,10 @@ export const Snapshot: MessageFns<Snapshot> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Snapshot>, I>>(base?: I): Snapshot {
-    return Snapshot.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Snapshot>): Snapshot {
+    return Snapshot.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Snapshot>, I>>(object: I): Snapshot {
+  fromPartial(object: DeepPartial<Snapshot>): Snapshot {
     const message = createBaseSnapshot();
     message.name = object.name ?? "";
     message.epoch = object.epoch ?? 0;
@@ -1894,10 +1894,10 @@ export const BucketPolicyState: MessageFns<BucketPolicyState> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketPolicyState>, I>>(base?: I): BucketPolicyState {
-    return BucketPolicyState.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketPolicyState>): BucketPolicyState {
+    return BucketPolicyState.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketPolicyState>, I>>(object: I): BucketPolicyState {
+  fromPartial(object: DeepPartial<BucketPolicyState>): BucketPolicyState {
     const message = createBaseBucketPolicyState();
     message.revision = object.revision ?? 0;
     message.denies = object.denies ?? false;
@@ -1972,10 +1972,10 @@ export const BucketStore: MessageFns<BucketStore> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketStore>, I>>(base?: I): BucketStore {
-    return BucketStore.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketStore>): BucketStore {
+    return BucketStore.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketStore>, I>>(object: I): BucketStore {
+  fromPartial(object: DeepPartial<BucketStore>): BucketStore {
     const message = createBaseBucketStore();
     message.scheme = (object.scheme !== undefined && object.scheme !== null)
       ? Scheme.fromPartial(object.scheme)
@@ -2042,10 +2042,10 @@ export const Scheme: MessageFns<Scheme> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Scheme>, I>>(base?: I): Scheme {
-    return Scheme.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Scheme>): Scheme {
+    return Scheme.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Scheme>, I>>(object: I): Scheme {
+  fromPartial(object: DeepPartial<Scheme>): Scheme {
     const message = createBaseScheme();
     message.data = object.data ?? 0;
     message.parity = object.parity ?? 0;
@@ -2109,10 +2109,10 @@ export const StorageClass: MessageFns<StorageClass> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StorageClass>, I>>(base?: I): StorageClass {
-    return StorageClass.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StorageClass>): StorageClass {
+    return StorageClass.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StorageClass>, I>>(object: I): StorageClass {
+  fromPartial(object: DeepPartial<StorageClass>): StorageClass {
     const message = createBaseStorageClass();
     message.name = object.name ?? "";
     message.scheme = (object.scheme !== undefined && object.scheme !== null)
@@ -2189,10 +2189,10 @@ export const Quorums: MessageFns<Quorums> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<Quorums>, I>>(base?: I): Quorums {
-    return Quorums.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<Quorums>): Quorums {
+    return Quorums.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<Quorums>, I>>(object: I): Quorums {
+  fromPartial(object: DeepPartial<Quorums>): Quorums {
     const message = createBaseQuorums();
     message.replicas = object.replicas ?? 0;
     message.read = object.read ?? 0;
@@ -2246,10 +2246,10 @@ export const ObjectLock: MessageFns<ObjectLock> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ObjectLock>, I>>(base?: I): ObjectLock {
-    return ObjectLock.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ObjectLock>): ObjectLock {
+    return ObjectLock.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ObjectLock>, I>>(object: I): ObjectLock {
+  fromPartial(object: DeepPartial<ObjectLock>): ObjectLock {
     const message = createBaseObjectLock();
     message.defaultRetention = (object.defaultRetention !== undefined && object.defaultRetention !== null)
       ? DefaultRetention.fromPartial(object.defaultRetention)
@@ -2325,10 +2325,10 @@ export const DefaultRetention: MessageFns<DefaultRetention> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<DefaultRetention>, I>>(base?: I): DefaultRetention {
-    return DefaultRetention.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<DefaultRetention>): DefaultRetention {
+    return DefaultRetention.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<DefaultRetention>, I>>(object: I): DefaultRetention {
+  fromPartial(object: DeepPartial<DefaultRetention>): DefaultRetention {
     const message = createBaseDefaultRetention();
     message.mode = object.mode ?? 0;
     message.days = object.days ?? undefined;
@@ -2393,10 +2393,10 @@ export const BucketFeed: MessageFns<BucketFeed> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketFeed>, I>>(base?: I): BucketFeed {
-    return BucketFeed.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketFeed>): BucketFeed {
+    return BucketFeed.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketFeed>, I>>(object: I): BucketFeed {
+  fromPartial(object: DeepPartial<BucketFeed>): BucketFeed {
     const message = createBaseBucketFeed();
     message.epoch = object.epoch ?? 0;
     message.keepMs = object.keepMs ?? 0;
@@ -2482,10 +2482,10 @@ export const ProcessFacts: MessageFns<ProcessFacts> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ProcessFacts>, I>>(base?: I): ProcessFacts {
-    return ProcessFacts.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ProcessFacts>): ProcessFacts {
+    return ProcessFacts.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ProcessFacts>, I>>(object: I): ProcessFacts {
+  fromPartial(object: DeepPartial<ProcessFacts>): ProcessFacts {
     const message = createBaseProcessFacts();
     message.wallMs = object.wallMs ?? 0;
     message.runtimeVersion = object.runtimeVersion ?? "";
@@ -2551,10 +2551,10 @@ export const NodeFailure: MessageFns<NodeFailure> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<NodeFailure>, I>>(base?: I): NodeFailure {
-    return NodeFailure.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<NodeFailure>): NodeFailure {
+    return NodeFailure.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<NodeFailure>, I>>(object: I): NodeFailure {
+  fromPartial(object: DeepPartial<NodeFailure>): NodeFailure {
     const message = createBaseNodeFailure();
     message.node = object.node ?? 0;
     message.reason = object.reason ?? "";
@@ -2789,10 +2789,10 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ErrorDetail>, I>>(base?: I): ErrorDetail {
-    return ErrorDetail.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ErrorDetail>): ErrorDetail {
+    return ErrorDetail.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ErrorDetail>, I>>(object: I): ErrorDetail {
+  fromPartial(object: DeepPartial<ErrorDetail>): ErrorDetail {
     const message = createBaseErrorDetail();
     message.code = object.code ?? 0;
     message.message = object.message ?? "";
@@ -2881,10 +2881,10 @@ export const StorePosition: MessageFns<StorePosition> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StorePosition>, I>>(base?: I): StorePosition {
-    return StorePosition.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StorePosition>): StorePosition {
+    return StorePosition.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StorePosition>, I>>(object: I): StorePosition {
+  fromPartial(object: DeepPartial<StorePosition>): StorePosition {
     const message = createBaseStorePosition();
     message.incarnation = object.incarnation ?? 0;
     message.runId = object.runId ?? noBytes;
@@ -2938,10 +2938,10 @@ export const StoreHistory: MessageFns<StoreHistory> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<StoreHistory>, I>>(base?: I): StoreHistory {
-    return StoreHistory.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<StoreHistory>): StoreHistory {
+    return StoreHistory.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<StoreHistory>, I>>(object: I): StoreHistory {
+  fromPartial(object: DeepPartial<StoreHistory>): StoreHistory {
     const message = createBaseStoreHistory();
     message.starts = object.starts?.map((e) => StorePosition.fromPartial(e)) || [];
     return message;
@@ -3175,10 +3175,10 @@ export const BucketSite: MessageFns<BucketSite> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<BucketSite>, I>>(base?: I): BucketSite {
-    return BucketSite.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<BucketSite>): BucketSite {
+    return BucketSite.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<BucketSite>, I>>(object: I): BucketSite {
+  fromPartial(object: DeepPartial<BucketSite>): BucketSite {
     const message = createBaseBucketSite();
     message.role = object.role ?? "";
     message.peer = object.peer ?? "";
@@ -3269,10 +3269,10 @@ export const CopySchedule: MessageFns<CopySchedule> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<CopySchedule>, I>>(base?: I): CopySchedule {
-    return CopySchedule.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<CopySchedule>): CopySchedule {
+    return CopySchedule.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<CopySchedule>, I>>(object: I): CopySchedule {
+  fromPartial(object: DeepPartial<CopySchedule>): CopySchedule {
     const message = createBaseCopySchedule();
     message.every = object.every ?? "";
     message.keep = object.keep ?? 0;
@@ -3290,10 +3290,6 @@ type DeepPartial<T> = T extends Builtin ? T
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
 
-type KeysOfUnion<T> = T extends T ? keyof T : never;
-type Exact<P, I extends P> = P extends Builtin ? P
-  : P & { [K in keyof P]: Exact<P[K], I[K]> } & { [K in Exclude<keyof I, KeysOfUnion<P>>]: never };
-
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
@@ -3308,6 +3304,6 @@ function longToNumber(int64: { toString(): string }): number {
 interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
   decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
-  fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
+  create(base?: DeepPartial<T>): T;
+  fromPartial(object: DeepPartial<T>): T;
 }

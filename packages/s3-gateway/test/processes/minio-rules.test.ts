@@ -1,0 +1,153 @@
+/** Requests that surprised applications which came from MinIO. A real MinIO gives the same answers. */
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import aws4 from "aws4";
+import { isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
+import { CliBench } from "@quorumfs/test-support/cli";
+import { startOtherStore } from "@quorumfs/test-support/s3";
+
+function callerOf({ endpoint, credentials }) {
+  return async (line: string, { body = undefined, headers = {}, unsigned = {}, as = "root" } = {}) => {
+    const [method, path] = line.split(" ");
+    const request = { host: new URL(endpoint).host, service: "s3", region: "us-east-1", method, path, body };
+    const all = {
+      ...request,
+      headers: { ...(body && { "Content-Type": "text/plain" }), ...headers },
+      signQuery: as === "link",
+    };
+    const sent = as === "anonymous" ? all : aws4.sign(all, credentials);
+    const answer = await fetch(endpoint + sent.path, { method, body, headers: { ...sent.headers, ...unsigned } });
+    return { status: answer.status, headers: Object.fromEntries(answer.headers), text: await answer.text() };
+  };
+}
+
+const anonymous = { as: "anonymous" };
+const policyOf = (...Statement) => ({ body: JSON.stringify({ Version: "2012-10-17", Statement }) });
+const statement = (Effect, action, resource) => ({
+  Effect,
+  Principal: { AWS: ["*"] },
+  Action: [action],
+  Resource: [`arn:aws:s3:::${resource}`],
+});
+const unlisted = (bucket) =>
+  policyOf(statement("Deny", "s3:ListBucket", bucket), statement("Allow", "s3:GetObject", `${bucket}/*`));
+const start = (hasMinioRules) => startCluster({ nodes: 1, s3: true, superNode: { partitions: 8, hasMinioRules } });
+
+describe.each(["--minio-rules", ...(isInstalled("minio") ? ["MinIO"] : [])])("with %s", (name) => {
+  let store, ask;
+
+  beforeAll(async () => {
+    store = await (name === "MinIO" ? startOtherStore("minio") : start(true));
+    ask = callerOf(
+      name === "MinIO" ? { endpoint: store.url, credentials: await store.s3.config.credentials() } : store.s3,
+    );
+    await ask("PUT /app");
+    await ask("PUT /app/a", { body: "hello" });
+    expect(await ask("PUT /app?policy", unlisted("app"))).toMatchObject({ status: 204 });
+  });
+  afterAll(() => store[Symbol.asyncDispose]());
+
+  test("a Deny for * binds only anonymous callers, and the policy reads as it was saved", async () => {
+    expect(await ask("GET /app")).toMatchObject({ status: 200 });
+    expect(await ask("GET /app", anonymous)).toMatchObject({ status: 403 });
+    expect(JSON.parse((await ask("GET /app?policy")).text)).toEqual(JSON.parse(unlisted("app").body));
+  });
+
+  test("a key loses its leading slash", async () => {
+    await ask("PUT /app//users/1.png", { body: "picture" });
+    expect(await ask("GET /app/users/1.png", anonymous)).toMatchObject({ text: "picture" });
+  });
+
+  test("a copy may send x-amz-expiration back", async () => {
+    const headers = { "x-amz-copy-source": "/app/a", "x-amz-expiration": 'rule-id="old"' };
+    expect(await ask("PUT /app/copy", { headers })).toMatchObject({ status: 200 });
+  });
+
+  test("a CDN may add its header to a signed link", async () => {
+    expect(await ask("GET /app/a", { as: "link", unsigned: { "X-Amz-Cf-Id": "1" } })).toMatchObject({ text: "hello" });
+  });
+
+  test("a public link may ask for a download", async () => {
+    const { headers } = await ask("GET /app/a?response-content-disposition=attachment", anonymous);
+    expect(headers["content-disposition"]).toBe("attachment");
+  });
+
+  test("a completion's root element may have any name", async () => {
+    const [, id] = /<UploadId>(.*?)</.exec((await ask("POST /app/parts?uploads")).text);
+    const { headers } = await ask(`PUT /app/parts?partNumber=1&uploadId=${id}`, { body: "part" });
+    const body = `<MultipartUpload><Part><PartNumber>1</PartNumber><ETag>${headers.etag}</ETag></Part></MultipartUpload>`;
+    await ask(`POST /app/parts?uploadId=${id}`, { body });
+    expect(await ask("GET /app/parts")).toMatchObject({ text: "part" });
+  });
+
+  test("the last bytes of an empty object can be read", async () => {
+    await ask("PUT /app/empty");
+    expect(await ask("GET /app/empty", { unsigned: { range: "bytes=-8" } })).toMatchObject({ status: 206, text: "" });
+  });
+
+  test.each([
+    ["0", undefined],
+    ["Fri, 01 Jan 2100 00:00:00 GMT", "Fri, 01 Jan 2100 00:00:00 GMT"],
+  ])("for Expires: %s, mc gets %s", async (expires, expected) => {
+    await ask("PUT /app/dated", { body: "x", headers: { expires } });
+    const { status, headers } = await ask("GET /app/dated", {
+      unsigned: { "user-agent": "MinIO (linux) minio-go/v7" },
+    });
+    expect([status, headers.expires]).toEqual([200, expected]);
+  });
+
+  test("a policy without statements closes the bucket", async () => {
+    expect(await ask("PUT /app?policy", policyOf())).toMatchObject({ status: 204 });
+    expect(await ask("GET /app/a", anonymous)).toMatchObject({ status: 403 });
+  });
+});
+
+test("--minio-rules covers the first bucket, but no copy of another, and no internal one", async () => {
+  await using cluster = await start(true);
+  const { buckets } = await cluster.client();
+  await buckets.create("restored", { ignoresMinioRules: true });
+  await buckets.create(".internal");
+  const meaningOf = async (name) => (await buckets.settings(name)).settings.policyMeaning;
+  expect(await Promise.all(["files", "restored", ".internal"].map(meaningOf))).toEqual(["minio", undefined, undefined]);
+});
+
+describe("by default", () => {
+  let cluster, fs, ask;
+
+  beforeAll(async () => {
+    cluster = await start(false);
+    [fs, ask] = [await cluster.client(), callerOf(cluster.s3)];
+    await ask("PUT /app");
+    await ask("PUT /app?policy", unlisted("app"));
+    await ask("PUT /app//users/1.png", { body: "picture" });
+  });
+  afterAll(() => cluster.close());
+
+  test("the refusals and doctor name the setting", async () => {
+    const text = expect.stringContaining("--minio-rules");
+    expect(await ask("GET /app")).toMatchObject({ status: 403, text });
+    expect(await ask("GET /app/users/1.png", anonymous)).toMatchObject({ status: 404, text });
+    expect(await ask("GET /app", anonymous)).not.toMatchObject({ text });
+    expect(await ask("GET /app/missing")).not.toMatchObject({ text });
+    const bench = new CliBench(fs);
+    await waitUntil("doctor has found both", async () => {
+      const { out } = await bench.run(["doctor", "-o", "json"], { connectTo: () => cluster.client() });
+      return out.match(/--minio-rules/g)?.length === 2;
+    }).finally(() => bench.close());
+  });
+
+  test.each(["content-type=text/html", "content-disposition=inline"])("a public link cannot set %s", async (header) => {
+    expect(await ask(`GET /app//users/1.png?response-${header}`, anonymous)).toMatchObject({ status: 400 });
+  });
+
+  test("saving a policy again never changes whom its Deny binds", async () => {
+    const statusAfter = async (change) => {
+      await fs.buckets.setSettings("app", change);
+      await ask("PUT /app?policy", unlisted("app"));
+      return (await ask("GET /app")).status;
+    };
+    expect(await statusAfter({ policyMeaning: "minio" })).toBe(403);
+    expect(await statusAfter({ policy: null })).toBe(200);
+    // As in an imported bucket, only the policy itself has MinIO's meaning now.
+    expect(await statusAfter({ policyMeaning: null })).toBe(200);
+  });
+});
