@@ -2123,6 +2123,7 @@ interface AppendOptions extends OperationOptions, ProgressOptions {
   readonly ifVersion?: number;
   /** See {@link MutationOptions}; needs `ifVersion`. Default: a fresh random one. */
   readonly requestId?: string;
+  /** Such an append does not wait for this client's earlier ones. */
   readonly ownUpload?: Pick<OwnUpload, "storageClass"> | undefined;
 }
 /** Which DataNodes a maintenance call goes to. */

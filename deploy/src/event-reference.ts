@@ -84,7 +84,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "overload.over": "",
 };
 
-/** Explains the events that may call for an action. The names and messages of the others say enough. */
+/** The events that may call for an action come first. */
 export function eventsTable(): string {
   const kinds = Object.keys(eventKinds).filter((kind): kind is EventKind => Object.hasOwn(advice, kind));
   const isRoutine = (kind: EventKind) => eventKinds[kind].severity === "info" && advice[kind] === "";
@@ -94,6 +94,9 @@ export function eventsTable(): string {
       .filter((kind) => !isRoutine(kind))
       .map((kind) => [`\`${kind}\``, eventKinds[kind].severity, eventKinds[kind].meaning, advice[kind]]),
   );
-  const routine = kinds.filter(isRoutine).map((kind) => `\`${kind}\``);
-  return `${notable}\n\nThe others have the severity \`info\`, and need no action: ${routine.join(", ")}.`;
+  const routine = table(
+    ["event", "meaning"],
+    kinds.filter(isRoutine).map((kind) => [`\`${kind}\``, eventKinds[kind].meaning]),
+  );
+  return `${notable}\n\nThe others have the severity \`info\`, and need no action:\n\n${routine}`;
 }

@@ -15,6 +15,7 @@ import { describeServers } from "./manual/servers.js";
 import { describeServices } from "./manual/services.js";
 import { describeSuperNodes } from "./manual/supernodes.js";
 import { describeTracing } from "./manual/tracing.js";
+import { describeTutorial } from "./manual/tutorial.js";
 import { describePackage } from "./package.js";
 import { describeRelease } from "./release.js";
 import { timeoutMs } from "./shell.js";
@@ -31,6 +32,7 @@ describe("installed", () => {
   // The soak suite has no further variants of these.
   outsideSoak("manual", () => {
     describeOneMachine(installation);
+    describeTutorial(installation);
     describeSuperNodes(installation);
     describeSecurity(installation);
     describeServers(installation);

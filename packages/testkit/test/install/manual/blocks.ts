@@ -9,6 +9,7 @@ export const repository = fileURLToPath(new URL("../../../../../", import.meta.u
 
 const pages = [
   "README.md",
+  "docs/TUTORIAL.md",
   "docs/OPERATIONS.md",
   "docs/MACHINES.md",
   "docs/MONITORING.md",
