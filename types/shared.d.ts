@@ -1134,11 +1134,18 @@ interface AccessKeySet {
   readonly clusterId: string;
   /** Grows with every change. */
   readonly revision: number;
+  /** Set if the secrets are those of `revision`, but what they may do is that of this later revision. */
+  readonly rightsRevision?: number | undefined;
   readonly credentials: readonly AccessCredential[];
   /** What requests without a key may do. */
   readonly anonymousRules: readonly AccessRule[];
   /** Absent if there are none. */
   readonly documents?: readonly AccessDocument[];
+}
+/** An {@link AccessKeySet} without its secrets, packed for servers that reach no SuperNode. */
+interface KeyRights {
+  readonly revision: number;
+  readonly packed: Uint8Array;
 }
 /** A rule applies to what matches all of its filters, and needs at least one action. Days are whole numbers from 1. */
 interface LifecycleRule {
@@ -2386,6 +2393,25 @@ interface ExportedAccessKey extends Omit<KeyGrants, "trust"> {
     readonly expiresAtMs: number;
   }[];
 }
+/** The servers that may still go by earlier keys, groups and policies. */
+interface UnconfirmedServers {
+  /** The ids of DataNodes. */
+  readonly nodes: readonly number[];
+  /** The addresses of S3 gateways. */
+  readonly gateways: readonly string[];
+}
+interface RevocationsOptions extends OperationOptions {
+  /**
+   * The previous result. The DataNode of an unused single machine then waits up to four seconds for news, on top of
+   * `timeoutMs`.
+   */
+  readonly known?: ReadonlyMap<string, number>;
+  /** The caller's keys. While no SuperNode is in reach, they are given the later rights that a DataNode has. */
+  readonly cache?: {
+    readonly rightsRevision: number;
+    adopt(rights: KeyRights): Promise<void>;
+  };
+}
 interface CreateAccessKeyOptions extends OperationOptions {
   /**
    * Rules like `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`, `list` and
@@ -2449,7 +2475,7 @@ interface RotateAccessKeyOptions extends OperationOptions {
 }
 /**
  * Access keys. The SuperNode stores them, and services such as the S3 gateway watch them. Changes reach those services
- * within a second, or once they can reach the SuperNode again.
+ * within a second. One that reaches only a DataNode learns within seconds of all but new secrets.
  *
  * @throws QuorumError `unavailable` if no SuperNode answers, `not_found` if there is no key with this name, and
  * `unknown_outcome` from calls that change something (check with {@link AccessKeys.list}); `precondition_failed` for a
@@ -2487,17 +2513,18 @@ interface AccessKeys {
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
   /**
+   * Waits until all servers enforce the keys, groups and named policies as they are now, for about eight seconds at
+   * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
+   *
+   * @returns the servers that have not confirmed: they are down, cut off, or DataNodes of a release before 0.6.0
+   * @throws QuorumError `precondition_failed` if the SuperNode runs such a release
+   */
+  confirm(options?: OperationOptions): Promise<UnconfirmedServers>;
+  /**
    * For gateways: the times of the revocations that DataNodes have received, by key name. {@link watch} lacks those
    * that were made while no SuperNode was up. Asks three DataNodes at random, and leaves out those that do not answer.
-   *
-   * @param options.known the previous result. The DataNode of an unused single machine then waits up to four seconds
-   *   for news, on top of `timeoutMs`.
    */
-  revocations(
-    options?: OperationOptions & {
-      readonly known?: ReadonlyMap<string, number>;
-    },
-  ): Promise<ReadonlyMap<string, number>>;
+  revocations(options?: RevocationsOptions): Promise<ReadonlyMap<string, number>>;
   /**
    * Removes the rules by which the key `anonymous` opens a bucket, and that key if it has no others. Needs the `admin`
    * right on the bucket; for a `dryRun`, any right is enough.
@@ -5310,6 +5337,7 @@ export {
   type RestoreOptions,
   type RestoreSnapshotOptions,
   type RevocationResult,
+  type RevocationsOptions,
   type Right,
   type RoleTrust,
   type RoleTrustOptions,
@@ -5354,6 +5382,7 @@ export {
   type Traced,
   Tracer,
   type TransferProgress,
+  type UnconfirmedServers,
   type UnfinishedUpload,
   type UnfinishedUploads,
   type UploadOptions,

@@ -39,6 +39,7 @@ export type {
   ChangedAccessKey,
   SetAccessKeyOptions,
 } from "./admin/access-keys.js";
+export type { RevocationsOptions, UnconfirmedServers } from "./admin/revocation.js";
 export type {
   AdminCaller,
   AdminRequest,

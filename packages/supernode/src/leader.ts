@@ -19,6 +19,7 @@ import type { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts, VolumeMeasurement } from "@quorumfs/service/process";
 import { AccessKeys } from "./access/access-keys.js";
 import { accessRoutes } from "./access/access-routes.js";
+import { awaitKeysRoute } from "./access/await-keys.js";
 import { Documents } from "./access/documents.js";
 import { explainRoutes } from "./access/explain-routes.js";
 import { GatewayKeys } from "./access/gateway-keys.js";
@@ -351,6 +352,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       clock,
       stopping: stopping.signal,
     }),
+    awaitKeysRoute({ keys, state, gatewayList, confirmations, clock }),
     administerRoute({ keys, knownKeys, documents, confirmations, settings, random }),
     ...explainRoutes({ state, dataNodes, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),

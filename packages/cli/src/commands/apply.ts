@@ -1,6 +1,7 @@
 import { readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
+import { noteUnconfirmed } from "../output/access-change.js";
 import type { Step } from "../declare/step.js";
 
 /** Loaded on demand, so that other commands do not wait for the YAML library. */
@@ -45,9 +46,13 @@ export const apply = command({
     } finally {
       await rows.end();
     }
+    const changesRights = steps.some(({ action, kind }) => action !== "create" && accessKinds.includes(kind));
+    if (changesRights && !dryRun) await noteUnconfirmed(context);
     if (steps.length === 0 && context.printer.format === "table") await context.printer.one({}, "nothing to change");
   },
 });
+
+const accessKinds: readonly Step["kind"][] = ["key", "group", "policy", "role"];
 
 type Outcome = Required<Omit<Step, "entry" | "run">> & { readonly accessKey?: string; readonly secretKey?: string };
 

@@ -2,6 +2,7 @@ import { command, group } from "../command.js";
 import { operationOptions } from "../context.js";
 import { findNamed } from "../find-named.js";
 import { grantOptions, listOf } from "../options/grant-options.js";
+import { printAccessChange } from "../output/access-change.js";
 import { factBlock, grantsText } from "../output/access-text.js";
 import { tableText } from "../output/table.js";
 
@@ -27,7 +28,8 @@ const set = command({
     const policies = listOf(values.policy) ?? before?.policies ?? [];
     const changed = await access.setGroup(name, { allow, policies, disabled: values.disabled }, options);
     const disabled = values.disabled ?? before?.disabled ?? false;
-    await context.printer.one(
+    await printAccessChange(
+      context,
       { name, allow, policies, ...(disabled && { disabled }), changed },
       factBlock(name, [
         ["status", disabled ? ["disabled: its members are refused everything"] : []],
@@ -87,7 +89,11 @@ function membership(verb: "add" | "remove", describe: string) {
       }
       for (const user of changed) await keys.set(user, options);
       const [field, words] = verb === "add" ? ["added", "added to"] : ["removed", "removed from"];
-      await context.printer.one({ name, [field]: changed }, `${changed.join(", ") || "nobody"} ${words} group ${name}`);
+      await printAccessChange(
+        context,
+        { name, [field]: changed },
+        `${changed.join(", ") || "nobody"} ${words} group ${name}`,
+      );
     },
   });
 }

@@ -5,6 +5,7 @@ import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { grantOptions, grantsOf } from "../options/grant-options.js";
 import { parseExpiry } from "../options/moment.js";
+import { noteUnconfirmed, printAccessChange } from "../output/access-change.js";
 import { factBlock, grantsText, keyFacts, noteUnreached } from "../output/access-text.js";
 import { tableText } from "../output/table.js";
 import { timeText } from "../output/wording.js";
@@ -112,7 +113,7 @@ const set = command({
       groups: grants.groups ?? (grants.allow?.length === 0 ? {} : undefined),
       expiresAt,
     });
-    await context.printer.one(key, keyBlock(key));
+    await printAccessChange(context, key, keyBlock(key));
   },
 });
 
@@ -165,7 +166,7 @@ const disable = command({
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();
     const key = await cluster.keys.disable(name, operationOptions(context));
-    await context.printer.one(key, `access key ${key.name} disabled`);
+    await printAccessChange(context, key, `access key ${key.name} disabled`);
   },
 });
 
@@ -200,7 +201,7 @@ const remove = command({
     const serviceAccounts = keys.flatMap((key) => (key.parent === name ? key.name : []));
     await cluster.keys.delete(name, operationOptions(context));
     const others = serviceAccounts.length === 0 ? "" : `, with its service accounts ${serviceAccounts.join(", ")}`;
-    await context.printer.one({ name, deleted: true, serviceAccounts }, `access key ${name} deleted${others}`);
+    await printAccessChange(context, { name, deleted: true, serviceAccounts }, `access key ${name} deleted${others}`);
   },
 });
 
@@ -224,6 +225,7 @@ const revoke = command({
       context.printer.note(
         "A policy or an ACL can still open a bucket; `quorumfs bucket set --public none` ends that.",
       );
+      await noteUnconfirmed(context);
     }
     noteUnreached(context.printer, { unreached });
   },
@@ -256,6 +258,7 @@ const rotate = command({
     const [, oldPair] = key.pairs;
     const old = key.trust ? "Earlier sessions work at most" : "The old secret works";
     if (oldPair?.expiresAt) context.printer.note(`${old} until ${timeText(oldPair.expiresAt)}.`);
+    await noteUnconfirmed(context);
   },
 });
 

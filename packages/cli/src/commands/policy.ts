@@ -3,6 +3,7 @@ import { readText } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { operationOptions } from "../context.js";
 import { findNamed } from "../find-named.js";
+import { printAccessChange } from "../output/access-change.js";
 import { tableText } from "../output/table.js";
 
 const set = command({
@@ -19,7 +20,7 @@ const set = command({
     const text = await readText(file, context.terminal);
     const { access } = await context.cluster();
     const changed = await access.setPolicy(name, text, operationOptions(context));
-    await context.printer.one({ name, changed }, `policy ${name} ${changed ? "saved" : "is unchanged"}`);
+    await printAccessChange(context, { name, changed }, `policy ${name} ${changed ? "saved" : "is unchanged"}`);
   },
 });
 
@@ -91,7 +92,8 @@ function attachment(verb: "attach" | "detach", describe: string) {
         changed = (await keys.set(key, { ...options, policies })).changed.length > 0;
       }
       const has = isAttach ? (changed ? "now has" : "already has") : changed ? "no longer has" : "does not have";
-      await context.printer.one(
+      await printAccessChange(
+        context,
         { name, key, group: groupName, attached: isAttach, changed },
         `${key === undefined ? "group" : "access key"} ${holder} ${has} policy ${name}`,
       );

@@ -7,6 +7,7 @@ import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { findNamed } from "../find-named.js";
 import { documentOf, grantOptions, grantsOf, listOf, splitPair } from "../options/grant-options.js";
+import { noteUnconfirmed, printAccessChange } from "../output/access-change.js";
 import { factBlock, keyFacts } from "../output/access-text.js";
 
 const text = { type: "string", requiresArg: true } as const;
@@ -97,6 +98,7 @@ const set = command({
     const change = { ...(await grantsOf(values, context.terminal)), trust: await trustOf(values, before, context) };
     const { keys } = await context.cluster();
     await print(await keys.set(name, { ...operationOptions(context), ...change }), context);
+    await noteUnconfirmed(context);
   },
 });
 
@@ -125,7 +127,7 @@ const remove = command({
   async run({ operands: [name = ""] }, context) {
     findNamed(await listRoles(context), "role", name);
     await (await context.cluster()).keys.delete(name, operationOptions(context));
-    await context.printer.one({ name, deleted: true }, `role ${name} deleted`);
+    await printAccessChange(context, { name, deleted: true }, `role ${name} deleted`);
   },
 });
 

@@ -29,7 +29,13 @@ import { required } from "../model/required.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import { requirePolicySupport } from "./access.js";
-import { listRevocations, revoke } from "./revocation.js";
+import {
+  confirmKeys,
+  listRevocations,
+  type RevocationsOptions,
+  revoke,
+  type UnconfirmedServers,
+} from "./revocation.js";
 
 export interface CreateAccessKeyOptions extends OperationOptions {
   /**
@@ -91,7 +97,7 @@ export interface RotateAccessKeyOptions extends OperationOptions {
 
 /**
  * Access keys. The SuperNode stores them, and services such as the S3 gateway watch them. Changes reach those services
- * within a second, or once they can reach the SuperNode again.
+ * within a second. One that reaches only a DataNode learns within seconds of all but new secrets.
  *
  * @throws QuorumError `unavailable` if no SuperNode answers, `not_found` if there is no key with this name, and
  * `unknown_outcome` from calls that change something (check with {@link AccessKeys.list}); `precondition_failed` for a
@@ -129,15 +135,18 @@ export interface AccessKeys {
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
   /**
+   * Waits until all servers enforce the keys, groups and named policies as they are now, for about eight seconds at
+   * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
+   *
+   * @returns the servers that have not confirmed: they are down, cut off, or DataNodes of a release before 0.6.0
+   * @throws QuorumError `precondition_failed` if the SuperNode runs such a release
+   */
+  confirm(options?: OperationOptions): Promise<UnconfirmedServers>;
+  /**
    * For gateways: the times of the revocations that DataNodes have received, by key name. {@link watch} lacks those
    * that were made while no SuperNode was up. Asks three DataNodes at random, and leaves out those that do not answer.
-   *
-   * @param options.known the previous result. The DataNode of an unused single machine then waits up to four seconds
-   *   for news, on top of `timeoutMs`.
    */
-  revocations(
-    options?: OperationOptions & { readonly known?: ReadonlyMap<string, number> },
-  ): Promise<ReadonlyMap<string, number>>;
+  revocations(options?: RevocationsOptions): Promise<ReadonlyMap<string, number>>;
   /**
    * Removes the rules by which the key `anonymous` opens a bucket, and that key if it has no others. Needs the `admin`
    * right on the bucket; for a `dryRun`, any right is enough.
@@ -224,6 +233,7 @@ export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: NodeChann
       await setEnabled(control, { name, enabled: false }, options);
       return { unreached: [] };
     },
+    confirm: (options = {}) => confirmKeys(watch, options),
     revocations: (options = {}) => listRevocations(watch, options),
     removeAnonymousRules: (bucket, options = {}) => removeAnonymousRules(control, bucket, options),
     watch: (options = {}) => watchKeys(watch, options),

@@ -1,5 +1,5 @@
-/** Revokes access keys and sessions at the SuperNode and at the DataNodes, which stand in for it while it is down. */
-import { type Clock, QuorumError, type Random, restTickMs } from "@quorumfs/core";
+/** Brings revocations and other changes of keys to and from the DataNodes, which stand in for a SuperNode out of reach. */
+import { type Clock, type KeyRights, QuorumError, type Random, restTickMs } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
@@ -13,6 +13,26 @@ export interface RevocationDeps {
   readonly random: Random;
 }
 
+/** The servers that may still go by earlier keys, groups and policies. */
+export interface UnconfirmedServers {
+  /** The ids of DataNodes. */
+  readonly nodes: readonly number[];
+  /** The addresses of S3 gateways. */
+  readonly gateways: readonly string[];
+}
+
+export interface RevocationsOptions extends OperationOptions {
+  /**
+   * The previous result. The DataNode of an unused single machine then waits up to four seconds for news, on top of
+   * `timeoutMs`.
+   */
+  readonly known?: ReadonlyMap<string, number>;
+  /** The caller's keys. While no SuperNode is in reach, they are given the later rights that a DataNode has. */
+  readonly cache?: { readonly rightsRevision: number; adopt(rights: KeyRights): Promise<void> };
+}
+
+/** Includes the DataNode's search for a SuperNode. */
+const offerTimeoutMs = 4_000;
 /** A SuperNode that hangs delays a revocation by this long. */
 const superNodeTimeoutMs = 5_000;
 /** DataNodes forward revocations to each other, so a few know them all. */
@@ -46,9 +66,30 @@ function isRefusal({ code }: QuorumError): boolean {
   return ["not_found", "permission_denied", "precondition_failed", "invalid_argument"].includes(code);
 }
 
+export async function confirmKeys(
+  { control, nodes }: RevocationDeps,
+  options: OperationOptions,
+): Promise<UnconfirmedServers> {
+  const { rights, ...behind } = await control
+    .ask(AccessServiceService.awaitAccessKeys, {}, toCallOptions(options))
+    .catch((cause: unknown) => {
+      if (QuorumError.from(cause).code !== "internal") throw cause;
+      const message = "this cluster's SuperNode does not collect confirmations; upgrade it";
+      throw new QuorumError({ code: "precondition_failed", message, cause });
+    });
+  if (!rights) return behind;
+  // A gateway may reach any DataNode, and without TLS none has the rights yet.
+  const asked = [...nodes().keys()].filter((node) => behind.gateways.length > 0 || behind.nodes.includes(node));
+  const answers = await askNodes(nodes, { ...options, nodes: asked, timeoutMs: offerTimeoutMs }, (channel, call) =>
+    channel.unary(AccessServiceService.exchangeKeyRights, { offered: rights, isWanted: false }, call),
+  );
+  const confirmed = answers.flatMap(({ node, answer }) => (answer && answer.revision >= rights.revision ? node : []));
+  return { ...behind, nodes: behind.nodes.filter((node) => !confirmed.includes(node)) };
+}
+
 export async function listRevocations(
-  { nodes, random }: RevocationDeps,
-  { known, ...options }: OperationOptions & { readonly known?: ReadonlyMap<string, number> },
+  { control, nodes, random }: RevocationDeps,
+  { known, cache, ...options }: RevocationsOptions,
 ): Promise<ReadonlyMap<string, number>> {
   const ids = [...nodes().keys()];
   const first = Math.floor(random.fraction() * ids.length);
@@ -59,6 +100,16 @@ export async function listRevocations(
   const answers = await askNodes(nodes, { ...options, nodes: asked }, (channel, call) =>
     channel.unary(AccessServiceService.listRevocations, request, { ...call, timeoutMs: call.timeoutMs + waitMs }),
   );
+  const ahead = answers.filter(({ answer }) => cache && (answer?.rightsRevision ?? 0) > cache.rightsRevision);
+  if (cache && ahead.length > 0 && !(await control.channel.reachesLeader())) {
+    const members = ahead.flatMap(({ node }) => (nodes().has(node) ? node : []));
+    // After a failure, the cache is still behind at the next call.
+    await askNodes(nodes, { ...options, nodes: members }, async (channel, call) => {
+      const wanted = { offered: undefined, isWanted: true };
+      const { rights } = await channel.unary(AccessServiceService.exchangeKeyRights, wanted, call);
+      if (rights) await cache.adopt(rights);
+    });
+  }
   // Of two times for one name, the later one stays.
   return new Map(answers.flatMap(({ answer }) => [...(answer?.revokedAtMs ?? [])]).sort(([, a], [, b]) => a - b));
 }

@@ -69,9 +69,17 @@ export interface AccessKeySet {
   readonly clusterId: string;
   /** Grows with every change. */
   readonly revision: number;
+  /** Set if the secrets are those of `revision`, but what they may do is that of this later revision. */
+  readonly rightsRevision?: number | undefined;
   readonly credentials: readonly AccessCredential[];
   /** What requests without a key may do. */
   readonly anonymousRules: readonly AccessRule[];
   /** Absent if there are none. */
   readonly documents?: readonly AccessDocument[];
+}
+
+/** An {@link AccessKeySet} without its secrets, packed for servers that reach no SuperNode. */
+export interface KeyRights {
+  readonly revision: number;
+  readonly packed: Uint8Array;
 }

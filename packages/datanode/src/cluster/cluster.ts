@@ -72,6 +72,7 @@ export interface JoinOptions extends Omit<
   | "witnessWaitMs"
   | "onJoined"
   | "peers"
+  | "access"
   | "clock"
   | "random"
   | "log"
@@ -203,6 +204,7 @@ export class Cluster {
       witnessWaitMs,
       check,
       peers: this.peers,
+      access: this.#access,
       clock,
       random,
       log,

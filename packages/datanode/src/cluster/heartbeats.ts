@@ -19,6 +19,7 @@ export interface HeartbeatsOptions {
   /** Undefined while its writes complete. */
   readonly diskFault: () => string | undefined;
   readonly peers: Pick<Peers, "unreached">;
+  readonly access: { readonly keysRevision: number | undefined };
   readonly activity: Pick<ActivityReport, "take" | "skip">;
   readonly events: Pick<EventOutbox, "due" | "delivered" | "undelivered">;
   /** Partitions that this node is joining and has finished copying. */
@@ -92,6 +93,7 @@ export class Heartbeats {
             restMs: pace && restTickMs,
             fault,
             hasEnvelopes: store.hasEnvelopes,
+            keysRevision: this.#options.access.keysRevision,
             unreached: ranges.length > 0 ? { ranges } : undefined,
           });
         }

@@ -44,7 +44,7 @@ const restoredMessage =
 
 export interface MembershipOptions
   extends
-    Pick<HeartbeatsOptions, "load" | "activity" | "synced" | "diskFault" | "peers">,
+    Pick<HeartbeatsOptions, "load" | "activity" | "synced" | "diskFault" | "peers" | "access">,
     Pick<ClusterWatchOptions, "onLoads">,
     Pick<RefusalsOptions, "onRefused" | "onLeft" | "isForgiven" | "mayForgive" | "peersGoneBack" | "witnessWaitMs"> {
   readonly superNode: SuperNode;

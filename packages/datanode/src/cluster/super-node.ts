@@ -117,6 +117,10 @@ export class SuperNode {
     );
   }
 
+  isInReach(): Promise<boolean> {
+    return this.#leaderChannel().reachesLeader();
+  }
+
   async revokeAccessKey(request: RevokeAccessKeyRequest): Promise<void> {
     await this.#leaderChannel().unary(AccessServiceService.revokeAccessKey, request, { timeoutMs: callTimeoutMs });
   }

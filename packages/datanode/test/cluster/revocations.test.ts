@@ -6,6 +6,7 @@ import { Revocations } from "../../src/cluster/access/revocations.js";
 test("a person's sessions are revoked up to now, even if the operator's clock is behind", async () => {
   const nowMs = Date.parse("2030-06-01T12:00:00Z");
   const revocations = new Revocations({
+    rightsRevision: () => undefined,
     file: { write: async () => undefined },
     credentials: () => [],
     revoke: noop,
@@ -22,6 +23,7 @@ test("a node that rests keeps only a caller waiting that knows all, and only unt
   const clock = new VirtualClock();
   const pace = Object.assign(new Pace(clock), { mayRest: () => true });
   const revocations = new Revocations({
+    rightsRevision: () => undefined,
     file: { write: async () => undefined },
     credentials: () => [],
     revoke: noop,

@@ -31,6 +31,8 @@ const idleCheckEveryMs = 1000;
 /** A few redirects are enough, since each one means that the leader changed during the call. */
 const redirectsMax = 5;
 const learnedAddressesMax = 20;
+/** Long enough to turn to a relay. */
+const reachTimeoutMs = 2000;
 
 /** With this header, a caller asks a follower to pass its call on to the leader. */
 export const relayHeader = "quorumfs-relay";
@@ -98,6 +100,14 @@ export class LeaderChannel implements Channel {
     if (clusterId !== "") this.#generation = superNodes.generation;
     this.#learnedAddresses = superNodes.addresses;
     this.#scheduleLeaderCheck();
+  }
+
+  /** Whether a leader answers within two seconds, directly or through a follower. Never rejects. */
+  reachesLeader(): Promise<boolean> {
+    return this.unary(ControlServiceService.findLeader, {}, { timeoutMs: reachTimeoutMs }).then(
+      ({ leads, relayedTerm }) => leads || relayedTerm !== undefined,
+      () => false,
+    );
   }
 
   async unary<Request, Response>(

@@ -1,6 +1,7 @@
-/** While no SuperNode is up, or none is in reach of this gateway, only the DataNodes can tell it of revoked keys. */
+/** While no SuperNode is up, or none is in reach of this gateway, only the DataNodes can tell it of changed keys. */
 import type { QuorumFs } from "@quorumfs/client";
-import { alignedMs, type AccessKeys, type Clock, pause } from "@quorumfs/core";
+import { alignedMs, type Clock, pause } from "@quorumfs/core";
+import type { CachedAccessKeys } from "@quorumfs/service/access";
 
 const askEveryMs = 1000;
 const timeoutMs = 2000;
@@ -8,7 +9,7 @@ const timeoutMs = 2000;
 /** Resolves after the first answers, so that a restart does not bring a revoked key back. */
 export async function followRevocations(options: {
   readonly fs: Pick<QuorumFs, "keys">;
-  readonly keys: Pick<AccessKeys, "revoke">;
+  readonly keys: Pick<CachedAccessKeys, "revoke" | "rightsRevision" | "adopt">;
   readonly clock: Clock;
 }): Promise<{ close(): Promise<void> }> {
   const { fs, keys, clock } = options;
@@ -16,7 +17,7 @@ export async function followRevocations(options: {
   const { signal } = closing;
   let known: ReadonlyMap<string, number> | undefined;
   const ask = async (): Promise<void> => {
-    known = await fs.keys.revocations({ timeoutMs, signal, ...(known && { known }) });
+    known = await fs.keys.revocations({ timeoutMs, signal, cache: keys, ...(known && { known }) });
     for (const [name, atMs] of known) keys.revoke(name, atMs);
   };
   const repeat = async (): Promise<void> => {

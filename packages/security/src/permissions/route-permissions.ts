@@ -107,10 +107,12 @@ const stateQuery = {
 export const routePermissions = {
   // The handler checks the rights of a key, or of a gateway's caller. A gateway knows that one's secret anyway.
   "/quorumfs.v1.AccessService/Administer": "each request",
+  "/quorumfs.v1.AccessService/AwaitAccessKeys": operate,
   "/quorumfs.v1.AccessService/ConfirmAccessKeys": { nodes: ["gateway"] },
   "/quorumfs.v1.AccessService/CreateAccessKey": operate,
   "/quorumfs.v1.AccessService/CreateLink": "each request",
   "/quorumfs.v1.AccessService/DeleteAccessKey": operate,
+  "/quorumfs.v1.AccessService/ExchangeKeyRights": "each request",
   // This reveals nothing new: the same right can create a token for a gateway, and gateways receive the secrets.
   "/quorumfs.v1.AccessService/ExportAccessKeys": operateOrSite,
   "/quorumfs.v1.AccessService/ImportAccessKey": operate,

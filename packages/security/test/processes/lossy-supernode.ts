@@ -19,12 +19,29 @@ export async function startLossySuperNode() {
   const tls = new SuperNodeTls({ ...ports, files: authorityFiles(join(directory, "authority")), hosts: [] });
   const losses = new Map<string, () => void | Promise<void>>();
   const refused = new Set<string>();
+  const cutOff = new Set<string>();
+  const requireReached = ({ proved, identity }: CallContext): void => {
+    if (cutOff.has(identity.get("quorumfs-node") ?? proved?.name?.role ?? ""))
+      throw new QuorumError({ code: "unavailable", message: "the SuperNode is out of reach" });
+  };
   const lossy = (route: Route): Route => {
+    if (route.kind === "serverStream") {
+      return {
+        ...route,
+        async *handle(request: unknown, call: CallContext) {
+          for await (const message of route.handle(request, call)) {
+            requireReached(call);
+            yield message;
+          }
+        },
+      };
+    }
     if (route.kind !== "unary") return route;
     const method = route.method.path.replace(/.*\//, "");
     return {
       ...route,
       handle: async (request: unknown, call: CallContext) => {
+        requireReached(call);
         if (refused.has(method)) throw new QuorumError({ code: "unavailable", message: "the SuperNode is busy" });
         const answer = await route.handle(request, call);
         const onLoss = losses.get(method);
@@ -56,6 +73,9 @@ export async function startLossySuperNode() {
     address,
     directory,
     admin,
+    login,
+    /** Those whose calls and watches fail: the ids of DataNodes, and `gateway`. */
+    cutOff,
     /** The methods that are currently refused. */
     refused,
     /** Executes the next call of a method, then `onLoss`, and withholds the answer. Resolves when that has happened. */

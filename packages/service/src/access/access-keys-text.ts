@@ -6,10 +6,12 @@ const formatName = "quorumfs-access-keys-1";
 /** Earlier releases ignore a file with this name, instead of serving its keys without their policies. */
 const policiesFormatName = "quorumfs-access-keys-2";
 
-export function accessKeysText({ clusterId, revision, credentials, anonymousRules, documents }: AccessKeySet): string {
+export function accessKeysText(set: AccessKeySet): string {
+  const { clusterId, revision, rightsRevision, credentials, anonymousRules, documents } = set;
   const content = JSON.stringify({
     clusterId,
     revision,
+    rightsRevision,
     credentials: credentials.map(({ rules, dayKeys, ...credential }) => ({
       ...credential,
       rules: rules.map(formatAccessRule),

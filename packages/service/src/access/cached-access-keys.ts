@@ -6,13 +6,16 @@ import {
   BackOff,
   type Clock,
   type Directory,
+  type KeyRights,
   type Log,
   pause,
   QuorumError,
   type Random,
+  Semaphore,
 } from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
 import { accessKeysText, parseAccessKeysText } from "./access-keys-text.js";
+import { packRights, withRights } from "./key-rights.js";
 
 export interface CachedAccessKeysOptions {
   /** Yields the cluster's keys at once and after each change. Called again whenever the stream ends or fails. */
@@ -45,7 +48,10 @@ export class CachedAccessKeys {
   /** Aborting this skips the pause that follows the current attempt. */
   #skipPause = new AbortController();
   #becomeReady: () => void = () => undefined;
-  #currentSet: Pick<AccessKeySet, "clusterId" | "revision"> | undefined;
+  readonly #writes = new Semaphore({ unitsMax: 1 });
+  #currentSet: AccessKeySet | undefined;
+  /** The rights of the current set, once they have been packed or received. */
+  #packed: { readonly rights: KeyRights | undefined } | undefined;
   /** The last logged reason why the keys may be stale; undefined while they are up to date. */
   #loggedProblem: string | undefined;
   /** The time since which changes may have been missed; undefined while the watch is live. */
@@ -66,6 +72,33 @@ export class CachedAccessKeys {
   /** Undefined until the first set of keys is available. */
   get revision(): number | undefined {
     return this.#currentSet?.revision;
+  }
+
+  /** The revision whose rights are enforced, which after {@link adopt} is above {@link revision}; 0 without keys. */
+  get rightsRevision(): number {
+    return this.#currentSet?.rightsRevision ?? this.#currentSet?.revision ?? 0;
+  }
+
+  /** For a server that reaches no SuperNode; undefined if this one has none that it can pass on. */
+  get rights(): KeyRights | undefined {
+    const set = this.#currentSet;
+    // A set with adopted rights lacks the newer pairs, which another server would take for deleted.
+    if (set && set.rightsRevision === undefined) this.#packed ??= { rights: packRights(set) };
+    return this.#packed?.rights;
+  }
+
+  /**
+   * Enforces and saves the rights of a later revision, until the SuperNode sends keys again. Ignores all others.
+   *
+   * @throws QuorumError `invalid_argument` if they are damaged, or those of another cluster
+   */
+  async adopt(rights: KeyRights): Promise<void> {
+    if (!this.#currentSet || rights.revision <= this.rightsRevision || this.#closing.signal.aborted) return;
+    const set = withRights(this.#currentSet, rights);
+    this.#install(set);
+    this.#packed = { rights };
+    this.#options.log.info("access.rights-adopted", { revision: rights.revision });
+    await this.#save(set);
   }
 
   get directory(): Directory {
@@ -115,6 +148,7 @@ export class CachedAccessKeys {
     this.#closing.abort();
     this.reconnectNow();
     await this.#running;
+    await this.#writes.settled();
     this.#becomeReady();
   }
 
@@ -182,8 +216,13 @@ export class CachedAccessKeys {
     // Signing keys for single days are refreshed before they expire, without a new revision.
     if (currentSet?.revision === set.revision && !hasDayKeys) return;
     this.#install(set);
+    await this.#save(set);
+  }
+
+  async #save(set: AccessKeySet): Promise<void> {
+    const { file, log } = this.#options;
     try {
-      await file.write(accessKeysText(set));
+      await this.#writes.run(() => file.write(accessKeysText(set)));
     } catch (thrown) {
       log.error("access.cache-not-written", { file: file.path, reason: QuorumError.from(thrown).message });
     }
@@ -192,6 +231,7 @@ export class CachedAccessKeys {
   #install(set: AccessKeySet): void {
     this.#keys.install(set);
     this.#currentSet = set;
+    this.#packed = undefined;
     this.#becomeReady();
     this.#options.onChange?.();
   }

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type AccessKeySet, type Log, type LogFields, parseAccessRule, QuorumError } from "@quorumfs/core";
 import { waitUntil } from "@quorumfs/test-support";
 import { settle, VirtualClock } from "@quorumfs/test-support/fakes";
-import { CachedAccessKeys, privateFile } from "../../src/access/index.js";
+import { CachedAccessKeys, packRights, privateFile } from "../../src/access/index.js";
 
 let directory: string;
 let path: string;
@@ -218,4 +218,33 @@ test("the cache file stays private even if a world-readable draft was left behin
   await chmod(`${path}.${process.pid}.new`, 0o644);
   await cacheFromEarlierRun(setOf(2, ["B"]));
   expect((await stat(path)).mode & 0o777).toBe(0o600);
+});
+
+test("adopted rights survive a restart, and give way to the SuperNode's next keys", async () => {
+  await cacheFromEarlierRun(setOf(1, ["KEPT", "DELETED"]));
+  const first = await open(new Source());
+  await first.ready;
+  await first.adopt(packRights(setOf(3, ["KEPT", "NEW"])));
+  await first.close();
+
+  const source = new Source();
+  const second = await open(source);
+  await second.ready;
+  const known = () => ["KEPT", "DELETED", "NEW"].filter((accessKey) => second.find(accessKey));
+  expect([known(), second.rightsRevision, second.rights]).toEqual([["KEPT"], 3, undefined]);
+  source.publish(setOf(3, ["KEPT", "NEW"]));
+  second.reconnectNow();
+  await waitUntil("the new key has its secret", () => known().includes("NEW"));
+});
+
+test.each([
+  ["are damaged", () => ({ revision: 2, packed: Buffer.from("nonsense") })],
+  ["belong to another cluster", () => packRights(setOf(2, [], { clusterId: "c2" }))],
+  ["have another revision than they claim", () => ({ ...packRights(setOf(0, [])), revision: 2 })],
+])("rights that %s change nothing", async (_what, rights) => {
+  await cacheFromEarlierRun(setOf(1, ["A"]));
+  const keys = await open(new Source());
+  await keys.ready;
+  await expect(keys.adopt(rights())).rejects.toMatchObject({ code: "invalid_argument" });
+  expect(keys.find("A")).toBeDefined();
 });

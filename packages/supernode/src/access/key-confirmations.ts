@@ -1,9 +1,10 @@
 /** Which revision of the keys each gateway enforces, so that a change can be answered once all of them do. */
-import type { CancelSignal, Clock, Log } from "@quorumfs/core";
+import type { CallContext, Clock, Log } from "@quorumfs/core";
 import { Notifier } from "../notifier.js";
 
 interface Watcher {
   readonly peer: string;
+  readonly caller: string;
   revision: number;
   /** It has let a change wait in vain, and holds up no other until it confirms again. */
   isLate: boolean;
@@ -11,6 +12,11 @@ interface Watcher {
 
 /** Long enough for a busy gateway, and well below the time that a client waits for its answer. */
 const waitMsMax = 10_000;
+
+/** Ties a gateway's reports to its watches, of which it has one for each of its processes. */
+export function gatewayCallerOf({ principal, peer }: CallContext): string {
+  return principal?.kind === "gateway" ? principal.certificateId : peer.replace(/:\d+$/, "");
+}
 
 export class KeyConfirmations {
   readonly #watchers = new Map<string, Watcher>();
@@ -22,9 +28,10 @@ export class KeyConfirmations {
   }
 
   /** Expects confirmations from this watcher until its call ends. */
-  add(id: string, { peer, signal }: { readonly peer: string; readonly signal: CancelSignal }): void {
+  add(id: string, call: CallContext): void {
+    const { peer, signal } = call;
     if (signal.aborted) return;
-    const watcher = { peer, revision: 0, isLate: false };
+    const watcher = { peer, caller: gatewayCallerOf(call), revision: 0, isLate: false };
     this.#watchers.set(id, watcher);
     const remove = (): void => {
       if (this.#watchers.get(id) === watcher) this.#watchers.delete(id);
@@ -39,6 +46,12 @@ export class KeyConfirmations {
     watcher.revision = Math.max(watcher.revision, revision);
     watcher.isLate = false;
     this.#changed.announce();
+  }
+
+  /** Whether a gateway watches the keys, and all its processes enforce this revision. */
+  hasConfirmed(caller: string | undefined, revision: number): boolean {
+    const own = [...this.#watchers.values()].filter((watcher) => watcher.caller === caller);
+    return own.length > 0 && own.every((watcher) => watcher.revision >= revision);
   }
 
   /** Gives up on a gateway that does not answer: it must not keep the cluster from being administered. */

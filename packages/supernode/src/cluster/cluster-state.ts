@@ -55,6 +55,7 @@ interface Observation {
   readonly load: Load | undefined;
   /** The revision that the node has confirmed. */
   readonly revision: number;
+  readonly keysRevision?: number | undefined;
   /** For each partition that the node has finished taking over: the number of the layout in which it joined. */
   readonly synced: ReadonlyMap<number, number>;
 }
@@ -390,12 +391,15 @@ export class ClusterState {
   }
 
   /** Does not publish a revision: watchers get loads on their own schedule. */
-  setBeat(id: NodeId, beat: Pick<HeartbeatRequest, "load" | "revision" | "synced" | "commits" | "unreached">): void {
+  setBeat(
+    id: NodeId,
+    beat: Pick<HeartbeatRequest, "load" | "revision" | "synced" | "commits" | "unreached" | "keysRevision">,
+  ): void {
     const before = this.#observations.get(id);
     if (!before) return;
     const { load = before.load, revision, commits } = beat;
     const synced = new Map(beat.synced.map(({ partition, layout }) => [partition, layout]));
-    this.#observations.set(id, { ...before, load, revision, synced });
+    this.#observations.set(id, { ...before, load, revision, synced, keysRevision: beat.keysRevision });
     if (beat.unreached) this.#unreached.set(id, beat.unreached);
     else this.#unreached.delete(id);
     this.noteCommits(id, commits);
@@ -424,6 +428,11 @@ export class ClusterState {
       if (this.isCut({ from: peer, to: id })) return comparing(`DataNode ${peer} cannot reach it`);
     }
     return load;
+  }
+
+  /** The revision of the keys that the node enforces; undefined if it has not said. */
+  keysRevisionOf(id: NodeId): number | undefined {
+    return this.#observations.get(id)?.keysRevision;
   }
 
   /** Whether one DataNode reports that it cannot send votes to another. */

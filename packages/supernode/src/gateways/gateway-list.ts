@@ -36,6 +36,8 @@ interface Report extends Identity {
   readonly receivedAtMs: number;
   /** It comes from the store, and has the time of this leader's start. */
   readonly isInherited: boolean;
+  /** Who has sent it, as `gatewayCallerOf` says. */
+  readonly caller?: string | undefined;
 }
 
 export interface GatewayListOptions {
@@ -77,16 +79,10 @@ export class GatewayList {
   }
 
   /** @throws QuorumError `invalid_argument` */
-  addReport({
-    address,
-    url: urlText,
-    version,
-    stopping,
-    fault,
-    keyServiceFault,
-    heldKeys,
-    settings,
-  }: ReportGatewayRequest): void {
+  addReport(
+    { address, url: urlText, version, stopping, fault, keyServiceFault, heldKeys, settings }: ReportGatewayRequest,
+    caller?: string,
+  ): void {
     if ([address, urlText, version].some((text) => text.length > textCharsMax || !/^[!-~]+$/.test(text))) {
       throw invalidArgument(`a gateway's address, URL and version must each have 1 to ${textCharsMax} characters`);
     }
@@ -95,7 +91,10 @@ export class GatewayList {
     if (known?.url !== url || known.version !== version || known.stopping !== stopping) this.#unstored.add(address);
     const faults = { fault: fault?.slice(0, faultCharsMax), keyServiceFault: keyServiceFault?.slice(0, faultCharsMax) };
     const kept = [...(settings?.flags ?? [])].join().length <= settingsCharsMax ? settings : undefined;
-    this.#note({ address, url, version, stopping, heldKeys, settings: kept, ...faults }, { isInherited: false });
+    this.#note(
+      { address, url, version, stopping, heldKeys, settings: kept, ...faults },
+      { isInherited: false, caller },
+    );
     for (const report of this.#reports.values()) {
       if (this.#reports.size <= gatewaysMax) {
         if (this.#ageMs(report) < forgetAfterMs) break;
@@ -121,6 +120,17 @@ export class GatewayList {
         return isListed ? { address, url, version, lastSeenAtMs, up, settings, ...faults } : [];
       })
       .sort((a, b) => (a.address < b.address ? -1 : 1));
+  }
+
+  /** The gateways that have not said that they stop. A silent one may be cut off, and still serve. */
+  get unstopped(): readonly (Pick<Report, "address" | "caller"> & { readonly isSilent: boolean })[] {
+    return [...this.#reports.values()]
+      .filter(({ stopping }) => !stopping)
+      .map((report) => ({
+        address: report.address,
+        caller: report.caller,
+        isSilent: this.#ageMs(report) >= downAfterMs,
+      }));
   }
 
   /** When it changes, each gateway compares its named keys with the cluster's record again. */
@@ -173,7 +183,7 @@ export class GatewayList {
 
   #note(
     { address, url, version, stopping, fault, keyServiceFault, heldKeys, settings }: Identity,
-    { isInherited }: Pick<Report, "isInherited">,
+    { isInherited, caller }: Pick<Report, "isInherited" | "caller">,
   ): void {
     const { clock } = this.#options;
     const times = { lastSeenAtMs: clock.wallMs(), receivedAtMs: clock.nowMs() };
@@ -188,6 +198,7 @@ export class GatewayList {
       heldKeys,
       settings,
       isInherited,
+      caller,
       ...times,
     });
   }

@@ -1,5 +1,6 @@
 import { type Route, unaryRoute } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
+import { gatewayCallerOf } from "../access/key-confirmations.js";
 import { checkCallersCluster } from "../caller.js";
 import { createLink, type ShareLinkOptions } from "./share-links.js";
 
@@ -9,7 +10,7 @@ export function gatewayRoutes(options: ShareLinkOptions & { readonly clusterId: 
   return [
     unaryRoute(AccessServiceService.reportGateway, async (report, call) => {
       checkCallersCluster(call, clusterId);
-      gatewayList.addReport(report);
+      gatewayList.addReport(report, gatewayCallerOf(call));
       for (const name of report.usedKeys) keys.noteUse(name);
       return { keysRound: gatewayList.keysRound };
     }),

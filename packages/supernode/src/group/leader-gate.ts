@@ -21,7 +21,9 @@ import { notLeader, type Term } from "./term.js";
  * be long before this SuperNode leads.
  */
 const leaderMethods: readonly Method<unknown, unknown>[] = [
-  ...Object.values(AccessServiceService).filter((method) => method !== AccessServiceService.listRevocations),
+  ...Object.values(AccessServiceService).filter(
+    (method) => method !== AccessServiceService.listRevocations && method !== AccessServiceService.exchangeKeyRights,
+  ),
   ...Object.values(AdminServiceService),
   ...Object.values({ ...ClusterServiceService, watchLayout: sharedWatchLayout }),
   ...Object.values(IdentityServiceService),

@@ -25,6 +25,7 @@ import type { LocalNode } from "../local-node.js";
 import type { Peers } from "../peers.js";
 import type { SuperNode } from "../super-node.js";
 import { Revocations } from "./revocations.js";
+import { RightsExchange } from "./rights-exchange.js";
 
 export interface NodeAccessOptions {
   readonly self: LocalNode;
@@ -46,6 +47,7 @@ export class NodeAccess {
   readonly #options: NodeAccessOptions;
   readonly #guard: Guard;
   readonly #revocations: Revocations;
+  readonly #rights: RightsExchange;
   readonly #unsubscribe: () => void;
   #keys: CachedAccessKeys | undefined;
 
@@ -84,16 +86,23 @@ export class NodeAccess {
       },
     });
     this.#guard = new Guard(callers, clock, options.onRefused);
+    this.#rights = new RightsExchange({ ...options, keys: cachedKeys });
     this.#revocations = new Revocations({
       file: storedText(disk, "revocations"),
       credentials: () => (this.#keys?.isKnown ? this.#keys.unrevoked : undefined),
       revoke: (name, atMs) => this.#revoke(name, atMs),
       forward: (name, atMs) => this.#forward(name, atMs),
+      rightsRevision: () => this.#rights.revision,
       clock,
       log,
     });
     // Check open streams again: in the new view a node may have left, or TLS may be required.
     this.#unsubscribe = store.onInstalled(() => this.#guard.recheck());
+  }
+
+  /** The revision of the keys that this node enforces; undefined without TLS. */
+  get keysRevision(): number | undefined {
+    return this.#keys?.rightsRevision;
   }
 
   /** Undefined if this node does not get the keys. */
@@ -112,7 +121,7 @@ export class NodeAccess {
 
   /** Puts the access check in front of all the node's routes. */
   protect(routes: readonly Route[]): readonly Route[] {
-    return this.#guard.protect([...routes, ...this.#revocations.routes]);
+    return this.#guard.protect([...routes, ...this.#revocations.routes, this.#rights.route]);
   }
 
   /** Starts watching the access keys if the node has a certificate. Without TLS, no key is required. */
@@ -125,7 +134,10 @@ export class NodeAccess {
     this.#keys = new CachedAccessKeys({
       watch: (signal) => this.#watch(signal),
       file: storedText(disk, "keys"),
-      onChange: () => this.#guard.recheck(),
+      onChange: () => {
+        this.#guard.recheck();
+        this.#rights.spread();
+      },
       clock,
       random,
       log,
@@ -142,6 +154,7 @@ export class NodeAccess {
   /** Idempotent. */
   async close(): Promise<void> {
     this.#unsubscribe();
+    this.#rights.close();
     await this.#keys?.close();
   }
 
@@ -182,15 +195,17 @@ export class NodeAccess {
     }
   }
 
-  /** Catches up on revocations that were forwarded while this node was away. */
+  /** Catches up on revocations and changes of keys that were forwarded while this node was away. */
   #fetchRevocations(signal: CancelSignal): void {
     const { peers, random } = this.#options;
     const others = [...peers.all()];
-    others[Math.floor(random.fraction() * others.length)]?.bulk
-      .unary(AccessServiceService.listRevocations, {}, { timeoutMs: forwardTimeoutMs, signal })
-      .then(({ revokedAtMs }) =>
-        Promise.all([...revokedAtMs].map(([name, atMs]) => this.#revocations.accept(name, atMs))),
-      )
+    const channel = others[Math.floor(random.fraction() * others.length)]?.bulk;
+    channel
+      ?.unary(AccessServiceService.listRevocations, {}, { timeoutMs: forwardTimeoutMs, signal })
+      .then(async ({ revokedAtMs, rightsRevision = 0 }) => {
+        await Promise.all([...revokedAtMs].map(([name, atMs]) => this.#revocations.accept(name, atMs)));
+        await this.#rights.catchUp(channel, rightsRevision);
+      })
       .catch(noop);
   }
 

@@ -28,6 +28,8 @@ export interface RevocationsOptions {
   readonly revoke: (name: string, atMs: number) => void;
   /** Sends the revocation to the other DataNodes. */
   readonly forward: (name: string, atMs: number) => void;
+  /** Told to those who ask for revocations, so that they notice other changes of keys too. */
+  readonly rightsRevision: () => number | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -71,7 +73,7 @@ export class Revocations {
         const { pace } = this.#options.clock;
         // A revocation ends the rest, and so this wait. The caller need not ask every second.
         if (known && pace?.isResting && this.#hasOnly(known.revokedAtMs)) await pause(pace, 0, signal);
-        return { revokedAtMs: new Map(this.#revokedAtMs) };
+        return { revokedAtMs: new Map(this.#revokedAtMs), rightsRevision: this.#options.rightsRevision() };
       }),
     ];
   }

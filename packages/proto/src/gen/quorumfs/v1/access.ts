@@ -200,11 +200,46 @@ export interface ListRevocationsRequest {
 export interface ListRevocationsResponse {
   /** By the name of the key. */
   revokedAtMs: Map<string, number>;
+  /** As in ExchangeKeyRightsResponse. */
+  rightsRevision?: number | undefined;
 }
 
 export interface ListRevocationsResponse_RevokedAtMsEntry {
   key: string;
   value: number;
+}
+
+/** All keys, groups and named policies of one revision, without any secret. */
+export interface KeyRights {
+  revision: number;
+  /** The text of a gateway's file of keys, compressed with zlib. */
+  packed: Uint8Array;
+}
+
+export interface ExchangeKeyRightsRequest {
+  /** Only from DataNodes and operators. Ignored unless they are newer, and the DataNode reaches no SuperNode. */
+  offered:
+    | KeyRights
+    | undefined;
+  /** Asks for the DataNode's. */
+  isWanted: boolean;
+}
+
+export interface ExchangeKeyRightsResponse {
+  /** The revision of the rights that the DataNode has now; 0 if it has none. */
+  revision: number;
+  rights: KeyRights | undefined;
+}
+
+export interface AwaitAccessKeysRequest {
+}
+
+export interface AwaitAccessKeysResponse {
+  /** The DataNodes and the addresses of the gateways that have not confirmed. */
+  nodes: number[];
+  gateways: string[];
+  /** If there are any: for the caller to offer to the DataNodes. Absent if they do not fit into a message. */
+  rights: KeyRights | undefined;
 }
 
 export interface RemoveAnonymousRulesRequest {
@@ -2099,7 +2134,7 @@ export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
 };
 
 function createBaseListRevocationsResponse(): ListRevocationsResponse {
-  return { revokedAtMs: new Map() };
+  return { revokedAtMs: new Map(), rightsRevision: undefined };
 }
 
 export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
@@ -2107,6 +2142,9 @@ export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
     message.revokedAtMs.forEach((value, key) => {
       ListRevocationsResponse_RevokedAtMsEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
     });
+    if (message.rightsRevision !== undefined) {
+      writer.uint32(16).uint64(message.rightsRevision);
+    }
     return writer;
   },
 
@@ -2132,6 +2170,14 @@ export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
             if (entry1.value !== undefined) {
               message.revokedAtMs.set(entry1.key, entry1.value);
             }
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.rightsRevision = reader.safeUint64();
             continue;
           }
         }
@@ -2160,6 +2206,7 @@ export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
       });
       return m;
     })();
+    message.rightsRevision = object.rightsRevision ?? undefined;
     return message;
   },
 };
@@ -2227,6 +2274,349 @@ export const ListRevocationsResponse_RevokedAtMsEntry: MessageFns<ListRevocation
     const message = createBaseListRevocationsResponse_RevokedAtMsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? 0;
+    return message;
+  },
+};
+
+function createBaseKeyRights(): KeyRights {
+  return { revision: 0, packed: noBytes };
+}
+
+export const KeyRights: MessageFns<KeyRights> = {
+  encode(message: KeyRights, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint64(message.revision);
+    }
+    if (message.packed.length !== 0) {
+      writer.uint32(18).bytes(message.packed);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KeyRights {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeyRights();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.packed = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<KeyRights>): KeyRights {
+    return KeyRights.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<KeyRights>): KeyRights {
+    const message = createBaseKeyRights();
+    message.revision = object.revision ?? 0;
+    message.packed = object.packed ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseExchangeKeyRightsRequest(): ExchangeKeyRightsRequest {
+  return { offered: undefined, isWanted: false };
+}
+
+export const ExchangeKeyRightsRequest: MessageFns<ExchangeKeyRightsRequest> = {
+  encode(message: ExchangeKeyRightsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.offered !== undefined) {
+      KeyRights.encode(message.offered, writer.uint32(10).fork()).join();
+    }
+    if (message.isWanted !== false) {
+      writer.uint32(16).bool(message.isWanted);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ExchangeKeyRightsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExchangeKeyRightsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.offered = KeyRights.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isWanted = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ExchangeKeyRightsRequest>): ExchangeKeyRightsRequest {
+    return ExchangeKeyRightsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ExchangeKeyRightsRequest>): ExchangeKeyRightsRequest {
+    const message = createBaseExchangeKeyRightsRequest();
+    message.offered = (object.offered !== undefined && object.offered !== null)
+      ? KeyRights.fromPartial(object.offered)
+      : undefined;
+    message.isWanted = object.isWanted ?? false;
+    return message;
+  },
+};
+
+function createBaseExchangeKeyRightsResponse(): ExchangeKeyRightsResponse {
+  return { revision: 0, rights: undefined };
+}
+
+export const ExchangeKeyRightsResponse: MessageFns<ExchangeKeyRightsResponse> = {
+  encode(message: ExchangeKeyRightsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint64(message.revision);
+    }
+    if (message.rights !== undefined) {
+      KeyRights.encode(message.rights, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ExchangeKeyRightsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExchangeKeyRightsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.rights = KeyRights.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ExchangeKeyRightsResponse>): ExchangeKeyRightsResponse {
+    return ExchangeKeyRightsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ExchangeKeyRightsResponse>): ExchangeKeyRightsResponse {
+    const message = createBaseExchangeKeyRightsResponse();
+    message.revision = object.revision ?? 0;
+    message.rights = (object.rights !== undefined && object.rights !== null)
+      ? KeyRights.fromPartial(object.rights)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseAwaitAccessKeysRequest(): AwaitAccessKeysRequest {
+  return {};
+}
+
+export const AwaitAccessKeysRequest: MessageFns<AwaitAccessKeysRequest> = {
+  encode(_: AwaitAccessKeysRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AwaitAccessKeysRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAwaitAccessKeysRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AwaitAccessKeysRequest>): AwaitAccessKeysRequest {
+    return AwaitAccessKeysRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<AwaitAccessKeysRequest>): AwaitAccessKeysRequest {
+    const message = createBaseAwaitAccessKeysRequest();
+    return message;
+  },
+};
+
+function createBaseAwaitAccessKeysResponse(): AwaitAccessKeysResponse {
+  return { nodes: [], gateways: [], rights: undefined };
+}
+
+export const AwaitAccessKeysResponse: MessageFns<AwaitAccessKeysResponse> = {
+  encode(message: AwaitAccessKeysResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.nodes.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.nodes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    for (const v of message.gateways) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.rights !== undefined) {
+      KeyRights.encode(message.rights, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AwaitAccessKeysResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAwaitAccessKeysResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.nodes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.nodes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.gateways.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.rights = KeyRights.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AwaitAccessKeysResponse>): AwaitAccessKeysResponse {
+    return AwaitAccessKeysResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AwaitAccessKeysResponse>): AwaitAccessKeysResponse {
+    const message = createBaseAwaitAccessKeysResponse();
+    message.nodes = object.nodes?.map((e) => e) || [];
+    message.gateways = object.gateways?.map((e) => e) || [];
+    message.rights = (object.rights !== undefined && object.rights !== null)
+      ? KeyRights.fromPartial(object.rights)
+      : undefined;
     return message;
   },
 };
@@ -4774,6 +5164,30 @@ export const AccessServiceService = {
       asBuffer(ConfirmAccessKeysResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ConfirmAccessKeysResponse => ConfirmAccessKeysResponse.decode(value),
   },
+  /** Waits a few seconds until all DataNodes and gateways enforce the keys as they are now, and names those that do not. */
+  awaitAccessKeys: {
+    path: "/quorumfs.v1.AccessService/AwaitAccessKeys" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AwaitAccessKeysRequest): Buffer =>
+      asBuffer(AwaitAccessKeysRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AwaitAccessKeysRequest => AwaitAccessKeysRequest.decode(value),
+    responseSerialize: (value: AwaitAccessKeysResponse): Buffer =>
+      asBuffer(AwaitAccessKeysResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AwaitAccessKeysResponse => AwaitAccessKeysResponse.decode(value),
+  },
+  /** Served by DataNodes: brings changes of keys to servers that reach no SuperNode. */
+  exchangeKeyRights: {
+    path: "/quorumfs.v1.AccessService/ExchangeKeyRights" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ExchangeKeyRightsRequest): Buffer =>
+      asBuffer(ExchangeKeyRightsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ExchangeKeyRightsRequest => ExchangeKeyRightsRequest.decode(value),
+    responseSerialize: (value: ExchangeKeyRightsResponse): Buffer =>
+      asBuffer(ExchangeKeyRightsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ExchangeKeyRightsResponse => ExchangeKeyRightsResponse.decode(value),
+  },
   /**
    * A call of MinIO's admin API, which a gateway has authenticated. The rights of that caller decide, not the
    * gateway's. An access key names no caller, and asks for itself. Answers a change once the gateways enforce it.
@@ -4870,6 +5284,10 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
   watchAccessKeys: handleServerStreamingCall<WatchAccessKeysRequest, WatchAccessKeysResponse>;
   /** A watcher with an id calls this once it enforces a revision of the keys. */
   confirmAccessKeys: handleUnaryCall<ConfirmAccessKeysRequest, ConfirmAccessKeysResponse>;
+  /** Waits a few seconds until all DataNodes and gateways enforce the keys as they are now, and names those that do not. */
+  awaitAccessKeys: handleUnaryCall<AwaitAccessKeysRequest, AwaitAccessKeysResponse>;
+  /** Served by DataNodes: brings changes of keys to servers that reach no SuperNode. */
+  exchangeKeyRights: handleUnaryCall<ExchangeKeyRightsRequest, ExchangeKeyRightsResponse>;
   /**
    * A call of MinIO's admin API, which a gateway has authenticated. The rights of that caller decide, not the
    * gateway's. An access key names no caller, and asks for itself. Answers a change once the gateways enforce it.
@@ -5097,6 +5515,38 @@ export interface AccessServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ConfirmAccessKeysResponse) => void,
+  ): ClientUnaryCall;
+  /** Waits a few seconds until all DataNodes and gateways enforce the keys as they are now, and names those that do not. */
+  awaitAccessKeys(
+    request: AwaitAccessKeysRequest,
+    callback: (error: ServiceError | null, response: AwaitAccessKeysResponse) => void,
+  ): ClientUnaryCall;
+  awaitAccessKeys(
+    request: AwaitAccessKeysRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AwaitAccessKeysResponse) => void,
+  ): ClientUnaryCall;
+  awaitAccessKeys(
+    request: AwaitAccessKeysRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AwaitAccessKeysResponse) => void,
+  ): ClientUnaryCall;
+  /** Served by DataNodes: brings changes of keys to servers that reach no SuperNode. */
+  exchangeKeyRights(
+    request: ExchangeKeyRightsRequest,
+    callback: (error: ServiceError | null, response: ExchangeKeyRightsResponse) => void,
+  ): ClientUnaryCall;
+  exchangeKeyRights(
+    request: ExchangeKeyRightsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ExchangeKeyRightsResponse) => void,
+  ): ClientUnaryCall;
+  exchangeKeyRights(
+    request: ExchangeKeyRightsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ExchangeKeyRightsResponse) => void,
   ): ClientUnaryCall;
   /**
    * A call of MinIO's admin API, which a gateway has authenticated. The rights of that caller decide, not the

@@ -407,7 +407,11 @@ export interface HeartbeatRequest {
     | NodeRanges
     | undefined;
   /** Since its start, the node has accepted a put with the attribute `s3:envelope`. */
-  hasEnvelopes?: boolean | undefined;
+  hasEnvelopes?:
+    | boolean
+    | undefined;
+  /** The revision of the keys that it enforces; absent without TLS, and before 0.6.0. */
+  keysRevision?: number | undefined;
 }
 
 /** Reports that a node durably holds all of a partition that the given layout assigned to it. */
@@ -2229,6 +2233,7 @@ function createBaseHeartbeatRequest(): HeartbeatRequest {
     fault: undefined,
     unreached: undefined,
     hasEnvelopes: undefined,
+    keysRevision: undefined,
   };
 }
 
@@ -2275,6 +2280,9 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
     if (message.hasEnvelopes !== undefined) {
       writer.uint32(656).bool(message.hasEnvelopes);
+    }
+    if (message.keysRevision !== undefined) {
+      writer.uint32(720).uint64(message.keysRevision);
     }
     return writer;
   },
@@ -2404,6 +2412,14 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             message.hasEnvelopes = reader.bool();
             continue;
           }
+          case 90: {
+            if (tag !== 720) {
+              break;
+            }
+
+            message.keysRevision = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2439,6 +2455,7 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
       ? NodeRanges.fromPartial(object.unreached)
       : undefined;
     message.hasEnvelopes = object.hasEnvelopes ?? undefined;
+    message.keysRevision = object.keysRevision ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,36 @@
+/** A change of keys, groups or policies is done only once every server enforces it. */
+import type { UnconfirmedServers } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import { type Context, operationOptions } from "../context.js";
+
+type Unconfirmed = UnconfirmedServers | { readonly reason: string };
+
+/** Prints the result of such a change, and the servers that have not confirmed it. JSON has them as `unconfirmed`. */
+export async function printAccessChange(context: Context, value: object, text: string): Promise<void> {
+  const unconfirmed = await awaitServers(context);
+  await context.printer.one({ ...value, ...(unconfirmed && { unconfirmed }) }, text);
+  if (unconfirmed) context.printer.note(unconfirmedText(unconfirmed));
+}
+
+/** For a command whose result must not wait, as one with a secret that is shown only once. */
+export async function noteUnconfirmed(context: Context): Promise<void> {
+  const unconfirmed = await awaitServers(context);
+  if (unconfirmed) context.printer.note(unconfirmedText(unconfirmed));
+}
+
+/** Never throws: the change is stored, and may have taken the caller's own rights. */
+async function awaitServers(context: Context): Promise<Unconfirmed | undefined> {
+  try {
+    const servers = await (await context.cluster()).keys.confirm(operationOptions(context));
+    return servers.nodes.length + servers.gateways.length > 0 ? servers : undefined;
+  } catch (thrown) {
+    return { reason: QuorumError.from(thrown).message };
+  }
+}
+
+function unconfirmedText(unconfirmed: Unconfirmed): string {
+  if ("reason" in unconfirmed) return `The change is stored, but no server has confirmed it: ${unconfirmed.reason}`;
+  const { nodes, gateways } = unconfirmed;
+  const names = [...nodes.map((id) => `node ${id}`), ...gateways.map((address) => `the gateway at ${address}`)];
+  return `Not confirmed by ${names.join(", ")}. A server that is cut off from all others keeps the earlier rights.`;
+}

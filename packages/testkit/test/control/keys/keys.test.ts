@@ -1,0 +1,50 @@
+import { expect, test } from "@jest/globals";
+import { mutantLoader } from "../../patched-sources.js";
+import { play } from "./story.js";
+
+const [rights, client] = ["service/src/access/key-rights.ts", "client/src/admin/revocation.ts"];
+
+const mutants = [
+  ["rights have no secrets", rights, 'secretKey: "", ', "", "a secret is passed on"],
+  [
+    "a secret belongs to one creation of its pair",
+    rights,
+    "pair.createdAtMs !== credential.createdAtMs",
+    "false",
+    "a replaced secret works",
+  ],
+  [
+    "only later rights are adopted",
+    "service/src/access/cached-access-keys.ts",
+    "rights.revision <= this.rightsRevision",
+    "false",
+    "have come back",
+  ],
+  ["a SuperNode in reach counts for more", client, "!(await control.channel.reachesLeader())", "true", "has overruled"],
+  ["the command offers the rights", client, "if (!rights) return", "return", "the deleted key is refused"],
+  [
+    "DataNodes offer them to each other",
+    "datanode/src/cluster/access/rights-exchange.ts",
+    "theirs < due",
+    "false",
+    "the deleted key is refused",
+  ],
+  [
+    "only a confirmation counts",
+    "supernode/src/access/key-confirmations.ts",
+    "watcher.revision >= revision",
+    "true",
+    "is not named",
+  ],
+].map(([rule, file, find, replace, harm]) => ({ rule, patches: [{ file, find, replace }], harm }));
+
+const load = mutantLoader(
+  "testkit/test/control/keys/story.ts",
+  mutants.map(({ patches }) => patches),
+);
+
+test("changes of keys reach a gateway through the DataNodes", () => play());
+
+test.each(mutants)("they go wrong without this rule: $rule", async ({ patches, harm }) => {
+  await expect((await load(patches)).play()).rejects.toThrow(harm);
+});
