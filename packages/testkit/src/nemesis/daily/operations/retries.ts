@@ -31,7 +31,7 @@ export function losePutAnswer(user: User): Promise<void> {
   const [bucket, key, bytes] = [user.bucket(), user.key(), user.bytes()];
   const current = bucket.current(key);
   const condition = user.random.pick([{}, current ? { IfMatch: current.etag } : { IfNoneMatch: "*" }]);
-  const ServerSideEncryption = user.random.pick([undefined, undefined, "AES256", "aws:kms"] as const);
+  const ServerSideEncryption = user.random.chance(0.5) ? user.random.pick(["AES256", "aws:kms"] as const) : undefined;
   const request = { Bucket: bucket.name, Key: key, Body: bytes, ServerSideEncryption, ...condition };
   return loseAnswer(user, { bucket, key, bytes, send: (s3) => s3.putObject(request) });
 }
@@ -51,7 +51,7 @@ export async function loseCopyAnswer(user: User): Promise<void> {
 /** Before the retry, somebody else may overwrite or delete the object. */
 async function loseAnswer(user: User, { bucket, key, bytes, send }: Write): Promise<void> {
   const object = { Bucket: bucket.name, Key: key };
-  const interfere = user.random.pick([undefined, put, remove]);
+  const interfere = user.random.chance(0.7) ? user.random.pick([put, remove]) : undefined;
   const isVersioned = bucket.versioning === "Enabled";
   let expected: Awaited<ReturnType<Write["send"]>> = {};
   const meanwhile = async (): Promise<void> => {
