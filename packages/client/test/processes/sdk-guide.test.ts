@@ -46,3 +46,15 @@ test.each(examples)(
   },
   buildTimeoutMs,
 );
+
+test("putForSure gives up if the outcome stays unknown", async () => {
+  const { code } = examples.find(({ title }) => title === "Unknown outcomes");
+  const surroundings = `let calls = 0;
+    const setTimeout = (resume) => resume();
+    const unknown = Object.assign(new Error("still unknown"), { code: "unknown_outcome", details: {} });
+    const client = { put: async () => { if (++calls < 100) throw unknown; } };`;
+  expect(await run(`${surroundings}\n${code}`)).toMatchObject({
+    exitCode: 1,
+    errors: expect.stringContaining("still unknown"),
+  });
+});

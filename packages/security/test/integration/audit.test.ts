@@ -37,6 +37,7 @@ test("each bucket has its own audit level, which can be changed", async () => {
   await client.buckets.create("notes");
   await client.put("builds/a", "one");
   await client.get("builds/a");
+  await client.checkPut("builds/a");
   await client.put("notes/a", "one");
   await client.delete("builds/a");
   await client.delete("builds/a").catch(() => undefined);

@@ -1,0 +1,28 @@
+import { expect, test } from "@jest/globals";
+import { isOwnUpload, withStorageClass } from "@quorumfs/core";
+import { seededRandom } from "@quorumfs/test-support";
+import { uploadIdsOf } from "../../src/transfer/write/upload-ids.js";
+
+const random = seededRandom(1);
+const mutation = { requestId: random.bytes(16) };
+
+function idsOf({ acceptsOwnUploads = true, content = "a", ciphertext = false }) {
+  const options = { mutation, ciphertext, ownUpload: { storageClass: "COLD", fingerprint: () => content } };
+  const { upload, finalMutation } = uploadIdsOf({ random, view: () => ({ acceptsOwnUploads }) }, options);
+  return { upload, requestId: finalMutation().requestId };
+}
+
+test("attempts with the same content share their mutation and their storage class, but no upload", () => {
+  const [first, second] = [idsOf({}), idsOf({})];
+  expect(second.requestId).toEqual(first.requestId);
+  expect(second.upload).not.toEqual(first.upload);
+  expect([isOwnUpload(second), withStorageClass(second.upload, "COLD")]).toEqual([true, second.upload]);
+  expect(idsOf({ content: "b" }).requestId).not.toEqual(first.requestId);
+});
+
+test("for earlier DataNodes, the upload has the request id, which attempts with ciphertext do not share", () => {
+  expect(idsOf({ acceptsOwnUploads: false })).toEqual({ ...mutation, upload: mutation.requestId });
+  const { upload, requestId } = idsOf({ acceptsOwnUploads: false, ciphertext: true });
+  expect(requestId).toEqual(upload);
+  expect(requestId).not.toEqual(mutation.requestId);
+});
