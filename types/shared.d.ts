@@ -1324,7 +1324,7 @@ interface BucketSettings {
   /** 1 to 100 rules, of which the first match applies. If absent, the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
   /**
-   * For writes through a gateway or the console that ask for none. Other clients cannot encrypt, so their writes are
+   * For writes that ask for none. Those of a client that cannot encrypt, such as one without TLS, are
    * refused, except with `AES256` if all DataNodes encrypt.
    */
   readonly encryption?: BucketEncryption;
@@ -1701,11 +1701,13 @@ interface FileInfo {
   readonly path: string;
   /** Strictly increasing from write to write of one file, with gaps; the count continues after a delete. */
   readonly version: number;
-  /** Bytes. */
+  /** Bytes as stored; but those of the plaintext from a call that has encrypted or decrypted with a named key. */
   readonly size: number;
+  /** Only for an encrypted file: the bytes that a reader gets. */
+  readonly plaintextSize?: number;
   /**
    * SHA-256 of the content, 64 lower-case hexadecimal digits. For a file uploaded in parts, it is derived from the
-   * parts instead and begins with 16 zeros.
+   * parts instead and begins with 16 zeros. For an encrypted file, it identifies the ciphertext.
    */
   readonly etag: string;
   /** The coordinator's wall clock at the write: for people to read, never for ordering. */
@@ -1849,6 +1851,8 @@ interface UploadedPart {
   readonly chunks: string;
   /** Lets a key that may only write complete the upload. Only parts of up to 128 KiB or above 256 MiB have one. */
   readonly proof?: string;
+  /** Identifies the `dataKey` that encrypts the part. `size` and `etag` are then those of the ciphertext. */
+  readonly keyCheck?: string;
 }
 /** What every operation takes. */
 interface OperationOptions {
@@ -1909,7 +1913,7 @@ interface GetOptions extends ReadOptions, ProgressOptions {
   readonly length?: number;
   /**
    * The 32 bytes with which an S3 client has encrypted the file (SSE-C). They never leave this process. `offset` and
-   * `length` then count plaintext, while `file` still describes the stored bytes. Without its key, an encrypted file
+   * `length` then count plaintext, while `file` still describes the stored bytes. Without its key, such a file
    * fails with `permission_denied`. Other files are read as usual.
    */
   readonly customerKey?: Uint8Array | undefined;
@@ -1999,8 +2003,10 @@ interface PutOptions extends MutationOptions, ProgressOptions {
    * this. Default: none, or for a copy of the current version without `attributes`, its source.
    */
   readonly keepTagsOf?: string | undefined;
-  /** The content and attributes were read with this option; see {@link GetOptions}. Default: false. */
+  /** The content and attributes are stored as they were read with this option; see {@link GetOptions}. */
   readonly ciphertext?: boolean | undefined;
+  /** Encrypts the file like this, whatever its bucket's default is. Not with `ciphertext`. */
+  readonly encryption?: BucketEncryption | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
   readonly origin?: VersionOrigin | undefined;
   /** Requires that the file does not exist. */
@@ -2020,7 +2026,7 @@ interface PutOptions extends MutationOptions, ProgressOptions {
    * content is read from the start, but chunks that are already durable on W replicas are not sent again; they are kept
    * for 24 hours. Implies `mayHaveRun`. Set that to `false` if the earlier put ended before its `onCommit` was called,
    * since it then cannot have taken effect. Set it to `true` after `unknown_outcome`: otherwise an error before the
-   * vote says only that this attempt had no effect.
+   * vote says only that this attempt had no effect. A put that encrypts sends everything again.
    */
   readonly resume?: boolean;
   /**
@@ -2050,12 +2056,19 @@ interface UploadPartOptions extends UploadOptions {
   readonly size?: number;
   /** The content is encrypted, and may be 4 MiB larger. */
   readonly ciphertext?: boolean | undefined;
+  /**
+   * Encrypts the part. Choose 32 random bytes for each upload, keep them secret, and pass them with every part and to
+   * `complete`, which wraps them with the bucket's named key. A bucket with a default encryption needs this.
+   */
+  readonly dataKey?: Uint8Array | undefined;
   /** False saves CPU time: a part that is known to be above 128 KiB then gets a random etag. Default: true. */
   readonly sha256?: boolean | undefined;
 }
 interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   /** The file's parts, in order. Parts that are left out are deleted later. */
   readonly parts: readonly UploadedPart[];
+  /** See {@link UploadPartOptions}. The parts' numbers must then ascend. */
+  readonly dataKey?: Uint8Array | undefined;
   /** Requires that the file does not exist. */
   readonly ifAbsent?: boolean;
   /** See {@link PutOptions}. */
@@ -2081,7 +2094,7 @@ interface RenewUploadOptions extends UploadOptions {
   readonly parts?: readonly UploadedPart[];
 }
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
-interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
+interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext" | "encryption"> {
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
 }
@@ -4914,6 +4927,16 @@ interface Buckets {
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;
+  /**
+   * Undefined unless new files in the bucket should get data keys, according to this client's cached view. `obstacle`
+   * says why this client cannot encrypt them. Its writes then fail if `isRequired`, and otherwise store plaintext.
+   */
+  encryptionOf(name: string):
+    | {
+        readonly isRequired: boolean;
+        readonly obstacle: string | undefined;
+      }
+    | undefined;
   /** Whether all DataNodes can store a version with an `origin`, according to this client's cached view. */
   acceptOrigins(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
@@ -5036,6 +5059,11 @@ interface ConnectOptions {
    * it writes them. Fewer writes then end as `unknown_outcome` during a rolling upgrade. Default: false.
    */
   readonly readsFirst?: boolean;
+  /**
+   * Whether to encrypt and decrypt SSE-S3 and SSE-KMS files, which needs TLS and SuperNodes with named keys. Otherwise
+   * such files and buckets fail with `permission_denied`, and auto-encryption does not apply. Default: true.
+   */
+  readonly useNamedKeys?: boolean;
 }
 /**
  * Connects to a cluster through its SuperNode, which is needed now and for administration, but not for reads and

@@ -110,6 +110,7 @@ import { SnapshotNames } from "./snapshots/names.js";
 import { snapshotsOf } from "./snapshots/snapshots.js";
 import { toHex } from "./model/hex.js";
 import { type Sites, sitesOf } from "./admin/sites.js";
+import { DataKeys } from "./keys/data-keys.js";
 
 export interface ClientOptions {
   readonly endpoints: readonly string[];
@@ -124,6 +125,8 @@ export interface ClientOptions {
   readonly actsFor?: OperationDeps["actsFor"];
   readonly pinWrites: boolean;
   readonly mayUseRelay: boolean;
+  readonly hasTls: boolean;
+  readonly useNamedKeys: boolean;
   readonly writeShards?: boolean | undefined;
   readonly hashOnThreads?: boolean | undefined;
   readonly readsFirst?: boolean | undefined;
@@ -209,7 +212,13 @@ export class Client implements QuorumFs {
       firstLooks: options.readsFirst ? new FirstLooks() : undefined,
     });
     this.#versions = new Versions(this.#calls, random);
+    const dataKeys = new DataKeys({
+      ...options,
+      control: this.#control,
+      view: () => this.#clusterWatch.view ?? view(),
+    });
     this.#transfers = new Transfers({
+      dataKeys,
       deps: this.#deps,
       calls: this.#calls,
       files: this,
@@ -226,6 +235,7 @@ export class Client implements QuorumFs {
     this.layout = layoutOf({ control: this.#control, nodeCount: () => dataNodes.targets.size, clock, random });
     const nodes = () => new Map([...dataNodes.targets].map(([id, { bulk }]) => [id, bulk]));
     this.buckets = bucketsOf({
+      dataKeys,
       control: this.#control,
       view: () => this.#clusterWatch.view,
       nodes,

@@ -93,6 +93,11 @@ export interface ConnectOptions {
    * it writes them. Fewer writes then end as `unknown_outcome` during a rolling upgrade. Default: false.
    */
   readonly readsFirst?: boolean;
+  /**
+   * Whether to encrypt and decrypt SSE-S3 and SSE-KMS files, which needs TLS and SuperNodes with named keys. Otherwise
+   * such files and buckets fail with `permission_denied`, and auto-encryption does not apply. Default: true.
+   */
+  readonly useNamedKeys?: boolean;
 }
 
 // Long enough for a cluster that was started a moment ago, short enough for a person who mistyped the address.
@@ -148,6 +153,8 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     writeShards: options.writeShards,
     hashOnThreads: options.hashOnThreads,
     readsFirst: options.readsFirst,
+    hasTls: Boolean(login),
+    useNamedKeys: options.useNamedKeys ?? true,
     // Awaited, since a program that exits during a renewal would lose the only valid ticket.
     onClosed: () => closeLogin().finally(releaseProcess),
   });

@@ -1,4 +1,10 @@
-import type { BucketVersioning, EventSeverity, ObjectLockSettings, QuorumError } from "@quorumfs/core";
+import type {
+  BucketEncryption,
+  BucketVersioning,
+  EventSeverity,
+  ObjectLockSettings,
+  QuorumError,
+} from "@quorumfs/core";
 import type { AuditSetting } from "./model/audit.js";
 import type { BucketStoreChange } from "./model/bucket-store.js";
 import type { WallDate } from "./adapters/wall-date.js";
@@ -71,7 +77,7 @@ export interface GetOptions extends ReadOptions, ProgressOptions {
   readonly length?: number;
   /**
    * The 32 bytes with which an S3 client has encrypted the file (SSE-C). They never leave this process. `offset` and
-   * `length` then count plaintext, while `file` still describes the stored bytes. Without its key, an encrypted file
+   * `length` then count plaintext, while `file` still describes the stored bytes. Without its key, such a file
    * fails with `permission_denied`. Other files are read as usual.
    */
   readonly customerKey?: Uint8Array | undefined;
@@ -168,8 +174,10 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
    * this. Default: none, or for a copy of the current version without `attributes`, its source.
    */
   readonly keepTagsOf?: string | undefined;
-  /** The content and attributes were read with this option; see {@link GetOptions}. Default: false. */
+  /** The content and attributes are stored as they were read with this option; see {@link GetOptions}. */
   readonly ciphertext?: boolean | undefined;
+  /** Encrypts the file like this, whatever its bucket's default is. Not with `ciphertext`. */
+  readonly encryption?: BucketEncryption | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
   readonly origin?: VersionOrigin | undefined;
   /** Requires that the file does not exist. */
@@ -189,7 +197,7 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
    * content is read from the start, but chunks that are already durable on W replicas are not sent again; they are kept
    * for 24 hours. Implies `mayHaveRun`. Set that to `false` if the earlier put ended before its `onCommit` was called,
    * since it then cannot have taken effect. Set it to `true` after `unknown_outcome`: otherwise an error before the
-   * vote says only that this attempt had no effect.
+   * vote says only that this attempt had no effect. A put that encrypts sends everything again.
    */
   readonly resume?: boolean;
   /**
@@ -222,6 +230,11 @@ export interface UploadPartOptions extends UploadOptions {
   readonly size?: number;
   /** The content is encrypted, and may be 4 MiB larger. */
   readonly ciphertext?: boolean | undefined;
+  /**
+   * Encrypts the part. Choose 32 random bytes for each upload, keep them secret, and pass them with every part and to
+   * `complete`, which wraps them with the bucket's named key. A bucket with a default encryption needs this.
+   */
+  readonly dataKey?: Uint8Array | undefined;
   /** False saves CPU time: a part that is known to be above 128 KiB then gets a random etag. Default: true. */
   readonly sha256?: boolean | undefined;
 }
@@ -229,6 +242,8 @@ export interface UploadPartOptions extends UploadOptions {
 export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   /** The file's parts, in order. Parts that are left out are deleted later. */
   readonly parts: readonly UploadedPart[];
+  /** See {@link UploadPartOptions}. The parts' numbers must then ascend. */
+  readonly dataKey?: Uint8Array | undefined;
   /** Requires that the file does not exist. */
   readonly ifAbsent?: boolean;
   /** See {@link PutOptions}. */
@@ -257,7 +272,10 @@ export interface RenewUploadOptions extends UploadOptions {
 }
 
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
-export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
+export interface CopyOptions extends Omit<
+  PutOptions,
+  "size" | "resume" | "keepOnFailure" | "ciphertext" | "encryption"
+> {
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
 }

@@ -604,6 +604,11 @@ export interface Buckets {
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;
+  /**
+   * Undefined unless new files in the bucket should get data keys, according to this client's cached view. `obstacle`
+   * says why this client cannot encrypt them. Its writes then fail if `isRequired`, and otherwise store plaintext.
+   */
+  encryptionOf(name: string): { readonly isRequired: boolean; readonly obstacle: string | undefined } | undefined;
   /** Whether all DataNodes can store a version with an `origin`, according to this client's cached view. */
   acceptOrigins(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */

@@ -16,6 +16,8 @@ import {
   type Log,
   noop,
   plaintextSizeOf,
+  s3EnvelopeAttribute,
+  s3SealedAttribute,
   Semaphore,
 } from "@quorumfs/core";
 import type { DirectoryTimes } from "./directory-times.js";
@@ -172,7 +174,7 @@ export class Inode {
 
   /** The error of the last save, unless a later one has made up for it. */
   get saveError(): Errno | undefined {
-    return this.#failure?.state === "empty" && this.file?.size ? undefined : this.#failure?.errno;
+    return this.#failure?.state === "empty" && sizeOf(this.file) > 0 ? undefined : this.#failure?.errno;
   }
 
   /** The error for those who have had the file open for writing since its save or its upload failed. */
@@ -187,7 +189,7 @@ export class Inode {
 
   /** Records that an open or an append was refused. A file that has content is as good as before. */
   noteRefusal(errno: Errno): void {
-    if (this.file?.size === 0) this.#failure ??= { errno, state: "empty" };
+    if (this.file && sizeOf(this.file) === 0) this.#failure ??= { errno, state: "empty" };
   }
 
   /** Call when the last editor has gone. The next one starts from the stored version. */
@@ -211,7 +213,7 @@ export class Inode {
   }
 
   get size(): number {
-    return this.#draft?.size ?? this.file?.size ?? 0;
+    return this.#draft?.size ?? sizeOf(this.file);
   }
 
   get attributes(): Attributes {
@@ -225,7 +227,7 @@ export class Inode {
     const changedNs = this.#entriesChangedNs;
     const ctimeNs = changedNs ?? (this.file ? storedNs : metadata.mtimeNs);
     const times = { ctimeNs, mtimeNs: changedNs ?? metadata.mtimeNs };
-    const size = this.file && !this.#draft ? plaintextSizeOf(this.file) : this.size;
+    const { size } = this;
     return { id: this.id, kind: this.kind, size, links: this.isRemoved ? 0 : 1, ...metadata, ...times };
   }
 
@@ -273,7 +275,7 @@ export class Inode {
   adopt(kind: Kind, file: FileInfo | undefined): boolean {
     if (kind !== this.kind || this.hasConflict) return false;
     if (file && this.file && file.version <= this.file.version) return true;
-    if (kind !== "directory" && file?.etag !== this.file?.etag) {
+    if (kind !== "directory" && !this.#context.remote.hasContentOf(file, this.file)) {
       if (this.isPinned) return false;
       this.#failure = undefined;
       this.closeReader();
@@ -291,8 +293,9 @@ export class Inode {
     this.#claim = undefined;
     if (!this.isPinned) this.#failure = undefined;
     this.#noteSaved(copy);
-    if (copy.etag === this.file?.etag || !this.isPinned) {
-      if (copy.etag !== this.file?.etag) this.closeReader();
+    const isSame = this.#context.remote.hasContentOf(copy, this.file);
+    if (isSame || !this.isPinned) {
+      if (!isSame) this.closeReader();
       this.file = copy;
     } else {
       // The file is open here, and another machine has replaced its content.
@@ -447,7 +450,9 @@ export class Inode {
   async #appendToLatest(bytes: Uint8Array, call: Call): Promise<FileInfo> {
     const { remote } = this.#context;
     const file = await remote.append(this.path, bytes, call);
-    const isRecreated = file.size === bytes.length && Object.keys(file.attributes).length === 0;
+    const isRecreated =
+      sizeOf(file) === bytes.length &&
+      Object.keys(file.attributes).every((name) => name === s3EnvelopeAttribute || name === s3SealedAttribute);
     if (!isRecreated) return file;
     return (await remote.edit(this.path, { ...this.#lastingAttributes(), mtime: undefined }, file, call)) ?? file;
   }
@@ -545,7 +550,7 @@ export class Inode {
       const current = await remote.stat(this.path, call);
       // A change of attributes is not a conflict. Nor is an empty file that another machine has created first, unless
       // this one was created with O_EXCL.
-      const isFree = this.#creation?.isExclusive ? !current : !current?.size;
+      const isFree = this.#creation?.isExclusive ? !current : sizeOf(current) === 0;
       const isUnchanged = this.file ? current?.etag === this.file.etag : isFree;
       if (!isUnchanged) break;
       this.file = current;
@@ -564,9 +569,10 @@ export class Inode {
     const streamed = await this.#streaming?.finish(call).finally(() => (this.#streaming = undefined));
     if (streamed) return streamed;
     const contentFrom = (offset: number) => () => small ?? draft.pieces(offset, this.#readBase(call));
+    const baseBytes = sizeOf(base);
     // A large file that has only grown is appended to, so that it need not be sent again.
-    if (base && base.size >= chunkBytesMax && draft.size > base.size && draft.isUnchangedUpTo(base.size)) {
-      const grown = await remote.extend(path, { base, content: contentFrom(base.size) }, call);
+    if (base && baseBytes >= chunkBytesMax && draft.size > baseBytes && draft.isUnchangedUpTo(baseBytes)) {
+      const grown = await remote.extend(path, { base, content: contentFrom(baseBytes) }, call);
       const file =
         (await remote.amend(grown, this.#edits, call)) ?? (await remote.edit(path, this.#edits, grown, call));
       // Another machine may have replaced or deleted the file since the append. Then keep the version that we wrote.
@@ -578,7 +584,7 @@ export class Inode {
   #replace(content: Content, call: Call): Promise<FileInfo> {
     const attributes = (): Attributes => {
       const { file, attributes: old } = this;
-      const hasOnlyGrown = file && file.size > 0 && this.#draft?.isUnchangedUpTo(file.size);
+      const hasOnlyGrown = sizeOf(file) > 0 && this.#draft?.isUnchangedUpTo(sizeOf(file));
       // The whole content is stored again, so it gets a new envelope even then.
       const kept = attributesAfter(hasOnlyGrown ? "append" : "replace", old);
       return Object.fromEntries(keepingEnvelope(Object.entries(kept), { stored: new Map() }));
@@ -638,12 +644,12 @@ export class Inode {
     const time = editsOf("file", { mtimeNs: nanoseconds(clock.wallMs()) });
     this.#edits = { ...this.#edits, ...time, ...this.withoutPrivileges() };
     dirty.add(this);
-    return (this.#draft ??= new Draft(scratch, this.file?.size ?? 0));
+    return (this.#draft ??= new Draft(scratch, sizeOf(this.file)));
   }
 
   /** Does nothing once there is a draft, so call it before the first change if the stored content is still needed. */
   async #openReader(call: Call): Promise<void> {
-    if (this.#reader || this.isDirty || !this.file?.size) return;
+    if (this.#reader || this.isDirty || sizeOf(this.file) === 0) return;
     const handle = this.isRemoved ? undefined : await this.#context.remote.open(this.path, call);
     if (handle && this.#readsLatest) this.file = handle.file;
     if (handle) this.offerReader(handle);
@@ -656,6 +662,10 @@ export class Inode {
       return this.#context.remote.read(this.#reader, range, call);
     };
   }
+}
+
+function sizeOf(file: FileInfo | undefined): number {
+  return file ? plaintextSizeOf(file) : 0;
 }
 
 /** The prefix of all paths in a directory, which is also the path of the directory's marker. */

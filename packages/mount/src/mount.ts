@@ -40,6 +40,11 @@ export async function startMount(options: MountOptions): Promise<Mount> {
   const prefix = checkPrefix(options.prefix.replace(/[^/]$/, "$&/"));
   const asOf = options.asOfMs === undefined ? undefined : wallDate(options.asOfMs);
   await checkBucket({ ...options, prefix });
+  const encryption = options.cluster.buckets.encryptionOf(options.bucket);
+  if (encryption?.obstacle) {
+    const effect = `encrypted files cannot be read, and new ones are ${encryption.isRequired ? "refused" : "not encrypted"}`;
+    log.warn("mount.no-keys", { reason: encryption.obstacle, effect });
+  }
   const scratch = scratchDirectory(stateDirectory);
   await options.attach();
   const device = new Device(point.fd, log);

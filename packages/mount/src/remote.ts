@@ -3,7 +3,19 @@
  * until their signal aborts.
  */
 import type { FileHandle, FileInfo, QuorumFs } from "@quorumfs/client";
-import { attributesAfter, backOffMs, type Clock, pathBytesMax, pause, QuorumError, type Random } from "@quorumfs/core";
+import {
+  attributesAfter,
+  backOffMs,
+  type BucketEncryption,
+  type Clock,
+  envelopeOf,
+  hasEnvelope,
+  pathBytesMax,
+  pause,
+  plaintextSizeOf,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import { type Errno, ignore, refusalOf, SystemError } from "./errno.js";
 import { type Attributes, edited, type Edits, editsOf, kindOfFile, nanoseconds } from "./metadata.js";
 
@@ -51,6 +63,8 @@ export class Remote {
   readonly #cluster: QuorumFs;
   /** False once the key has been refused a purge. */
   #mayPurge = true;
+  /** For a version that a rename or an edit has encrypted: the etag of the plain one. */
+  readonly #plainEtags = new WeakMap<FileInfo, string>();
 
   constructor(options: RemoteOptions) {
     this.#options = options;
@@ -60,6 +74,11 @@ export class Remote {
   /** `bucket/path`. The root of a bucket keeps its metadata in the file `/`, as with s3fs. */
   nameOf(path: string): string {
     return `${this.#options.bucket}/${this.#options.prefix + path || "/"}`;
+  }
+
+  hasContentOf(file: FileInfo | undefined, earlier: FileInfo | undefined): boolean {
+    if (!file || !earlier) return file === earlier;
+    return file.etag === earlier.etag || this.#plainEtags.get(file) === earlier.etag;
   }
 
   fitsPathLimit(path: string): boolean {
@@ -169,10 +188,11 @@ export class Remote {
   ): Promise<FileInfo> {
     const condition = base ? { ifVersion: base.version, keepTagsOf: base.name } : { ifAbsent: true };
     const options = { ...condition, attributes, keepOnFailure: false };
+    const encryption = base && this.#encryptionToKeep(base);
     const putting = this.#mutate(call, (attemptOptions) => {
       const bytes = content();
       const progress = bytes instanceof Uint8Array ? {} : { onProgress: call.onProgress };
-      return this.#cluster.put(this.nameOf(path), bytes, { ...options, ...progress, ...attemptOptions });
+      return this.#cluster.put(this.nameOf(path), bytes, { ...options, ...progress, ...attemptOptions, encryption });
     });
     return (await putting).file;
   }
@@ -236,7 +256,7 @@ export class Remote {
         .catch(ignore("precondition_failed"))
         .catch(ignore("not_found"))
         .catch(ignore("unknown_outcome"));
-      if (result) return result.file;
+      if (result) return this.#madeFrom(file, result.file);
     }
     return undefined;
   }
@@ -286,13 +306,26 @@ export class Remote {
     const copying = this.#mutate(call, (attemptOptions) =>
       this.#cluster.copy(source.name, this.nameOf(to), { ...options, ...attemptOptions }),
     );
-    return (await copying).file;
+    return this.#madeFrom(source, (await copying).file);
   }
 
   async delete(path: string, condition: { ifVersion?: number }, call: Call): Promise<void> {
     await this.#mutate(call, (attemptOptions) =>
       this.#cluster.delete(this.nameOf(path), { ...condition, ...attemptOptions }),
     );
+  }
+
+  #madeFrom(source: FileInfo, file: FileInfo): FileInfo {
+    const wasEncrypted = !hasEnvelope(source) && hasEnvelope(file) && plaintextSizeOf(file) === source.size;
+    if (wasEncrypted) this.#plainEtags.set(file, source.etag);
+    return file;
+  }
+
+  /** Saving a file must not decrypt it for good, as it would in a bucket without a default. */
+  #encryptionToKeep(base: FileInfo): BucketEncryption | undefined {
+    const { kind, key } = envelopeOf(base) ?? {};
+    if (key === undefined || this.#cluster.buckets.encryptionOf(base.bucket)?.isRequired) return undefined;
+    return kind === "s3" ? "AES256" : `aws:kms:${key}`;
   }
 
   /** Repeats a mutation whose outcome is unknown under the same request id, so that it takes effect once. */

@@ -57,6 +57,7 @@ export {
   unwrapForCustomer,
   unwrapWithNamedKey,
   wrapForCustomer,
+  encryptedPartsMax,
 } from "./encryption/data-key.js";
 export {
   alteredError,
@@ -64,6 +65,13 @@ export {
   type EncryptedPart,
   PartEncryption,
   RangeDecryption,
+  type EncryptedObject,
+  type EncryptedRun,
+  partsOfRuns,
+  plaintextBytesIn,
+  segmentAt,
+  storedSegmentBytesMax,
+  verifyFirstSegment,
 } from "./encryption/segments.js";
 export { encodeShards } from "./erasure/encode.js";
 export { computeShards } from "./erasure/reed-solomon.js";

@@ -1,3 +1,4 @@
+export type { KeyHolder } from "./access/data-key-routes.js";
 export { type SuperNodeConfig, superNodeConfig } from "./config.js";
 export {
   declareGateways,

@@ -20,6 +20,7 @@ import type { ProcessFacts, VolumeMeasurement } from "@quorumfs/service/process"
 import { AccessKeys } from "./access/access-keys.js";
 import { accessRoutes } from "./access/access-routes.js";
 import { awaitKeysRoute } from "./access/await-keys.js";
+import { dataKeyRoutes, type KeyHolder } from "./access/data-key-routes.js";
 import { Documents } from "./access/documents.js";
 import { explainRoutes } from "./access/explain-routes.js";
 import { GatewayKeys } from "./access/gateway-keys.js";
@@ -118,6 +119,7 @@ export interface LeaderOptions {
   readonly onReseeded: (warnings: readonly string[]) => Promise<void>;
   /** If undefined, lifecycle rules are applied only on request. */
   readonly runPass: LifecycleScheduleOptions["run"] | undefined;
+  readonly keyHolder?: KeyHolder | undefined;
   readonly runLink: SitesOptions["run"];
   readonly version: string;
   readonly gauges: Pick<Metrics, "gauge">;
@@ -161,7 +163,9 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const { disk } = term;
   const { initialNodes, partitions } = config;
   const store = await ControlStore.open({ disk, random, replicas: config.replicas });
-  const state = new ClusterState({ store, wallMs: clock.wallMs(), tlsMode });
+  const { keyHolder } = options;
+  const namedKeys = keyHolder && { encryptsByDefault: keyHolder.encryptsByDefault };
+  const state = new ClusterState({ store, wallMs: clock.wallMs(), tlsMode, namedKeys });
   const { clusterId } = state;
   await recoverDeletions(state);
   const authority = await options.openAuthority?.(clusterId, clock);
@@ -354,6 +358,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     }),
     awaitKeysRoute({ keys, state, gatewayList, confirmations, clock }),
     administerRoute({ keys, knownKeys, documents, confirmations, settings, random }),
+    ...dataKeyRoutes({ state, keyHolder }),
     ...explainRoutes({ state, dataNodes, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),
     ...gatewayRoutes({ state, keys, knownKeys, gatewayList, clusterId, clock, log }),

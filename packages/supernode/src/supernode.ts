@@ -38,6 +38,7 @@ import { Notifier } from "./notifier.js";
 import { withRelay } from "./relay/relay-route.js";
 import { reseed } from "./reseed/reseed.js";
 import { NodeChannels } from "./state/node-channels.js";
+import type { KeyHolder } from "./access/data-key-routes.js";
 
 /** Long enough for a change that is being stored; watches and heartbeats end at once. */
 const graceMs = 2000;
@@ -86,6 +87,8 @@ export interface SuperNodeOptions {
     link: SiteLink,
     signal: AbortSignal,
   ) => Promise<void>;
+  /** Without it, clients can neither encrypt nor decrypt. */
+  readonly keyHolder?: KeyHolder | undefined;
   /** This machine's name, which other SuperNodes are given if this one listens on all addresses. */
   readonly hostName?: string;
   /** Set if the store had to be rebuilt from its copy: what to tell the operator. */

@@ -159,7 +159,7 @@ export const set = command({
     if (access === "none") await cluster.keys.removeAnonymousRules(name, operationOptions(context));
     if (store) await cluster.buckets.setStore(name, store, operationOptions(context));
     if (change.encryption && !(change.encryption === "AES256" && cluster.buckets.areEncrypted()))
-      context.printer.note(`${name} now takes new content only through S3 gateways and consoles that have the key`);
+      context.printer.note(`${name} now takes only encrypted content; the gateways and SuperNodes need the key`);
     await print(context, name, updatedInfo);
   },
 });
@@ -242,9 +242,7 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     acl: [["ACLs", [`${aclStatus}; the bucket's own is ${acl ?? "private"}`]]],
     publicAccessBlock: [["public block", blockFlags.length > 0 ? [blockFlags.join(", ")] : []]],
     cors: [["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []]],
-    encryption: [
-      ["encryption", info.settings.encryption ? [`${info.settings.encryption} for every write through S3`] : []],
-    ],
+    encryption: [["encryption", info.settings.encryption ? [`${info.settings.encryption} for every write`] : []]],
     tags: [["tags", Object.entries(tags).map(([key, value]) => `${key}=${value}`)]],
     store: storeFacts(bucket).map(asFact),
     versioning: [asFact(protection.versioning)],

@@ -1,6 +1,6 @@
 import { basename } from "node:path";
 import type { FileInfo } from "@quorumfs/client";
-import { formatBytes, invalidArgument, withPlaintextSize } from "@quorumfs/core";
+import { formatBytes, invalidArgument, plaintextSizeOf, withPlaintextSize } from "@quorumfs/core";
 import { isDirectory } from "../adapters/find-local.js";
 import { NameGuard } from "../adapters/name-guard.js";
 import { directoryInTheWay } from "../adapters/part-file.js";
@@ -124,7 +124,7 @@ async function printDownloads(
         const { file } = await (
           await context.cluster()
         ).stat(remoteFile.name, readOptions({ ...context, versionId: remoteFile.versionId }));
-        const bytes = range ? locateRange(range, file.size).length : file.size;
+        const bytes = range ? locateRange(range, plaintextSizeOf(file)).length : plaintextSizeOf(file);
         if (selection.isMany && isDirectoryMarker(remoteFile.relative)) checkDirectoryMarker(withPlaintextSize(file));
         else if (local !== "-" && (await isDirectory(local))) throw directoryInTheWay(local);
         await rows.add({ ...file, local, bytes, dryRun: true });

@@ -16,7 +16,7 @@ import { splitRemote } from "../transfer/remote-files.js";
 import { uploadSalvaged } from "../transfer/salvaged-file.js";
 import type { FileMeter } from "../transfer/transfer-meter.js";
 import { isOneFile, type UploadItem, uploadsOf } from "../transfer/upload-plan.js";
-import { checkpointBytesMin, isResumable, upload, type Upload } from "../transfer/upload.js";
+import { checkpointBytesMin, encrypts, isResumable, upload, type Upload } from "../transfer/upload.js";
 
 interface UploadResult extends PutResult {
   readonly resumedBytes?: number;
@@ -197,6 +197,7 @@ async function fromStandardInput(
 ): Promise<PutResult> {
   const cluster = await context.cluster();
   const input = await pipedInput(context, { name, canBeEmpty });
+  const isEncrypted = encrypts(cluster, name);
   let durableBytes = 0;
   try {
     return await cluster.put(name, input, {
@@ -205,7 +206,7 @@ async function fromStandardInput(
       attributes: { ...typeAttribute([name], options.attributes), ...options.attributes },
       ...(options.requestId === undefined ? {} : { resume: true }),
       onProgress: (progress) => {
-        durableBytes = progress.bytes;
+        if (!isEncrypted) durableBytes = progress.bytes;
         meter.progress(progress);
       },
     });

@@ -1,6 +1,6 @@
 /** Formats values for tables. Programs get exact values with `-o json`. */
 import type { FileInfo, FileLock, VersionInfo, VoteInfo } from "@quorumfs/client";
-import { formatBytes, isContentHash } from "@quorumfs/core";
+import { formatBytes, hasEnvelope, isContentHash } from "@quorumfs/core";
 
 /** `2026-11-20 13:05:59Z`: in UTC, so that it means the same on every machine. */
 export function timeText(time: FileInfo["modifiedAt"]): string {
@@ -22,7 +22,14 @@ export function fileBlock(file: FileInfo & VoteInfo): string {
     ...(file.versionId === undefined ? [] : [["version id", file.versionId] satisfies [string, string]]),
     ...(file.lock ? [["lock", lockText(file.lock)] satisfies [string, string]] : []),
     ["size", sizeText(file.size)],
-    ["etag", isContentHash(file.etag) ? file.etag : `${file.etag} (of parts; no SHA-256)`],
+    [
+      "etag",
+      hasEnvelope(file)
+        ? `${file.etag} (of ciphertext)`
+        : isContentHash(file.etag)
+          ? file.etag
+          : `${file.etag} (of parts; no SHA-256)`,
+    ],
     ["modified", timeText(file.modifiedAt)],
     ["acknowledged", `by DataNodes ${nodesText(file.acknowledged)} of ${nodesText(file.replicas)}`],
     ["durability", file.durability],

@@ -1,4 +1,4 @@
-import { hasEnvelope, isContentHash } from "@quorumfs/core";
+import { hasEnvelope, isContentHash, QuorumError } from "@quorumfs/core";
 import { consuming, hashStream } from "@quorumfs/platform";
 import { hashLocal } from "../adapters/read-local.js";
 import { type Context, readOptions } from "../context.js";
@@ -6,11 +6,17 @@ import type { RemoteTreeFile, TreeFile } from "./tree.js";
 
 /**
  * Whether copying would leave the target unchanged. The etag of a multipart upload is not a content hash. Such a source
- * is read and hashed; such a target is replaced, which gives it a content hash. An encrypted file is copied unless the
- * target has the same ciphertext.
+ * is read and hashed; such a target is replaced, which gives it a content hash. An encrypted file is read too, and
+ * counts as different if it cannot be decrypted here.
  */
 export async function haveSameContent(context: Context, source: TreeFile, target: TreeFile): Promise<boolean> {
-  if (isEncrypted(source) || isEncrypted(target) || (target.kind === "remote" && !isContentHash(target.etag))) {
+  if (isEncrypted(source) || isEncrypted(target)) {
+    return areIdentical(context, source, target).catch((thrown: unknown) => {
+      if (["permission_denied", "corrupt"].includes(QuorumError.from(thrown).code)) return false;
+      throw thrown;
+    });
+  }
+  if (target.kind === "remote" && !isContentHash(target.etag)) {
     return source.kind === "remote" && target.kind === "remote" && source.etag === target.etag;
   }
   return areIdentical(context, source, target);
@@ -30,7 +36,7 @@ function isEncrypted(file: TreeFile): boolean {
 
 async function hashOf(context: Context, file: TreeFile): Promise<string> {
   if (file.kind === "local") return hashLocal(file.path);
-  // The hash of ciphertext says nothing about the content, so let the read fail with the reason.
+  // The hash of ciphertext says nothing about the content.
   return isContentHash(file.etag) && !isEncrypted(file) ? file.etag : hashRemote(context, file);
 }
 

@@ -1,4 +1,4 @@
-import { isContentHash, QuorumError, withPlaintextSize } from "@quorumfs/core";
+import { hasEnvelope, isContentHash, plaintextSizeOf, QuorumError, withPlaintextSize } from "@quorumfs/core";
 import type { FileInfo, ReadResult, Traced, TransferProgress, VoteInfo } from "@quorumfs/client";
 import { consuming } from "@quorumfs/platform";
 import { PartialDownload } from "../adapters/partial-download.js";
@@ -87,14 +87,15 @@ export async function downloadResumably(
 ): Promise<Downloaded> {
   const cluster = await context.cluster();
   for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
-    const { file, ...vote } = await cluster.stat(name, readOptions(context));
+    const { file: stored, ...vote } = await cluster.stat(name, readOptions(context));
+    const file = withPlaintextSize(stored);
     const metadata = preserve ? metadataOf(file.attributes) : {};
     const part = await PartialDownload.open(path, file, metadata);
     const resumedBytes = part.bytes;
     try {
       if (!(await downloadRest(context, { name, file, part, meter }))) continue;
       // Without a SHA-256, rely on the block checksums, which were verified on arrival.
-      if (!isContentHash(file.etag) || (await part.digest()) === file.etag) {
+      if (!isContentHash(file.etag) || hasEnvelope(file) || (await part.digest()) === file.etag) {
         await part.publish(metadata);
         if (resumedBytes > 0 && !context.config.quiet)
           context.printer.note(`quorumfs: resumed ${name}: ${sizeText(resumedBytes)} had already been downloaded`);
@@ -149,7 +150,7 @@ async function openRemote(
   if (!range) return cluster.read(name, options);
   for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
     const { file } = await cluster.stat(name, readOptions(context));
-    const result = await cluster.read(name, { ...options, ...locateRange(range, file.size) });
+    const result = await cluster.read(name, { ...options, ...locateRange(range, plaintextSizeOf(file)) });
     // The range was computed from the size, so it is valid only for the same version.
     if (result.file.version === file.version) return result;
     await result.body.cancel();

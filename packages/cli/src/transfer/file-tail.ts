@@ -1,5 +1,5 @@
 import type { FileInfo } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { plaintextSizeOf, QuorumError } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
 import { type Context, operationOptions } from "../context.js";
 
@@ -27,7 +27,7 @@ export class FileTail {
 
   /** Skips all but the end of the file. */
   async seek(length: TailLength): Promise<void> {
-    const { size } = await this.#stat();
+    const size = plaintextSizeOf(await this.#stat());
     const start = "bytes" in length ? Math.max(0, size - length.bytes) : await this.#startOfLines(size, length.lines);
     this.#overlap = await this.#slice(Math.max(0, start - overlapBytes), start);
     this.#position = start;

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { QuorumError } from "@quorumfs/core";
-import type { PutOptions, PutResult } from "@quorumfs/client";
+import { parseFileName, QuorumError } from "@quorumfs/core";
+import type { PutOptions, PutResult, QuorumFs } from "@quorumfs/client";
 import { LocalFileReader } from "../adapters/read-local.js";
 import { type Context, operationOptions } from "../context.js";
 import type { FileMeter } from "./transfer-meter.js";
@@ -47,6 +47,7 @@ export async function upload(
     const cluster = await context.cluster();
     // With `--repeat`, the user supplies the request id that a checkpoint would otherwise keep.
     const hasUserRequestId = options.requestId !== undefined;
+    const isEncrypted = encrypts(cluster, name);
     const checkpoint =
       size === undefined || size < checkpointBytesMin || hasUserRequestId
         ? undefined
@@ -72,7 +73,7 @@ export async function upload(
         ...(checkpoint ? resume && { keepOnFailure: true } : { keepOnFailure: hasUserRequestId }),
         onCommit: () => checkpoint?.committing(),
         onProgress: (progress) => {
-          ({ bytes: durableBytes, resumedBytes } = progress);
+          if (!isEncrypted) ({ bytes: durableBytes, resumedBytes } = progress);
           checkpoint?.progressed();
           meter.progress(progress);
         },
@@ -90,6 +91,12 @@ export async function upload(
   } finally {
     await reader.close();
   }
+}
+
+/** An encrypted upload keeps nothing that a later one could continue. */
+export function encrypts({ buckets }: QuorumFs, name: string): boolean {
+  const encryption = buckets.encryptionOf(parseFileName(name).bucket);
+  return encryption !== undefined && !encryption.obstacle;
 }
 
 async function hasChanged(context: Context, { file: { name, version } }: PutResult): Promise<boolean> {

@@ -30,8 +30,10 @@ import type { OperationOptions } from "../options.js";
 import type { Buckets, QuorumFs } from "../quorumfs.js";
 import { fromDurability } from "../model/durability.js";
 import { required } from "../model/required.js";
+import type { DataKeys } from "../keys/data-keys.js";
 
 interface BucketsDeps {
+  readonly dataKeys: DataKeys;
   readonly control: ControlPlane;
   /** Returns the latest view, or undefined before the first. */
   readonly view: () => ClusterView | undefined;
@@ -136,9 +138,11 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     },
     ...monitoringOf(control),
     infoFromDataNodes: (name, options = {}) => infoFromDataNodes(deps, checkBucketName(name), options),
-    areEncrypted() {
-      const nodes = [...(view()?.nodes.values() ?? [])].filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
-      return nodes.length > 0 && nodes.every(({ encrypts }) => encrypts);
+    areEncrypted: () => view()?.areDisksEncrypted ?? false,
+    encryptionOf(name) {
+      const { dataKeys } = deps;
+      if (!dataKeys.isWantedIn(name)) return undefined;
+      return { isRequired: dataKeys.isRequiredIn(name), obstacle: dataKeys.obstacle };
     },
     acceptOrigins: () => view()?.acceptsOrigins ?? false,
     known: () => view()?.buckets ?? [],

@@ -1,5 +1,6 @@
 import {
   assignmentsOf,
+  type BucketEncryption,
   type BucketId,
   bucketId,
   type BucketStore,
@@ -11,6 +12,7 @@ import {
   featureLevels,
   filePartition,
   firstQuorumsOf,
+  isBucketEncryption,
   isInternalBucket,
   type PartitionTable,
   placesAtOnce,
@@ -62,6 +64,8 @@ export class ClusterView {
   readonly acceptsOrigins: boolean;
   readonly acceptsEnvelopes: boolean;
   readonly acceptsOwnUploads: boolean;
+  readonly areDisksEncrypted: boolean;
+  readonly namedKeys: Cluster["namedKeys"];
   /** Sorted by name. */
   readonly buckets: readonly BucketInfo[];
 
@@ -82,6 +86,8 @@ export class ClusterView {
     this.acceptsOrigins = this.#fileRules >= featureLevels.origins;
     this.acceptsEnvelopes = this.#fileRules >= featureLevels.envelopes;
     this.acceptsOwnUploads = this.#fileRules >= featureLevels.ownUploads;
+    this.areDisksEncrypted = members.length > 0 && members.every(({ encrypts }) => encrypts);
+    this.namedKeys = cluster.namedKeys;
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);
   }
 
@@ -89,6 +95,11 @@ export class ClusterView {
   bucketId(name: string): BucketId | undefined {
     const bucket = this.#buckets.get(name);
     return bucket && bucketId(bucket.id);
+  }
+
+  encryptionOf(bucket: string): BucketEncryption | undefined {
+    const encryption = this.#buckets.get(bucket)?.encryption;
+    return isBucketEncryption(encryption) ? encryption : undefined;
   }
 
   /** The replicas of a chunk in this bucket, and how many of them must store it. */

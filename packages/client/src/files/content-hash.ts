@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { QuorumError } from "@quorumfs/core";
+import { partsEtagPrefixBytes, QuorumError, type Random } from "@quorumfs/core";
 import type { FileInfo } from "../model/file.js";
 
 export function sha256(bytes: Uint8Array): Uint8Array {
@@ -20,4 +20,9 @@ export function verifiedContent(file: FileInfo, content: Uint8Array): Uint8Array
   }
   // Copy it: the content is a view into a batch of up to a megabyte, which it would otherwise keep alive.
   return Uint8Array.prototype.slice.call(content);
+}
+
+/** For content whose SHA-256 is not known. It has the form of an etag of parts, so nobody compares it with a hash. */
+export function randomEtag(random: Random): Uint8Array {
+  return Uint8Array.from(random.bytes(32)).fill(0, 0, partsEtagPrefixBytes);
 }

@@ -1,11 +1,5 @@
 /** Encrypts a file as a gateway does, for the console and the import, which hold the gateways' named keys. */
-import {
-  attributeOfEnvelope,
-  type BucketEncryption,
-  type Envelope,
-  keyNameOfDefault,
-  type Random,
-} from "@quorumfs/core";
+import { attributeOfEnvelope, type Envelope, type NamedEncryption, type Random } from "@quorumfs/core";
 import {
   ciphertextSizeOf,
   objectKeyBytes,
@@ -15,13 +9,6 @@ import {
   sealedAttributeOf,
 } from "@quorumfs/platform";
 import type { AcceptedKeys } from "./accepted-keys.js";
-
-export interface NamedEncryption {
-  readonly kind: "kms" | "s3";
-  /** Default: the default key. */
-  readonly key?: string | undefined;
-  readonly context?: string | undefined;
-}
 
 interface Content {
   readonly bytes: Uint8Array | AsyncIterable<Uint8Array>;
@@ -33,17 +20,6 @@ interface EncryptedContent {
   readonly putOptions: { readonly ciphertext: true; readonly keepOnFailure: false; readonly size?: number };
   /** Call it once all bytes have been read. @param checksums JSON, which is stored encrypted */
   attributes(checksums?: string): Record<string, string>;
-}
-
-/** @returns undefined if the file needs no key of its own */
-export function encryptionFor(
-  bucket: { readonly encryption: BucketEncryption | undefined; readonly areDisksEncrypted: boolean },
-  requested?: NamedEncryption,
-): NamedEncryption | undefined {
-  const { encryption, areDisksEncrypted } = bucket;
-  if (encryption && encryption !== "AES256") return requested ?? { kind: "kms", key: keyNameOfDefault(encryption) };
-  const wanted = requested ?? (encryption && { kind: "s3" });
-  return wanted?.kind === "s3" && areDisksEncrypted ? undefined : wanted;
 }
 
 /** @throws QuorumError as {@link AcceptedKeys.wrap} does */

@@ -1,6 +1,7 @@
 /** Named keys, for the servers and the command line. Not a part of the SDK's public interface. */
+export { encryptionFor, type NamedEncryption } from "@quorumfs/core";
 export { AcceptedKeys } from "./accepted-keys.js";
-export { encryptContent, encryptionFor, type NamedEncryption } from "./encrypted-content.js";
+export { encryptContent } from "./encrypted-content.js";
 export {
   freshlyReportedKeys,
   gatewaysBehind,

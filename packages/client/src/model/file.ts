@@ -1,5 +1,5 @@
 import type { ReadableStream } from "node:stream/web";
-import type { OperationTrace } from "@quorumfs/core";
+import { hasEnvelope, type OperationTrace, plaintextSizeOf } from "@quorumfs/core";
 import type { FileInfo as WireFile, VersionLock, Vote } from "@quorumfs/proto";
 import { lockFromWire } from "@quorumfs/rpc";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
@@ -27,11 +27,13 @@ export interface FileInfo {
   readonly path: string;
   /** Strictly increasing from write to write of one file, with gaps; the count continues after a delete. */
   readonly version: number;
-  /** Bytes. */
+  /** Bytes as stored; but those of the plaintext from a call that has encrypted or decrypted with a named key. */
   readonly size: number;
+  /** Only for an encrypted file: the bytes that a reader gets. */
+  readonly plaintextSize?: number;
   /**
    * SHA-256 of the content, 64 lower-case hexadecimal digits. For a file uploaded in parts, it is derived from the
-   * parts instead and begins with 16 zeros.
+   * parts instead and begins with 16 zeros. For an encrypted file, it identifies the ciphertext.
    */
   readonly etag: string;
   /** The coordinator's wall clock at the write: for people to read, never for ordering. */
@@ -172,7 +174,7 @@ export interface DeleteResult extends VoteInfo, Traced {
 export const noAttributes: Readonly<Record<string, string>> = Object.freeze({});
 
 export function toFileInfo(bucket: string, file: WireFile): FileInfo {
-  const info: FileInfo = {
+  const info = addPlaintextSize<FileInfo>({
     name: `${bucket}/${file.path}`,
     bucket,
     path: file.path,
@@ -183,9 +185,13 @@ export function toFileInfo(bucket: string, file: WireFile): FileInfo {
     // fromEntries defines properties rather than assigning them, so that `__proto__` is a name like any other.
     attributes: file.attributes.size === 0 ? noAttributes : Object.fromEntries(file.attributes),
     ...(file.restored && { isRestored: true }),
-  };
+  });
   const { versionId, lock } = file;
   return versionId === undefined ? info : { ...info, versionId, ...(lock && { lock: toFileLock(lock) }) };
+}
+
+export function addPlaintextSize<File extends FileInfo>(file: File): File {
+  return hasEnvelope(file) ? { ...file, plaintextSize: plaintextSizeOf(file) } : file;
 }
 
 function toFileLock(lock: VersionLock): FileLock {

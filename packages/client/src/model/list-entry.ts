@@ -1,7 +1,7 @@
 import { comparePaths, QuorumError } from "@quorumfs/core";
 import type { ListResponse } from "@quorumfs/proto";
 import { wallDate } from "../adapters/wall-date.js";
-import { type FileInfo, noAttributes, toFileInfo } from "./file.js";
+import { addPlaintextSize, type FileInfo, noAttributes, toFileInfo } from "./file.js";
 
 /** One line of a listing. */
 export type ListEntry =
@@ -34,7 +34,7 @@ function unpackFiles(bucket: string, packed: Uint8Array): readonly ListEntry[] {
   const reader = new PackedFiles(packed);
   const files: ListEntry[] = [];
   try {
-    while (!reader.isAtEnd) files.push(reader.next(bucket));
+    while (!reader.isAtEnd) files.push(addPlaintextSize(reader.next(bucket)));
   } catch (cause) {
     throw new QuorumError({ code: "internal", message: "a DataNode sent a listing that is cut off", cause });
   }
@@ -58,7 +58,7 @@ class PackedFiles {
   }
 
   /** @throws RangeError if the file is cut off */
-  next(bucket: string): ListEntry {
+  next(bucket: string): ListEntry & FileInfo {
     const view = this.#view;
     const pathStart = this.#offset + lengthBytes;
     const pathEnd = pathStart + view.getUint16(this.#offset, true);

@@ -17,4 +17,6 @@ export interface UploadedPart {
   readonly chunks: string;
   /** Lets a key that may only write complete the upload. Only parts of up to 128 KiB or above 256 MiB have one. */
   readonly proof?: string;
+  /** Identifies the `dataKey` that encrypts the part. `size` and `etag` are then those of the ciphertext. */
+  readonly keyCheck?: string;
 }

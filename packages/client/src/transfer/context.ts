@@ -10,6 +10,7 @@ import type { ReadAhead } from "./read/read-ahead.js";
 import type { Staging } from "./write/staging.js";
 import type { UploadBuffers } from "./write/buffers.js";
 import type { Lifetime, Lifetimes } from "./lifetime.js";
+import type { DataKeys } from "../keys/data-keys.js";
 
 /** What the transfers of one client share. */
 export interface TransferContext {
@@ -17,6 +18,7 @@ export interface TransferContext {
   readonly random: Random;
   readonly log: Log;
   readonly calls: FileCalls;
+  readonly dataKeys: DataKeys;
   readonly dataNodes: DataNodes;
   /**
    * The newest cluster view. @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close

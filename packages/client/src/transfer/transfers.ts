@@ -1,5 +1,5 @@
 /** A client's uploads and downloads, and the memory and turns that they share. */
-import { QuorumError, Semaphore } from "@quorumfs/core";
+import { hasEnvelope, invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
 import { type FileChunks, toFileChunks } from "../model/file-chunks.js";
 import type { ByteSource, FileContent, FileHandle, GetResult, PutResult, ReadResult } from "../model/file.js";
 import type { FoundFile } from "../files/file-calls.js";
@@ -25,13 +25,14 @@ import { type CheckedPutOptions, errorOfRepeatedPut, isSmall, putBytes, putConte
 import { type SpillFile, Staging } from "./write/staging.js";
 import type { UploadsContext } from "./write/unfinished.js";
 import { withRequestId } from "./write/upload.js";
+import { copyEncrypting, putEncrypted } from "./write/encryption.js";
 
 // Concurrent large appends. Each holds a 4 MiB chunk.
 const largeAppendsMax = 3;
 
 export interface TransfersOptions extends Pick<
   UploadsContext,
-  "bucketInfo" | "calls" | "chunkCache" | "files" | "view" | "writeShards" | "hashOnThreads"
+  "bucketInfo" | "calls" | "chunkCache" | "dataKeys" | "files" | "view" | "writeShards" | "hashOnThreads"
 > {
   readonly deps: OperationDeps;
   readonly newSpillFile: () => SpillFile;
@@ -47,6 +48,7 @@ export class Transfers {
     bucketInfo,
     calls,
     chunkCache,
+    dataKeys,
     files,
     view,
     writeShards,
@@ -59,6 +61,7 @@ export class Transfers {
       random,
       log,
       dataNodes,
+      dataKeys,
       calls,
       view,
       bucketInfo,
@@ -80,6 +83,11 @@ export class Transfers {
 
   /** Small content in memory takes a single call, with no extra overhead. */
   async put(name: string, content: FileContent | ByteSource, options: CheckedPutOptions): Promise<PutResult> {
+    if (options.ciphertext && options.encryption) throw invalidArgument("ciphertext cannot be encrypted again");
+    if (options.encryption || (!options.ciphertext && this.#context.dataKeys.mayEncrypt(name)))
+      return await this.#runPut(name, options, (lifetime) =>
+        putEncrypted(this.#context, name, content, { options, lifetime }),
+      );
     if (isSmall(content) && options.size === undefined && !options.onProgress) {
       const bytes = typeof content === "string" ? Buffer.from(content) : content;
       return await putBytes(this.#context.calls, name, bytes, options);
@@ -91,7 +99,9 @@ export class Transfers {
 
   copy(source: FoundFile, name: string, options: CheckedPutOptions): Promise<PutResult> {
     return this.#runPut(name, options, (lifetime) =>
-      copyFile(this.#context, source, name, { options: { ...options, copyOf: source.file }, lifetime }),
+      !hasEnvelope(source.file) && this.#context.dataKeys.mayEncrypt(name)
+        ? copyEncrypting(this.#context, source, name, { options, lifetime })
+        : copyFile(this.#context, source, name, { options: { ...options, copyOf: source.file }, lifetime }),
     );
   }
 

@@ -217,7 +217,7 @@ export class SiteBucket extends ClusterVersions {
     const options = { ...call, siteTurn: undefined, origin: { modifiedAt } };
     await ensureBucket(this.options, keptBucket);
     if (await unlessMissing(cluster.stat(kept, options))) return;
-    if (isMarker) return void (await cluster.put(kept, "", options));
+    if (isMarker) return void (await cluster.put(kept, "", { ...options, ciphertext: true }));
     const { body } = await this.read(copy);
     await consuming(body, () => cluster.put(kept, body, { ...options, ...storedAs(copy) }));
   }

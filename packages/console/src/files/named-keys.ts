@@ -58,7 +58,7 @@ export class NamedKeys {
     const isFolder = name.endsWith("/") && options.size === 0;
     const wanted = isFolder || !open ? undefined : this.#defaultOf(client, name);
     if (!wanted) return client.put(name, bytes, options);
-    return this.#withAcceptedKeys(async (keys) => {
+    return this.withAcceptedKeys(async (keys) => {
       const plaintext = { bytes, size: options.size };
       const content = await encryptContent(plaintext, wanted, { keys, random }).catch(rethrowAsUnavailable);
       const attributes = () => ({ ...options.attributes, ...content.attributes() });
@@ -72,7 +72,7 @@ export class NamedKeys {
     const wanted = this.#defaultOf(client, name);
     if (!wanted) return;
     const empty = { bytes: new Uint8Array(0), size: 0 };
-    await this.#withAcceptedKeys((keys) => encryptContent(empty, wanted, { keys, random }).catch(rethrowAsUnavailable));
+    await this.withAcceptedKeys((keys) => encryptContent(empty, wanted, { keys, random }).catch(rethrowAsUnavailable));
   }
 
   async close(): Promise<void> {
@@ -94,13 +94,13 @@ export class NamedKeys {
       log.error("console.keys-not-read", { error: cause });
       throw new QuorumError({
         code: "unavailable",
-        message: "the console cannot read its named keys; see its log",
+        message: "the SuperNode cannot read its named keys; see its log",
         cause,
       });
     }));
   }
 
-  async #withAcceptedKeys<Result>(use: (keys: AcceptedKeys) => Promise<Result>): Promise<Result> {
+  async withAcceptedKeys<Result>(use: (keys: AcceptedKeys) => Promise<Result>): Promise<Result> {
     const { own, clock } = this.#options;
     const service = await this.#service();
     if (!service) {

@@ -74,7 +74,7 @@ export interface BucketSettings {
   /** 1 to 100 rules, of which the first match applies. If absent, the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
   /**
-   * For writes through a gateway or the console that ask for none. Other clients cannot encrypt, so their writes are
+   * For writes that ask for none. Those of a client that cannot encrypt, such as one without TLS, are
    * refused, except with `AES256` if all DataNodes encrypt.
    */
   readonly encryption?: BucketEncryption;

@@ -7,7 +7,7 @@ export function plaintextRefusal({ name, encryption }: BucketView, view: Cluster
   return new QuorumError({
     code: "permission_denied",
     message:
-      `bucket ${name} takes only encrypted content; start the upload through an S3 gateway that has the key, ` +
-      `as in: mc cp FILE ALIAS/${name}/`,
+      `bucket ${name} takes only encrypted content; use a client of 0.6.0 or later, TLS, and SuperNodes that have the key, ` +
+      `or start the upload through an S3 gateway, as in: mc cp FILE ALIAS/${name}/`,
   });
 }

@@ -13,7 +13,7 @@ import { alteredError, ciphertextSizeOf, type EncryptedPart, type EncryptedRun }
 
 /** Half of the room for attributes: any number of parts of one size, or 1,100 parts whose sizes all differ. */
 const partsTextLengthMax = 8192;
-const partsMax = 10_000;
+export const encryptedPartsMax = 10_000;
 
 interface EncryptedFile {
   readonly name: string;
@@ -139,5 +139,5 @@ function runsOfText(text: string): EncryptedRun[] | undefined {
     if (size === undefined) return undefined;
     runs.push({ size: parseInt(size, 36), count: parseInt(count, 36), step: parseInt(step, 36) });
   }
-  return runs.reduce((sum, { count }) => sum + count, 0) <= partsMax ? runs : undefined;
+  return runs.reduce((sum, { count }) => sum + count, 0) <= encryptedPartsMax ? runs : undefined;
 }

@@ -11,6 +11,7 @@ import { decrypt, deriveKey, encrypt, nonceBytes, saltBytes, tagBytes } from "./
 /** Plaintext in each segment but the last. Each costs a cipher and a write to a socket; a range reads whole ones. */
 const segmentBytes = 256 * 1024;
 const overheadBytes = saltBytes + tagBytes;
+export const storedSegmentBytesMax = segmentBytes + overheadBytes;
 
 export interface EncryptedPart {
   /** As in the upload; 0 for an object that was sent in one piece. */
@@ -26,6 +27,12 @@ export interface EncryptedRun {
   readonly step: number;
 }
 
+export interface EncryptedObject {
+  readonly name: string;
+  readonly dataKey: Uint8Array;
+  readonly parts: readonly EncryptedRun[];
+}
+
 interface ByteRange {
   readonly offset: number;
   readonly length: number;
@@ -38,6 +45,34 @@ function segmentCountOf(size: number): number {
 /** The stored size of one part. */
 export function ciphertextSizeOf(size: number): number {
   return size + segmentCountOf(size) * overheadBytes;
+}
+
+/** The inverse of {@link ciphertextSizeOf}. */
+export function plaintextBytesIn(storedBytes: number): number {
+  return Math.max(0, storedBytes - Math.ceil(storedBytes / storedSegmentBytesMax) * overheadBytes);
+}
+
+export function partsOfRuns(runs: readonly EncryptedRun[]): EncryptedPart[] {
+  let number = 0;
+  return runs.flatMap(({ size, count, step }) =>
+    Array.from({ length: count }, () => ({ number: (number += step), size })),
+  );
+}
+
+/** The plaintext of the segment that has the byte at `offset`. */
+export function segmentAt(runs: readonly EncryptedRun[], offset: number): ByteRange {
+  const [part] = partsIn(runs, { offset, length: 1 });
+  assert(part !== undefined, "the offset is within the object");
+  const start = offset - ((offset - part.plaintextAt) % segmentBytes);
+  return { offset: start, length: Math.min(segmentBytes, part.plaintextAt + part.size - start) };
+}
+
+/** Proves that content was encrypted with this key, even if it is empty. @throws QuorumError `corrupt` */
+export function verifyFirstSegment({ name, dataKey, parts: [first] }: EncryptedObject, stored: Uint8Array): void {
+  assert(first !== undefined, "an object has at least one part");
+  const key = deriveKey(dataKey, `part ${first.step}`, stored.subarray(0, saltBytes));
+  const segment = stored.subarray(saltBytes, Math.min(first.size, segmentBytes) + overheadBytes);
+  if (!decrypt(segment, { key, nonce: nonceOf(0, first.size <= segmentBytes) })) throw alteredError(name);
 }
 
 function nonceOf(index: number, isLast: boolean): Buffer {
@@ -109,7 +144,7 @@ export class RangeDecryption {
   #segment: Buffer | undefined;
   #filledBytes = 0;
 
-  constructor(object: { name: string; dataKey: Uint8Array; parts: readonly EncryptedRun[] }, range: ByteRange) {
+  constructor(object: EncryptedObject, range: ByteRange) {
     this.#name = object.name;
     this.#dataKey = object.dataKey;
     let [storedStart, storedEnd] = [0, 0];

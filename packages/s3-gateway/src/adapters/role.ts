@@ -112,6 +112,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
     writeShards: true,
     hashOnThreads: true,
     readsFirst: true,
+    useNamedKeys: false,
     chunkCache,
     // The temporary directory may be in memory.
     spillDirectory: dataDirectory,

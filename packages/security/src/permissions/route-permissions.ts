@@ -115,6 +115,7 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/ExchangeKeyRights": "each request",
   // This reveals nothing new: the same right can create a token for a gateway, and gateways receive the secrets.
   "/quorumfs.v1.AccessService/ExportAccessKeys": operateOrSite,
+  "/quorumfs.v1.AccessService/GetDataKey": "each request",
   "/quorumfs.v1.AccessService/ImportAccessKey": operate,
   "/quorumfs.v1.AccessService/ListAccessKeys": operateOrSite,
   "/quorumfs.v1.AccessService/ListGatewayKeys": observe,
@@ -128,6 +129,10 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/SetAccessKey": operate,
   "/quorumfs.v1.AccessService/SetAccessKeyEnabled": operate,
   "/quorumfs.v1.AccessService/WatchAccessKeys": { nodes: ["gateway", "datanode"] },
+  // As for a chunk: conditions on tags and the like are decided with the put itself.
+  "/quorumfs.v1.AccessService/WrapDataKey": {
+    actions: ({ bucket, path }) => [{ action: "s3:PutObject", bucket, path, isPartial: true }],
+  },
 
   "/quorumfs.v1.AdminService/ApplyLayout": operate,
   "/quorumfs.v1.AdminService/CreateBucket": onBucket("s3:CreateBucket"),

@@ -119,7 +119,6 @@ export function translateMinio(
   const notices = [
     ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
     ...(metricsAuth === "jwt" && consolePort !== "off" ? [ownMetricsNotice] : []),
-    ...(encryptsByDefault ? [autoEncryptionNotice] : []),
     ...variables.notices,
     ...drives.notices,
     ...certificates.notices,
@@ -158,9 +157,6 @@ const defaultUserNotice =
 
 const ownMetricsNotice =
   "MINIO_PROMETHEUS_AUTH_TYPE protects only the S3 port; /metrics on the console's port needs no token";
-
-const autoEncryptionNotice =
-  "MINIO_KMS_AUTO_ENCRYPTION covers S3 and the console, but not the SDK, the command line or mounts; see `quorumfs bucket set --encryption`";
 
 function namedKeysOf(variables: Variables) {
   const [given, inFile] = [variables.take("KMS_SECRET_KEY"), variables.findFile("KMS_SECRET_KEY_FILE")];

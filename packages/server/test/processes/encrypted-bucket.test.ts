@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { formatLogin } from "@quorumfs/client";
 import { binary, buildTimeoutMs, Program, startCluster } from "@quorumfs/test-support";
 import { ask, type AskOptions, askRaw } from "@quorumfs/test-support/console-requests";
-import { describeProgram, S3Program, s3At, send } from "@quorumfs/test-support/s3";
+import { s3At, send } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(buildTimeoutMs);
 
@@ -164,20 +164,19 @@ test("listings, size filters and comparisons go by the size of the plaintext", a
   );
   expect(due.match(/secret\/s3\/\S+/g)).toEqual(["secret/s3/small"]);
   writeFileSync(at("same"), "hidden");
-  expect(await quorumfs("diff ./same secret/s3/small")).toContain("is encrypted");
+  expect(await quorumfs("diff ./same secret/s3/small")).toContain("0 different, 1 the same");
 });
 
-describeProgram("mc")("the command line", () => {
-  test("refuses with commands that work", async () => {
-    const MC_HOST_ALIAS = cluster.s3Url.replace("//", `//${key.accessKey}:${key.secretKey}@`);
-    const mc = new S3Program({ directory: cluster.directory, adminKey: key }, "mc", { environment: { MC_HOST_ALIAS } });
-    const follow = (refusal: string, file: string) =>
-      mc.run(.../mc (cp \S+ \S+)/.exec(refusal)[1].replace("FILE", at(file)).split(" "));
-    writeFileSync(at("note"), "by mc");
-    await follow(await quorumfs("put ./note secret/note"), "note");
-    await follow(await quorumfs("get secret/note ./back"), "back");
-    expect(readFileSync(at("back"), "utf8")).toBe("by mc");
-  });
+test("the console and the command line read each other's files", async () => {
+  writeFileSync(at("note"), "typed");
+  await quorumfs("put ./note secret/note");
+  expect((await page.content("note")).text).toBe("typed");
+  await page.content("note", { method: "PUT", body: "clicked" });
+  await fs.append("secret/note", large);
+  await fs.append("secret/note", "!");
+  expect((await page.content("note")).text).toBe(`clicked${large}!`);
+  await quorumfs("get secret/note ./back");
+  expect(readFileSync(at("back"), "utf8")).toBe(`clicked${large}!`);
 });
 
 test("with another key under the same name, the console stores nothing, and makes no dead link", async () => {

@@ -43,7 +43,7 @@ export const gatewayKmsFlags = {
   "kms-auto-encryption": {
     type: "boolean",
     default: false,
-    describe: "Use SSE-KMS for writes through S3 or the console, unless they or their bucket choose",
+    describe: "Use SSE-KMS for all writes, unless they or their bucket choose",
   },
 } as const;
 

@@ -14,6 +14,8 @@ const operationByPath = new Map<string, string>([
   [FeedServiceService.setFeed.path, "set-settings"],
   [AccessServiceService.removeAnonymousRules.path, "set-settings"],
   [AccessServiceService.createLink.path, "share"],
+  [AccessServiceService.wrapDataKey.path, "put"],
+  [AccessServiceService.getDataKey.path, "get"],
 ]);
 
 /** Adds a refused call to the audit log of its bucket. */

@@ -79,6 +79,7 @@ export class ClusterState {
   /** Where members were when an outdated store refused them, since it cannot record that they have moved. */
   readonly refusedAddresses = new Map<NodeId, string>();
   readonly #store: ControlStore;
+  readonly #namedKeys: Cluster["namedKeys"];
   readonly #members = new Map<NodeId, Member>();
   readonly #observations = new Map<NodeId, Observation>();
   /** For each node that is up and cannot send votes to some others: those others. */
@@ -111,11 +112,17 @@ export class ClusterState {
   #cluster: Cluster | undefined;
   #sortedBuckets: readonly Bucket[] | undefined;
 
-  constructor(options: { readonly store: ControlStore; readonly wallMs: number; readonly tlsMode?: TlsSetting }) {
+  constructor(options: {
+    readonly store: ControlStore;
+    readonly wallMs: number;
+    readonly tlsMode?: TlsSetting;
+    readonly namedKeys?: Cluster["namedKeys"];
+  }) {
     const { store, wallMs, tlsMode = "off" } = options;
     const { members, formers, layout, targets, shardTables, changes, buckets } = store.read();
     this.#store = store;
     this.tlsMode = tlsMode;
+    this.#namedKeys = options.namedKeys;
     this.clusterId = store.identity.clusterId;
     this.#firstRevision = store.identity.changes * revisionsPerChange;
     this.#revision = this.#firstRevision;
@@ -457,6 +464,7 @@ export class ClusterState {
       lineage: this.#store.lineage,
       jobBytesPerSecond: this.#store.jobBytesPerSecond || undefined,
       hasEnvelopes: this.storeFormat >= envelopesFormat || undefined,
+      namedKeys: this.#namedKeys,
       overruled: this.#isOverruled || undefined,
       tombstones: {
         buckets: [...this.#store.deletedBuckets],

@@ -12,7 +12,15 @@ import type { OperationTracer } from "../../tracing/operation-tracer.js";
 import type { TransferContext } from "../context.js";
 import type { Lifetime } from "../lifetime.js";
 import { Progress } from "../progress.js";
-import { decryptedResult, decryptionOf, needsDecryption } from "./decryption.js";
+import {
+  decryptedResult,
+  decryptionOf,
+  findWithKey,
+  needsDecryption,
+  type OpenedFile,
+  shownFile,
+  storedRead,
+} from "./decryption.js";
 import { Download, type FileRange, fillerOf, locateChunks } from "./download.js";
 import { withLazyBody } from "./lazy-body.js";
 import { LeaseRenewal } from "./lease.js";
@@ -29,7 +37,7 @@ export async function getFile(context: TransferContext, name: string, call: GetC
   for (let attempt = 1; ; attempt += 1) {
     // The version that a relaxed read finds may be long gone, so further attempts ask for the current one.
     const { consistency = "linearizable" } = attempt === 1 ? call : {};
-    const found = await context.calls.get(name, { ...call, consistency });
+    const found = await findWithKey(context, name, { ...call, consistency });
     const { file, acknowledged, replicas, durability } = found;
     const decrypts = needsDecryption(file, call);
     const { offset, length } = decrypts ? plaintextRangeOf(file, call) : rangeOf(file, call);
@@ -42,17 +50,18 @@ export async function getFile(context: TransferContext, name: string, call: GetC
         `${file.name} has ${length} bytes; get returns up to ${bufferedBytesMax} (256 MiB), use read for larger files`,
       );
     }
-    const decryption = decrypts ? await decryptionOf(file, { offset, length }, call) : undefined;
+    const decryption = decrypts ? await decryptionOf(found, { offset, length }, call) : undefined;
     const content = Buffer.allocUnsafeSlow(length);
     const fill = fillerOf(content);
     const sink = (piece: Uint8Array): void => {
       for (const plaintext of decryption?.push(piece) ?? [piece]) void fill(plaintext);
     };
-    const read = new FileRead(context, found, { call: { ...call, ...decryption?.stored }, verb: "get" });
+    const stored = decryption && storedRead(decryption, { offset, length }, call);
+    const read = new FileRead(context, found, { call: { ...call, ...stored }, verb: "get" });
     try {
       await read.start();
       await read.writeTo(sink, { checksHash: !decrypts });
-      return { file, content, offset, acknowledged, replicas, durability };
+      return { file: shownFile(found), content, offset, acknowledged, replicas, durability };
     } catch (thrown) {
       if (!read.wasOverwritten || attempt === versionsMax) throw thrown;
     }
@@ -62,7 +71,7 @@ export async function getFile(context: TransferContext, name: string, call: GetC
 export async function readFile(context: TransferContext, name: string, call: GetCall): Promise<ReadResult> {
   const { tracer } = call;
   try {
-    const found = await context.calls.get(name, call);
+    const found = await findWithKey(context, name, call);
     const reading = (needsDecryption(found.file, call) ? readDecrypted : readStored)(context, found, call);
     const result = reading instanceof Promise ? await reading : reading;
     if (!tracer?.recordsSteps) return result;
@@ -73,10 +82,11 @@ export async function readFile(context: TransferContext, name: string, call: Get
   }
 }
 
-async function readDecrypted(context: TransferContext, found: FoundFile, call: GetCall): Promise<ReadResult> {
+async function readDecrypted(context: TransferContext, found: OpenedFile, call: GetCall): Promise<ReadResult> {
   const range = plaintextRangeOf(found.file, call);
-  const decryption = await decryptionOf(found.file, range, call);
-  return decryptedResult(await readStored(context, found, { ...call, ...decryption.stored }), decryption, range);
+  const decryption = await decryptionOf(found, range, call);
+  const stored = await readStored(context, found, { ...call, ...storedRead(decryption, range, call) });
+  return decryptedResult(stored, decryption, { file: shownFile(found), ...range });
 }
 
 function plaintextRangeOf(file: FileInfo, call: GetCall): FileRange {
@@ -84,7 +94,11 @@ function plaintextRangeOf(file: FileInfo, call: GetCall): FileRange {
 }
 
 /** Small content costs no promise. */
-function readStored(context: TransferContext, found: FoundFile, call: GetCall): ReadResult | Promise<ReadResult> {
+export function readStored(
+  context: TransferContext,
+  found: FoundFile,
+  call: GetCall,
+): ReadResult | Promise<ReadResult> {
   if (found.kind === "inline" && !call.onProgress && !call.tracer) return inlineResult(context, found, call);
   const { file, acknowledged, replicas, durability } = found;
   const read = new FileRead(context, found, { call, verb: "read" });

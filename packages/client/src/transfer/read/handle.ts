@@ -8,6 +8,7 @@ import { Lifetime } from "../lifetime.js";
 import { type ChunkedFile, Download, type FileRange, locateChunks } from "./download.js";
 import { type GetCall, overwrittenOr, rangeOf } from "./get.js";
 import { LeaseRenewal } from "./lease.js";
+import { decryptingReader, findWithKey, type RangeReader, shownFile } from "./decryption.js";
 
 // How many sequential readers can share one handle without losing their read-ahead.
 const runsMax = 4;
@@ -17,35 +18,39 @@ const readAheadFactor = 8;
 export async function openHandle(context: TransferContext, name: string, call: GetCall): Promise<FileHandle> {
   const { calls, lifetimes } = context;
   const timeoutMs = checkTimeout(call.timeoutMs);
-  const found = await calls.get(name, call);
-  const { file } = found;
-  // A handle does not decrypt, whatever options an untyped caller passes.
-  if (hasEnvelope(file)) throw keyNeededError(name, file.attributes[s3EnvelopeAttribute]);
+  const found = await findWithKey(context, name, call);
+  const { file, key } = found;
+  // A handle takes no key from its caller, whatever options an untyped caller passes.
+  if (hasEnvelope(file) && !key) throw keyNeededError(name, file.attributes[s3EnvelopeAttribute]);
   // Lasts until the handle or the client is closed. The signal applies only to the opening.
   const lifetime = lifetimes.start(`open ${name}`, undefined);
-  const open = async (opening: Lifetime): Promise<Uint8Array | ChunkReader> => {
+  const open = async (opening: Lifetime): Promise<RangeReader> => {
     opening.check();
-    if (found.kind === "inline") return found.bytes;
+    if (found.kind === "inline")
+      return async ({ offset, length }) => Buffer.from(found.bytes.subarray(offset, offset + length));
     const chunks = { ...(await locateChunks(context, found, { timeoutMs, lifetime: opening })), timeoutMs, lifetime };
     opening.check();
     // Renews by itself until the handle's lifetime ends.
     new LeaseRenewal(context, { ...chunks, mayIdle: true });
-    return new ChunkReader(context, file, chunks);
+    const reader = new ChunkReader(context, file, chunks);
+    return (range, signal) => reader.read(range, signal);
   };
-  const source = await lifetimes.run(`open ${name}`, call.signal, open).catch(async (thrown: unknown) => {
-    const error = QuorumError.from(thrown);
-    lifetime.end(error);
-    throw await overwrittenOr(calls, file, { error, timeoutMs });
-  });
+  const readRange = await lifetimes
+    .run(`open ${name}`, call.signal, open)
+    .then((readStored) => (key ? decryptingReader(file, key, readStored) : readStored))
+    .catch(async (thrown: unknown) => {
+      const error = QuorumError.from(thrown);
+      lifetime.end(error);
+      throw await overwrittenOr(calls, file, { error, timeoutMs });
+    });
   const close = (): void =>
     lifetime.end(new QuorumError({ code: "cancelled", message: `the handle of ${file.name} was closed` }));
+  const shown = shownFile(found);
   return {
-    file,
+    file: shown,
     async read({ signal, ...range }) {
       lifetime.check();
-      const { offset, length } = rangeOf(file, range);
-      if (source instanceof ChunkReader) return source.read({ offset, length }, signal);
-      return Buffer.from(source.subarray(offset, offset + length));
+      return readRange(rangeOf(shown, range), signal);
     },
     close,
     [Symbol.dispose]: close,

@@ -1,11 +1,11 @@
 import { attributesAfter, type Extent, isContentHash, QuorumError, chunkBytesMax } from "@quorumfs/core";
 import type { Condition } from "@quorumfs/proto";
 import type { IHasher } from "hash-wasm";
-import type { FoundFile } from "../../files/file-calls.js";
 import { attributesOf } from "../../files/mutation-request.js";
 import { toHex } from "../../model/hex.js";
 import { locateChunks, readChunks } from "../read/download.js";
 import type { TransferContext, TransferScope } from "../context.js";
+import { findWithKey, type OpenedFile } from "../read/decryption.js";
 
 /** The file to append to, and the append's timeout. */
 export interface AppendScope extends TransferScope {
@@ -19,9 +19,9 @@ const noBytes = new Uint8Array(0);
 export class AppendBase {
   readonly #context: TransferContext;
   readonly #scope: AppendScope;
-  readonly current: FoundFile | undefined;
+  readonly current: OpenedFile | undefined;
 
-  private constructor(context: TransferContext, scope: AppendScope, current: FoundFile | undefined) {
+  private constructor(context: TransferContext, scope: AppendScope, current: OpenedFile | undefined) {
     this.#context = context;
     this.#scope = scope;
     this.current = current;
@@ -32,7 +32,7 @@ export class AppendBase {
     const { name, timeoutMs, signal } = scope;
     await context.calls.snapshotNames.requireWritable(name);
     try {
-      const current = await context.calls.get(name, signal ? { timeoutMs, signal } : { timeoutMs });
+      const current = await findWithKey(context, name, signal ? { timeoutMs, signal } : { timeoutMs });
       if (current.kind === "manifest") {
         // Another writer may replace this version before its last chunks have been read.
         const { extents, pages } = current.manifest;
@@ -45,6 +45,11 @@ export class AppendBase {
         return new AppendBase(context, scope, undefined);
       throw thrown;
     }
+  }
+
+  /** Undefined unless the file is encrypted. */
+  get key(): OpenedFile["key"] {
+    return this.current?.key;
   }
 
   get size(): number {

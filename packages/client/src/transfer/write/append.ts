@@ -14,12 +14,14 @@ import {
   conditionFailed,
   type Extent,
   extentBytes,
+  extentsBytes,
   inlineBytesMax,
   invalidArgument,
-  QuorumError,
   KeyedQueue,
+  QuorumError,
+  withPlaintextSize,
 } from "@quorumfs/core";
-import { mutationOf } from "../../files/mutation-request.js";
+import { attributesOf, mutationOf } from "../../files/mutation-request.js";
 import type { ByteSink, ByteSource, FileContent, PutResult } from "../../model/file.js";
 import type { AppendOptions } from "../../options.js";
 import { toHex } from "../../model/hex.js";
@@ -35,6 +37,10 @@ import { Content } from "./content.js";
 import { StagedChunk } from "./staging.js";
 import { uploadIdsOf } from "./upload-ids.js";
 import { Upload, withRequestId } from "./upload.js";
+import { randomEtag } from "../../files/content-hash.js";
+import type { FileKey } from "../../keys/data-keys.js";
+import { type Addition, storeEncrypted } from "./append-encrypted.js";
+import { encryptedAttributes } from "./encryption.js";
 
 // The chunk index for a file's former inline content when the appended bytes are already in chunks. It is above any
 // index that an upload can reach.
@@ -57,13 +63,16 @@ export async function appendContent(
   }
   const mutation = mutationOf(name, options, context.random);
   const { requestId } = mutation;
-  const { upload: uploadId } = uploadIdsOf(context, { mutation, ownUpload: options.ownUpload });
+  // If the file is encrypted, an earlier call with this id has stored other ciphertext.
+  const mayDiffer = options.requestId !== undefined && !context.dataKeys.obstacle;
+  const ownUpload = options.ownUpload ?? (mayDiffer ? {} : undefined);
+  const { upload: uploadId } = uploadIdsOf(context, { mutation, ownUpload });
   const source = new Content(name, content, { size: options.size, lifetime });
   const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: source.size, lifetime });
   const scope = { name, timeoutMs, signal, lifetime };
   const result = await new Append(context, scope, { progress, requestId, uploadId, ifVersion }).run(source);
   progress.finish();
-  return result;
+  return { ...result, file: withPlaintextSize(result.file) };
 }
 
 interface AppendParams {
@@ -191,6 +200,8 @@ class Append {
       const { file, acknowledged, replicas, durability } = base.current;
       return { file, acknowledged, replicas, durability };
     }
+    const key = await this.#keyFor(base);
+    if (key) return this.#appendEncrypted(base, key, { size: bytes.length, writeTo: (sink) => sink(bytes) });
     const { inline } = base;
     if (inline && inline.length + bytes.length <= inlineBytesMax) {
       const body = { kind: "inline", bytes: Buffer.concat([inline, bytes]) } as const;
@@ -218,6 +229,8 @@ class Append {
   async #appendStream(content: Content, head?: StagedChunk): Promise<PutResult> {
     const owner = await this.#owner();
     const firstBase = await this.#readBase();
+    const firstKey = await this.#keyFor(firstBase);
+    if (firstKey) return this.#appendEncryptedStream(firstBase, firstKey, { content, head });
     const firstHash = await firstBase.hash();
     let upload = this.#newUpload(owner, this.#progress);
     const hashes: ByteSink[] = [(chunk) => firstHash.update(chunk)];
@@ -228,10 +241,15 @@ class Append {
     const readAgain = (sink: ByteSink): Promise<void> =>
       readChunks(this.#context, { ...this.#scope, owner, extents: [extent], range: { offset: 0, length: size } }, sink);
     return this.#retryOnConflict(async (base) => {
+      if (base.key) {
+        if (extent.upload === this.#uploadId)
+          this.#nextChunkIndex = Math.max(this.#nextChunkIndex, extent.first + extent.checksums.length);
+        return this.#appendEncrypted(base, base.key, { size, writeTo: readAgain });
+      }
       // The request id has been renewed since the content was stored, so copy the content to the new upload.
       if (upload.options.upload !== this.#uploadId) {
         upload = this.#newUpload(owner, undefined);
-        const copy = await upload.write(readAgain, { first: 0, size });
+        const copy = await upload.write(readAgain, { first: this.#nextChunkIndex, size });
         assert(copy !== undefined, "copying the appended content produced no extent");
         extent = copy;
       }
@@ -240,6 +258,69 @@ class Append {
       const extents = [...(await this.#baseExtents(upload, base)), extent];
       return this.#commit(upload, base, { extents, size: base.size + size, hash });
     }, firstBase);
+  }
+
+  /** An encrypted file keeps its key. Any other gets one if its bucket asks for that. */
+  async #keyFor(base: AppendBase): Promise<FileKey | undefined> {
+    return base.key ?? this.#context.dataKeys.create(this.#scope.name, this.#scope);
+  }
+
+  async #appendEncrypted(base: AppendBase, key: FileKey, addition: Addition): Promise<PutResult> {
+    return (await this.#storeEncrypted(base, key, addition)).vote();
+  }
+
+  /** Ciphertext fits only one base, so each further attempt reads the first one's back, and encrypts it again. */
+  async #appendEncryptedStream(
+    firstBase: AppendBase,
+    firstKey: FileKey,
+    { content, head }: { readonly content: Content; readonly head: StagedChunk | undefined },
+  ): Promise<PutResult> {
+    const writeTo = async (sink: ByteSink): Promise<void> => {
+      const pass: ByteSink = (piece) => {
+        this.#progress.add(piece.length);
+        return sink(piece);
+      };
+      if (head) {
+        await this.#scope.lifetime.within(this.#context.largeAppends, async () => {
+          const bytes = Buffer.allocUnsafeSlow(head.size);
+          await head.moveTo(bytes);
+          await pass(bytes);
+        });
+      }
+      await content.writeTo(pass);
+    };
+    const { addition, vote } = await this.#storeEncrypted(firstBase, firstKey, { size: undefined, writeTo });
+    this.#progress.totalBytes = addition.size;
+    return this.#retryOnConflict(
+      async (base) =>
+        base === firstBase ? vote() : this.#appendEncrypted(base, (await this.#keyFor(base)) ?? firstKey, addition),
+      firstBase,
+    );
+  }
+
+  async #storeEncrypted(base: AppendBase, key: FileKey, added: Addition) {
+    const { calls, dataKeys, random } = this.#context;
+    const { name } = this.#scope;
+    const hadUpload = this.#uploads.has(this.#uploadId);
+    const upload = this.#newUpload(await this.#owner(), undefined);
+    const { stored, parts, addition, chunks } = await storeEncrypted(
+      this.#context,
+      { base, addition: added, dataKey: key.dataKey },
+      { upload, first: this.#nextChunkIndex },
+    );
+    this.#nextChunkIndex += chunks;
+    if (chunks === 0 && !hadUpload) this.#uploads.delete(this.#uploadId);
+    const vote = async (): Promise<PutResult> => {
+      const plain = this.#putOptions(base);
+      const renewed = await dataKeys.renew(name, key, this.#scope);
+      const attributes = attributesOf(encryptedAttributes(Object.fromEntries(plain.attributes), renewed, parts));
+      const options = { ...plain, attributes };
+      if (stored instanceof Uint8Array) return calls.put(name, { body: { kind: "inline", bytes: stored }, ...options });
+      // A hash cannot be taken back to before the merged parts. Each segment has its tag instead.
+      const content = { extents: stored, size: extentsBytes(stored), etag: randomEtag(random) };
+      return commit(this.#context, upload, { ...content, hashState: new Uint8Array(0), ...options });
+    };
+    return { addition, vote };
   }
 
   /** The extents that precede the appended content. */

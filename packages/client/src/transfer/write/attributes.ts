@@ -1,5 +1,5 @@
 /** Changes attributes by putting the file's content or manifest again, on condition that the file has not changed. */
-import { type Condition, conditionFailed, keepingEnvelope, QuorumError } from "@quorumfs/core";
+import { type Condition, conditionFailed, hasEnvelope, keepingEnvelope, QuorumError } from "@quorumfs/core";
 import type { Mutation } from "@quorumfs/proto";
 import type { FoundFile } from "../../files/file-calls.js";
 import type { FileInfo, PutResult } from "../../model/file.js";
@@ -10,6 +10,7 @@ import { locateChunks } from "../read/download.js";
 import type { Lifetime } from "../lifetime.js";
 import { commit, contentionError, backOffAfterConflict } from "./commit.js";
 import { Upload } from "./upload.js";
+import { copyEncrypting } from "./encryption.js";
 
 export interface AttributeChange extends ConditionOptions {
   readonly name: string;
@@ -71,6 +72,13 @@ async function putAgain(context: TransferContext, currentFile: FoundFile, change
     condition,
     keepTagsOf: name,
   };
+  const { dataKeys } = context;
+  const isNewPlaintext = size > 0 && !change.inPlace && !hasEnvelope(currentFile.file);
+  // The file is older than its bucket's default. S3 encrypts it too when it is copied onto itself.
+  if (isNewPlaintext && dataKeys.isRequiredIn(currentFile.file.bucket) && !dataKeys.obstacle) {
+    const options = { attributes, mutation, timeoutMs, ...(signal && { signal }) };
+    return lifetime.withChild((child) => copyEncrypting(context, currentFile, name, { options, lifetime: child }));
+  }
   const etag = etagOf(etagText);
   const call = { attributes, keepModifiedAt: change.inPlace, mutation, timeoutMs, signal };
   if (currentFile.kind === "inline") {

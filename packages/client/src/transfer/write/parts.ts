@@ -6,13 +6,14 @@ import {
   type ChunkRange,
   extentBytes,
   inlineBytesMax,
+  invalidArgument,
   type NodeFailure,
   noop,
   parseFileName,
-  partsEtagPrefixBytes,
   QuorumError,
+  withPlaintextSize,
 } from "@quorumfs/core";
-import { streamingHash } from "@quorumfs/platform";
+import { ciphertextSizeOf, keyedEtagOf, objectKeyBytes, plaintextBytesIn, streamingHash } from "@quorumfs/platform";
 import { ContentProof } from "@quorumfs/security";
 import { attributesOf, lockOf, mutationOf } from "../../files/mutation-request.js";
 import type { ByteSink, PutResult } from "../../model/file.js";
@@ -24,6 +25,7 @@ import type {
   CompleteUploadOptions,
   ListUploadsOptions,
   RenewUploadOptions,
+  StoredContent,
   UploadOptions,
   UploadPartOptions,
 } from "../../options.js";
@@ -46,6 +48,8 @@ import {
 } from "./part-description.js";
 import { abortUpload, listUploads, type UploadsContext } from "./unfinished.js";
 import { Upload, type UploadScope } from "./upload.js";
+import { randomEtag } from "../../files/content-hash.js";
+import { encryptedAttributes, encryptPart } from "./encryption.js";
 
 export class PartUploads implements Uploads {
   readonly #context: UploadsContext;
@@ -56,13 +60,20 @@ export class PartUploads implements Uploads {
 
   async part(name: string, options: UploadPartOptions): Promise<UploadedPart> {
     checkPartNumber(options.number);
-    return await this.#withScope(name, options, (scope) => storePart(this.#context, scope, options));
+    const { dataKey } = options;
+    return await this.#withScope(name, options, (scope) =>
+      dataKey
+        ? storeEncryptedPart(this.#context, scope, { ...options, dataKey })
+        : storePart(this.#context, scope, options),
+    );
   }
 
   async complete(name: string, options: CompleteUploadOptions): Promise<PutResult> {
     const { uploadId, signal, ciphertext, mayHaveRun = false } = options;
     const parts = checkParts(name, options.parts);
     checkOwnParts(uploadId, parts);
+    const { dataKey } = options;
+    checkKeyOfParts(parts, dataKey);
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
     // Do not set `mayHaveRun`: a vote detects an earlier one with the same id anyway, and with the flag, a failed
     // condition would make the id, and so the parts, unusable for good.
@@ -70,9 +81,23 @@ export class PartUploads implements Uploads {
     const mutation = mutationOf(name, mutationOptions, this.#context.random);
     const lock = lockOf(options.lock);
     try {
-      return await this.#withScope(name, options, (scope) => {
+      return await this.#withScope(name, options, async (scope) => {
         const call = { mutation, attributes, lock, ciphertext, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
-        return completeUpload(this.#context, scope, parts, call);
+        if (!dataKey) return completeUpload(this.#context, scope, parts, call);
+        const key = await this.#context.dataKeys.wrap(name, dataKey, call);
+        const sizes = parts.map(({ number, size }) => ({ number, size: plaintextBytesIn(size) }));
+        const sealed = (content: StoredContent) =>
+          encryptedAttributes(
+            typeof attributes === "function" ? attributes(content) : Object.fromEntries(attributes),
+            key,
+            sizes,
+          );
+        const result = await completeUpload(this.#context, scope, parts, {
+          ...call,
+          ciphertext: true,
+          attributes: sealed,
+        });
+        return { ...result, file: withPlaintextSize(result.file) };
       });
     } catch (thrown) {
       const error = QuorumError.from(thrown);
@@ -142,7 +167,7 @@ function unknownOutcomeError(name: string, cause: QuorumError): QuorumError {
 /** Without SHA-256, the etag is random. It must differ whenever the content does, which no cheaper hash ensures. */
 function hashOfPart({ hashOnThreads, random }: TransferContext, size: number | undefined, needsSha256: boolean) {
   if (needsSha256) return streamingHash("sha256", hashOnThreads ? size : undefined);
-  const etag = Uint8Array.from(random.bytes(32)).fill(0, 0, partsEtagPrefixBytes);
+  const etag = randomEtag(random);
   return { update: noop, digest: () => Promise.resolve(etag), [Symbol.dispose]: noop };
 }
 
@@ -188,5 +213,49 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
     // The chunk indices collided with an earlier part's. With the largest parts, this happens in 1 % of resends.
     const message = `part ${number} of ${name} collided with an earlier upload of the same part; send it again`;
     throw new QuorumError({ code: "unavailable", message, cause: error });
+  }
+}
+
+async function storeEncryptedPart(
+  context: TransferContext,
+  scope: UploadScope,
+  part: UploadPartOptions & { readonly dataKey: Uint8Array },
+): Promise<UploadedPart> {
+  const { number, dataKey } = part;
+  const source = new Content(`part ${number} of ${scope.name}`, part.content, {
+    size: part.size,
+    lifetime: scope.lifetime,
+  });
+  const keyCheck = keyCheckOf(dataKey);
+  context.dataKeys.requireUsable();
+  const { size } = source;
+  const writeTo = (sink: ByteSink) =>
+    encryptPart((into) => source.writeTo(into), { dataKey, number, size, random: context.random }, sink);
+  const encrypted = {
+    content: { writeTo },
+    ciphertext: true,
+    ...(size !== undefined && { size: ciphertextSizeOf(size) }),
+  };
+  const stored = await storePart(context, scope, { ...part, ...encrypted }).catch((thrown: unknown) => {
+    // A fault of the caller's content is no collision.
+    if (source.hasFailed) scope.lifetime.check();
+    throw thrown;
+  });
+  return { ...stored, keyCheck };
+}
+
+function keyCheckOf(dataKey: Uint8Array): string {
+  if (dataKey instanceof Uint8Array && dataKey.length === objectKeyBytes) return keyedEtagOf(dataKey, "upload");
+  throw invalidArgument(`dataKey must have ${objectKeyBytes} bytes`);
+}
+
+/** Either mistake would store a file that nobody can read. */
+function checkKeyOfParts(parts: readonly UploadedPart[], dataKey: Uint8Array | undefined): void {
+  const expected = dataKey && keyCheckOf(dataKey);
+  let before = 0;
+  for (const { number, keyCheck } of parts) {
+    if (keyCheck !== expected) throw invalidArgument(`part ${number} and the completion must have the same dataKey`);
+    if (dataKey && number < before) throw invalidArgument("the numbers of encrypted parts must ascend");
+    before = number;
   }
 }

@@ -1,8 +1,9 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { noop, type QuorumError } from "@quorumfs/core";
+import { Connection, NamedKeys } from "@quorumfs/console";
+import { type KmsSettings, noop, type QuorumError } from "@quorumfs/core";
 import { doubledFile, exposureWarning, installedVersion, ownDirectory, systemRandom } from "@quorumfs/platform";
-import type { FlagValues } from "@quorumfs/service/flags";
+import { type FlagValues, kmsSettingsOf } from "@quorumfs/service/flags";
 import { createLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
 import {
@@ -14,7 +15,7 @@ import {
   type Binary,
 } from "@quorumfs/service/process";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { ClusterSecret } from "@quorumfs/security";
+import { ClusterSecret, openKeyService } from "@quorumfs/security";
 import { startSuperNode } from "@quorumfs/supernode";
 import { type BinaryConfig, binaryConfigOf, flags } from "@quorumfs/supernode/config";
 import {
@@ -30,15 +31,23 @@ import {
 import { consoleCertificate, consoleHosts, openConsole, reachable } from "./open-console.js";
 import { consoleFlags } from "../console-flags.js";
 import { consoleSettingsOf } from "../console-settings.js";
+import { keyHolderOf } from "../key-holder.js";
 
 const version = installedVersion();
 const settings = { ...flags, ...consoleFlags };
 const configOf = (
   values: FlagValues<typeof settings>,
-): BinaryConfig & { readonly console: ReturnType<typeof consoleSettingsOf> } => ({
-  ...binaryConfigOf(values),
-  console: consoleSettingsOf(values),
-});
+): BinaryConfig & {
+  readonly console: ReturnType<typeof consoleSettingsOf>;
+  readonly namedKeys?: { readonly kms: KmsSettings; readonly encryptsByDefault: boolean };
+} => {
+  const kms = kmsSettingsOf(values);
+  return {
+    ...binaryConfigOf(values),
+    console: consoleSettingsOf(values),
+    ...(kms && { namedKeys: { kms, encryptsByDefault: values["kms-auto-encryption"] } }),
+  };
+};
 
 export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>> = {
   name: "quorumfs-supernode",
@@ -119,6 +128,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
       const login = activeTls ? { endpoints, clusterId, authority: activeTls.tls.authority } : (false as const);
       return { ...ports, endpoints, login };
     };
+    let namedKeys: NamedKeys | undefined;
     const superNode = await startSuperNode({
       ...ports,
       config: config.superNode,
@@ -138,12 +148,23 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
         (await import("@quorumfs/connectors")).runLifecycle(connectionTo(own), bucket, pass),
       runSite: async (own, link, signal) =>
         (await import("@quorumfs/connectors")).runSite({ ...system, here: connectionTo(own), link, signal }),
+      keyHolder: config.namedKeys && keyHolderOf(() => namedKeys, config.namedKeys),
       hostName: hostname(),
       onLeft: () => leave(),
       onFatal: (error) => fail(error),
     });
     cleanup.defer(() => superNode.close());
     const { address, clusterId } = superNode;
+    if (config.namedKeys && activeTls) {
+      const { kms, encryptsByDefault } = config.namedKeys;
+      const own = new Connection(connectionTo(superNode));
+      cleanup.defer(() => own.close());
+      namedKeys = new NamedKeys({ ...system, own, encryptsByDefault, open: () => openKeyService(kms, ports) });
+      cleanup.defer(() => namedKeys?.close());
+    } else if (config.namedKeys) {
+      const reason = "without TLS, the SDK, the command line and mounts can neither encrypt nor decrypt";
+      log.warn("kms.not-usable", { reason });
+    }
     for (const line of nextSteps(superNode, config.dataDirectory)) print(line);
     const consoleServer =
       config.console &&

@@ -492,6 +492,39 @@ export interface CreateLinkResponse {
   key: string;
 }
 
+export interface WrapDataKeyRequest {
+  bucket: string;
+  path: string;
+  /** 32 random bytes. */
+  dataKey: Uint8Array;
+  /** If the bucket's files need no key of their own, use the default key. */
+  always: boolean;
+  /** In place of the bucket's default, and in its form. Policies see it as they see the headers of S3. */
+  encryption?: string | undefined;
+}
+
+export interface WrapDataKeyResponse {
+  /** The attribute `s3:envelope`. Absent if the file needs none. */
+  envelope?: string | undefined;
+}
+
+export interface GetDataKeyRequest {
+  /** A bucket, or a snapshot as `BUCKET--SNAPSHOT`. */
+  bucket: string;
+  path: string;
+  /** Absent for the current version. */
+  versionId?:
+    | string
+    | undefined;
+  /** From the envelope that the caller has read. It is only compared with the stored one. */
+  wrapped: string;
+}
+
+export interface GetDataKeyResponse {
+  /** Absent if the file is gone, or has another envelope by now. */
+  dataKey?: Uint8Array | undefined;
+}
+
 function createBaseAccessKey(): AccessKey {
   return {
     name: "",
@@ -4994,6 +5027,310 @@ export const CreateLinkResponse: MessageFns<CreateLinkResponse> = {
   },
 };
 
+function createBaseWrapDataKeyRequest(): WrapDataKeyRequest {
+  return { bucket: "", path: "", dataKey: noBytes, always: false, encryption: undefined };
+}
+
+export const WrapDataKeyRequest: MessageFns<WrapDataKeyRequest> = {
+  encode(message: WrapDataKeyRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.dataKey.length !== 0) {
+      writer.uint32(26).bytes(message.dataKey);
+    }
+    if (message.always !== false) {
+      writer.uint32(32).bool(message.always);
+    }
+    if (message.encryption !== undefined) {
+      writer.uint32(42).string(message.encryption);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WrapDataKeyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWrapDataKeyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.dataKey = reader.bytes();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.always = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.encryption = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<WrapDataKeyRequest>): WrapDataKeyRequest {
+    return WrapDataKeyRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WrapDataKeyRequest>): WrapDataKeyRequest {
+    const message = createBaseWrapDataKeyRequest();
+    message.bucket = object.bucket ?? "";
+    message.path = object.path ?? "";
+    message.dataKey = object.dataKey ?? noBytes;
+    message.always = object.always ?? false;
+    message.encryption = object.encryption ?? undefined;
+    return message;
+  },
+};
+
+function createBaseWrapDataKeyResponse(): WrapDataKeyResponse {
+  return { envelope: undefined };
+}
+
+export const WrapDataKeyResponse: MessageFns<WrapDataKeyResponse> = {
+  encode(message: WrapDataKeyResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.envelope !== undefined) {
+      writer.uint32(10).string(message.envelope);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WrapDataKeyResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWrapDataKeyResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.envelope = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<WrapDataKeyResponse>): WrapDataKeyResponse {
+    return WrapDataKeyResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WrapDataKeyResponse>): WrapDataKeyResponse {
+    const message = createBaseWrapDataKeyResponse();
+    message.envelope = object.envelope ?? undefined;
+    return message;
+  },
+};
+
+function createBaseGetDataKeyRequest(): GetDataKeyRequest {
+  return { bucket: "", path: "", versionId: undefined, wrapped: "" };
+}
+
+export const GetDataKeyRequest: MessageFns<GetDataKeyRequest> = {
+  encode(message: GetDataKeyRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.versionId !== undefined) {
+      writer.uint32(26).string(message.versionId);
+    }
+    if (message.wrapped !== "") {
+      writer.uint32(34).string(message.wrapped);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetDataKeyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetDataKeyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.versionId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.wrapped = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetDataKeyRequest>): GetDataKeyRequest {
+    return GetDataKeyRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetDataKeyRequest>): GetDataKeyRequest {
+    const message = createBaseGetDataKeyRequest();
+    message.bucket = object.bucket ?? "";
+    message.path = object.path ?? "";
+    message.versionId = object.versionId ?? undefined;
+    message.wrapped = object.wrapped ?? "";
+    return message;
+  },
+};
+
+function createBaseGetDataKeyResponse(): GetDataKeyResponse {
+  return { dataKey: undefined };
+}
+
+export const GetDataKeyResponse: MessageFns<GetDataKeyResponse> = {
+  encode(message: GetDataKeyResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.dataKey !== undefined) {
+      writer.uint32(10).bytes(message.dataKey);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetDataKeyResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetDataKeyResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.dataKey = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetDataKeyResponse>): GetDataKeyResponse {
+    return GetDataKeyResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetDataKeyResponse>): GetDataKeyResponse {
+    const message = createBaseGetDataKeyResponse();
+    message.dataKey = object.dataKey ?? undefined;
+    return message;
+  },
+};
+
 /**
  * Access keys and their rules. A key has a name, rules, and the pairs (access key id and secret) that clients sign
  * with.
@@ -5248,6 +5585,29 @@ export const AccessServiceService = {
     responseSerialize: (value: CreateLinkResponse): Buffer => asBuffer(CreateLinkResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateLinkResponse => CreateLinkResponse.decode(value),
   },
+  /** Wraps a data key with the bucket's named key, for a caller that may write the file. Only over TLS. */
+  wrapDataKey: {
+    path: "/quorumfs.v1.AccessService/WrapDataKey" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: WrapDataKeyRequest): Buffer => asBuffer(WrapDataKeyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): WrapDataKeyRequest => WrapDataKeyRequest.decode(value),
+    responseSerialize: (value: WrapDataKeyResponse): Buffer => asBuffer(WrapDataKeyResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): WrapDataKeyResponse => WrapDataKeyResponse.decode(value),
+  },
+  /**
+   * The data key of a stored file, for a caller that may read it. Only over TLS. Fails with `corrupt` unless the key
+   * opens the file's content.
+   */
+  getDataKey: {
+    path: "/quorumfs.v1.AccessService/GetDataKey" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetDataKeyRequest): Buffer => asBuffer(GetDataKeyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetDataKeyRequest => GetDataKeyRequest.decode(value),
+    responseSerialize: (value: GetDataKeyResponse): Buffer => asBuffer(GetDataKeyResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetDataKeyResponse => GetDataKeyResponse.decode(value),
+  },
 } as const;
 
 export interface AccessServiceServer extends UntypedServiceImplementation {
@@ -5304,6 +5664,13 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
    * running.
    */
   createLink: handleUnaryCall<CreateLinkRequest, CreateLinkResponse>;
+  /** Wraps a data key with the bucket's named key, for a caller that may write the file. Only over TLS. */
+  wrapDataKey: handleUnaryCall<WrapDataKeyRequest, WrapDataKeyResponse>;
+  /**
+   * The data key of a stored file, for a caller that may read it. Only over TLS. Fails with `corrupt` unless the key
+   * opens the file's content.
+   */
+  getDataKey: handleUnaryCall<GetDataKeyRequest, GetDataKeyResponse>;
 }
 
 export interface AccessServiceClient extends Client {
@@ -5633,6 +6000,41 @@ export interface AccessServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateLinkResponse) => void,
+  ): ClientUnaryCall;
+  /** Wraps a data key with the bucket's named key, for a caller that may write the file. Only over TLS. */
+  wrapDataKey(
+    request: WrapDataKeyRequest,
+    callback: (error: ServiceError | null, response: WrapDataKeyResponse) => void,
+  ): ClientUnaryCall;
+  wrapDataKey(
+    request: WrapDataKeyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: WrapDataKeyResponse) => void,
+  ): ClientUnaryCall;
+  wrapDataKey(
+    request: WrapDataKeyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: WrapDataKeyResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * The data key of a stored file, for a caller that may read it. Only over TLS. Fails with `corrupt` unless the key
+   * opens the file's content.
+   */
+  getDataKey(
+    request: GetDataKeyRequest,
+    callback: (error: ServiceError | null, response: GetDataKeyResponse) => void,
+  ): ClientUnaryCall;
+  getDataKey(
+    request: GetDataKeyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetDataKeyResponse) => void,
+  ): ClientUnaryCall;
+  getDataKey(
+    request: GetDataKeyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetDataKeyResponse) => void,
   ): ClientUnaryCall;
 }
 

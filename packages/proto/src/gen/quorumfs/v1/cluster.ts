@@ -551,7 +551,16 @@ export interface Cluster {
     | number
     | undefined;
   /** Objects may have keys of their own, so earlier releases must not open a store of this cluster. */
-  hasEnvelopes?: boolean | undefined;
+  hasEnvelopes?:
+    | boolean
+    | undefined;
+  /** Present if the leading SuperNode has named keys, and so serves WrapDataKey and GetDataKey. */
+  namedKeys?: NamedKeyOffer | undefined;
+}
+
+export interface NamedKeyOffer {
+  /** Buckets without a default encryption count as having `aws:kms`. */
+  encryptsByDefault: boolean;
 }
 
 /** The views that a view continues; see PROTOCOL.md, "Lineage". */
@@ -3323,6 +3332,7 @@ function createBaseCluster(): Cluster {
     overruled: undefined,
     jobBytesPerSecond: undefined,
     hasEnvelopes: undefined,
+    namedKeys: undefined,
   };
 }
 
@@ -3376,6 +3386,9 @@ export const Cluster: MessageFns<Cluster> = {
     }
     if (message.hasEnvelopes !== undefined) {
       writer.uint32(648).bool(message.hasEnvelopes);
+    }
+    if (message.namedKeys !== undefined) {
+      NamedKeyOffer.encode(message.namedKeys, writer.uint32(722).fork()).join();
     }
     return writer;
   },
@@ -3523,6 +3536,14 @@ export const Cluster: MessageFns<Cluster> = {
             message.hasEnvelopes = reader.bool();
             continue;
           }
+          case 90: {
+            if (tag !== 722) {
+              break;
+            }
+
+            message.namedKeys = NamedKeyOffer.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3565,6 +3586,64 @@ export const Cluster: MessageFns<Cluster> = {
     message.overruled = object.overruled ?? undefined;
     message.jobBytesPerSecond = object.jobBytesPerSecond ?? undefined;
     message.hasEnvelopes = object.hasEnvelopes ?? undefined;
+    message.namedKeys = (object.namedKeys !== undefined && object.namedKeys !== null)
+      ? NamedKeyOffer.fromPartial(object.namedKeys)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNamedKeyOffer(): NamedKeyOffer {
+  return { encryptsByDefault: false };
+}
+
+export const NamedKeyOffer: MessageFns<NamedKeyOffer> = {
+  encode(message: NamedKeyOffer, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.encryptsByDefault !== false) {
+      writer.uint32(8).bool(message.encryptsByDefault);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NamedKeyOffer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNamedKeyOffer();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.encryptsByDefault = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NamedKeyOffer>): NamedKeyOffer {
+    return NamedKeyOffer.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NamedKeyOffer>): NamedKeyOffer {
+    const message = createBaseNamedKeyOffer();
+    message.encryptsByDefault = object.encryptsByDefault ?? false;
     return message;
   },
 };
