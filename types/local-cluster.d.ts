@@ -7,6 +7,7 @@ import {
   ConnectOptions,
   Log,
   Network,
+  PortProbe,
   QuorumError,
   QuorumFs,
   Random,
@@ -801,6 +802,7 @@ interface AuditCipher {
 interface Checkup {
   readonly processFacts: () => ProcessFacts;
   readonly diskProbe: DiskProbe;
+  readonly probePort?: PortProbe;
 }
 interface NodeVolumes {
   readonly volumes: VolumeMeasurement[];

@@ -1045,7 +1045,20 @@ interface ConnectOptions$1 {
   /** Whether `address` is that of a SuperNode which passes the connection on to `server`. */
   readonly isRelayed?: boolean;
 }
-/** The network as the services see it: grpc-js in production, a seeded one in the simulator. */
+declare const linkStates: readonly [
+  "ok",
+  "refused",
+  "timed_out",
+  "no_route",
+  "unknown_name",
+  "silent",
+  "small_packets_only",
+];
+/** How far packets get to a server's port. A `silent` one accepts connections, but does not answer. */
+type LinkState = (typeof linkStates)[number];
+/** Tries `host:port` on a new connection, with small and with large packets. Never rejects. */
+type PortProbe = (address: string) => Promise<LinkState>;
+/** The network as the services see it: gRPC in production, a seeded one in the simulator. */
 interface Network {
   connect(options: ConnectOptions$1): Channel;
   listen(options: ListenOptions): Promise<Listener>;
@@ -3336,6 +3349,14 @@ interface QuorumHealth {
   /** The DataNodes that are missing; only complete if one of the above is false. */
   readonly unhealthy: readonly NodeHealth[];
 }
+/** Whether one machine reaches the port of a SuperNode or DataNode. */
+interface LinkInfo {
+  /** The host of the machine that has tried; absent for this client. */
+  readonly from?: string;
+  /** `host:port`. */
+  readonly to: string;
+  readonly state: LinkState;
+}
 /** One kind of background work, on one DataNode or on all together. */
 interface JobInfo {
   /** Such as `chunks` or `scrub`. A later release may have others. */
@@ -4718,6 +4739,12 @@ interface Checkup {
   /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
   quorums(options?: OperationOptions): Promise<QuorumHealth>;
   /**
+   * Makes this client and each machine with a DataNode try the ports of all members, with small and with large packets.
+   * That takes up to 6 seconds, and needs no SuperNode. Empty for a single machine. The attempts of a machine are
+   * missing if it does not answer, runs a release before 0.6.0, or the caller lacks the `observe` right.
+   */
+  links(options?: OperationOptions): Promise<readonly LinkInfo[]>;
+  /**
    * What takes the space on each volume, and in each bucket. It comes from counters, so the number of files does not
    * matter. Nodes that do not answer, or run a release before 0.5.0, are listed as `missing`.
    *
@@ -5288,6 +5315,7 @@ export {
   type LifecyclePass,
   type LifecycleRule,
   type LifecycleStatus,
+  type LinkInfo,
   type ListBucketsOptions,
   type ListEntry,
   type ListEventsOptions,
@@ -5334,6 +5362,7 @@ export {
   type PartitionMove,
   type PlaintextCallerInfo,
   type PlanLayoutOptions,
+  PortProbe,
   type ProbeDisksOptions,
   type ProcessInfo,
   type ProgressOptions,

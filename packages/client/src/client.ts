@@ -5,6 +5,7 @@ import {
   type Clock,
   type Log,
   type Network,
+  type PortProbe,
   parseFileName,
   QuorumError,
   type Random,
@@ -120,6 +121,7 @@ export interface ClientOptions {
   readonly log: Log;
   readonly tracer: Tracer;
   readonly cache?: ClusterCache | undefined;
+  readonly probePort?: PortProbe;
   readonly newSpillFile: () => SpillFile;
   readonly chunkCache?: ChunkCache | undefined;
   readonly actsFor?: OperationDeps["actsFor"];
@@ -256,7 +258,13 @@ export class Client implements QuorumFs {
     this.jobs = jobsOf({ control: this.#control, nodes });
     this.quarantine = quarantineOf(nodes);
     this.recovery = new ClusterRecovery({ control: this.#control, nodes });
-    this.checkup = checkupOf({ control: this.#control, view: () => this.#clusterWatch.view, clock, nodes });
+    this.checkup = checkupOf({
+      control: this.#control,
+      view: () => this.#clusterWatch.view,
+      clock,
+      nodes,
+      probePort: options.probePort,
+    });
     this.time = timeOf({ fs: this, nodes, clock });
     this.superNodes = superNodesOf(this.#control);
     this.workloadReports = workloadReportsOf(this.#control);

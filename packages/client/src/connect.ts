@@ -12,7 +12,7 @@ import {
   type Tracer,
 } from "@quorumfs/core";
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
-import { grpcNetwork } from "@quorumfs/rpc";
+import { grpcNetwork, probePort } from "@quorumfs/rpc";
 import { forwardedForHeader, knownAuthority, type Login, proveAccess } from "@quorumfs/security";
 import { type ChunkCacheOptions, DiskChunkCache } from "./adapters/disk-chunk-cache.js";
 import { holdProcess } from "./adapters/hold-process.js";
@@ -145,6 +145,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     tracer,
     cache,
     chunkCache,
+    probePort,
     newSpillFile: () => new DiskSpillFile(options.spillDirectory),
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,

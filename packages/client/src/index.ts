@@ -76,6 +76,7 @@ export {
 } from "./model/activity.js";
 export type { Time } from "./admin/cluster-time.js";
 export type {
+  LinkInfo,
   NodeDisk,
   NodeHealth,
   NodeProcess,

@@ -11,7 +11,7 @@ import type { WorkloadReports } from "./admin/workload-reports.js";
 import type { Access } from "./admin/access.js";
 import type { AccessKeys } from "./admin/access-keys.js";
 import type { ActivitySample } from "./model/activity.js";
-import type { NodeDisk, NodeHealth, NodeProcess, ProcessInfo, QuorumHealth } from "./model/process.js";
+import type { LinkInfo, NodeDisk, NodeHealth, NodeProcess, ProcessInfo, QuorumHealth } from "./model/process.js";
 import type { AuditSetting } from "./model/audit.js";
 import type {
   BucketInfo,
@@ -378,6 +378,12 @@ export interface Checkup {
   health(options?: MaintenanceOptions): Promise<readonly NodeHealth[]>;
   /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
   quorums(options?: OperationOptions): Promise<QuorumHealth>;
+  /**
+   * Makes this client and each machine with a DataNode try the ports of all members, with small and with large packets.
+   * That takes up to 6 seconds, and needs no SuperNode. Empty for a single machine. The attempts of a machine are
+   * missing if it does not answer, runs a release before 0.6.0, or the caller lacks the `observe` right.
+   */
+  links(options?: OperationOptions): Promise<readonly LinkInfo[]>;
   /**
    * What takes the space on each volume, and in each bucket. It comes from counters, so the number of files does not
    * matter. Nodes that do not answer, or run a release before 0.5.0, are listed as `missing`.

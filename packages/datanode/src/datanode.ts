@@ -20,7 +20,7 @@ import { Jobs, jobsRoute } from "./jobs/jobs.js";
 import { Maintenance } from "./maintain/maintain.js";
 import { Digests } from "./maintain/resync/digests.js";
 import { startReencryption } from "./maintain/scrub/reencryption.js";
-import { checkupRoutes, healthRoute } from "./maintain/checkup-routes.js";
+import { checkupRoutes, healthRoute, linksRoute } from "./maintain/checkup-routes.js";
 import { spaceRoute } from "./maintain/space-route.js";
 import { SpareRecords } from "./damage/spare/spare-records.js";
 import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
@@ -309,7 +309,11 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       time.route,
       healthRoute(diskFault),
     ]);
-    const openRoutes = [...cluster.routes, ...checkupRoutes(options.checkup, clock.machine, time)];
+    const openRoutes = [
+      ...cluster.routes,
+      ...checkupRoutes(options.checkup, clock.machine, time),
+      linksRoute(options.checkup?.probePort, () => ({ view: local.store.view, superNodes: cluster.superNodes })),
+    ];
     listener = await network.listen({
       host: config.host,
       port: config.port,

@@ -1,5 +1,15 @@
+import type { LinkInfo } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { examine, type Finding, type FindingLevel, gatherFacts, summaryOf, summaryText } from "@quorumfs/diagnostics";
+import {
+  examine,
+  examineWithoutLeader,
+  type Finding,
+  type FindingLevel,
+  gatherFacts,
+  linksOf,
+  summaryOf,
+  summaryText,
+} from "@quorumfs/diagnostics";
 import { nodeJsVersion } from "../adapters/this-process.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -20,6 +30,7 @@ export const doctor = command({
   details:
     "Checks the SuperNode, the DataNodes and whether they can be reached from here, outdated and damaged copies, the layout,\n" +
     "disk space, machines, zones, quorums, clocks, fsync times, load, file descriptors, versions and recent errors.\n" +
+    "Each machine also tries the ports of the others, with small and with large packets.\n" +
     "Changes nothing, but each DataNode writes and removes 20 files of 4 KiB (skip this with --no-disk).\n\n" +
     "Exit codes: 0 no errors (there may be warnings), 1 errors.",
   options: {
@@ -44,30 +55,43 @@ export const doctor = command({
   },
 });
 
-/** If no SuperNode answers, that is the only finding. */
 async function diagnose(context: Context, withDisks: boolean): Promise<readonly Finding[]> {
   const { config, clock, printer, version } = context;
   const { endpoints } = config;
   let pendingChecks: readonly string[] = ["SuperNode"];
   const endDisplay = printer.progress(() => `waiting for: ${pendingChecks.join(", ")}`);
   try {
-    const { timeoutMs, signal } = operationOptions(context);
     const facts = await gatherFacts({
       cluster: await context.cluster(),
       here: { endpoints, version, runtimeVersion: nodeJsVersion(), nowMs: clock.wallMs() },
       withDisks,
-      call: { timeoutMs: Math.min(timeoutMs, callTimeoutMs), signal },
+      call: callOf(context),
       onWaiting: (checks) => (pendingChecks = checks),
     });
     return examine(facts);
   } catch (thrown) {
-    const { code, message } = QuorumError.from(thrown);
-    if (code !== "unavailable") throw thrown;
-    const advice =
-      "start it (quorumfs-server or quorumfs-supernode), or give its address with --endpoint; clients that are connected can read and write without it";
-    return [{ check: "supernode", level: "error", message, advice }];
+    const failure = QuorumError.from(thrown);
+    if (failure.code !== "unavailable") throw thrown;
+    pendingChecks = ["links"];
+    return examineWithoutLeader(failure, await linksFromCache(context));
   } finally {
     endDisplay();
+  }
+}
+
+function callOf(context: Context) {
+  const { timeoutMs, signal } = operationOptions(context);
+  return { timeoutMs: Math.min(timeoutMs, callTimeoutMs), signal };
+}
+
+/** Asks the DataNodes that an earlier command has noted; none, if there was no such command. */
+async function linksFromCache(context: Context): Promise<readonly LinkInfo[]> {
+  try {
+    await using cluster = await context.connect(context.config, { connectFromCache: true });
+    return await linksOf(cluster, callOf(context));
+  } catch (thrown) {
+    if (QuorumError.from(thrown).code === "unavailable") return [];
+    throw thrown;
   }
 }
 

@@ -12,7 +12,7 @@ import type {
   SyncInfo,
 } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { examine, type Facts } from "@quorumfs/diagnostics";
+import { examine, examineWithoutLeader, type Facts } from "@quorumfs/diagnostics";
 import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 
@@ -646,11 +646,92 @@ describe("doctor: checks", () => {
   });
 });
 
+describe("links between machines", () => {
+  type Network = (from: string, to: string, port: number) => string | false;
+  const hosts = ["n1", "n2", "n3"];
+  const irreversible = /--lost|quorumfs recover|supernode replace/;
+
+  /** What a command on n1 learns: its own probes, and those of the machines whose DataNodes it reaches. */
+  function linksIn(network: Network) {
+    const stateOf = (from: string, to: string, port: number) => (from !== to && network(from, to, port)) || "ok";
+    const probesOf = (from: string) =>
+      hosts.flatMap((to) => [7000, 7001].map((port) => ({ to: `${to}:${port}`, state: stateOf(from, to, port) })));
+    const asked = hosts.filter((host) => stateOf("n1", host, 7001) === "ok");
+    return [...probesOf("n1"), ...asked.flatMap((from) => probesOf(from).map((link) => ({ from, ...link })))];
+  }
+
+  function reportOn(network: Network, down: readonly number[] = []): string {
+    const nodes = [1, 2, 3].map((id) => nodeOf(id, { state: down.includes(id) ? "down" : "up" }));
+    const superNodes = nodes.map(({ id, state }) => ({ address: `n${id}:7000`, state }));
+    const facts = { links: linksIn(network), superNodes };
+    return textOf(examine(factsOf({ nodes, status: { ready: down.length < 2 }, facts })));
+  }
+
+  const textOf = (findings) =>
+    findings.map(({ level, check, message, advice }) => `${level} ${check}: ${message} -> ${advice}`).join("\n");
+
+  it.each<[string, Network, RegExp]>([
+    ["no fault", () => false, /ok links: 3 machines reach each other on ports 7000, 7001, also with large packets/],
+    [
+      "a cut link",
+      (from, to) => from !== "n1" && to !== "n1" && "timed_out",
+      /error links: n2 cannot reach n3 on ports 7000, 7001: .* reached from n1: .* between n2 and n3/,
+    ],
+    [
+      "a closed port",
+      (_from, to, port) => to === "n2" && port === 7000 && "timed_out",
+      /error links: n1, n3 cannot reach n2 on port 7000: .* open port 7000 in the firewall of n2/,
+    ],
+    [
+      "refused outgoing connections",
+      (from) => from === "n3" && "refused",
+      /error links: n3 reaches no other .*outgoing/,
+    ],
+    [
+      "an MTU black hole",
+      (from, to) => [from, to].includes("n3") && "small_packets_only",
+      /error links: n1, n2 cannot reach n3 .* MTU black hole: give n3 /,
+    ],
+    ["an unknown name", (from, to) => from === "n2" && to === "n3" && "unknown_name", /error links: .* DNS .* for n2/],
+  ])("names %s", (_title, network, finding) => expect(reportOn(network)).toMatch(finding));
+
+  it("does not blame the network for a server that hangs", () => {
+    expect(reportOn((_from, to) => to === "n3" && "silent")).not.toMatch(/(error|warning) links/);
+  });
+
+  it("neither starts nor gives up machines that are running, but cannot call the leader", () => {
+    const report = reportOn((_from, to) => to === "n1" && "refused", [2, 3]);
+    expect(report).toMatch(/node 2 at n2:7001 is running, but has been cut off/);
+    expect(report).not.toMatch(irreversible);
+    expect(report).not.toMatch(/-> start/);
+  });
+
+  it("advises giving up a machine only where most machines can be reached", () => {
+    expect(reportOn((_from, to) => to === "n3" && "no_route", [3])).toMatch(/node remove 3 --lost/);
+    const report = reportOn(() => "no_route", [2, 3]);
+    expect(report).toMatch(/n1 reaches no other machine .* run quorumfs doctor on another/);
+    expect(report).not.toMatch(irreversible);
+  });
+
+  it("names the fault also while no leader answers", () => {
+    const failure = new QuorumError({ code: "unavailable", message: "the SuperNodes have no leader" });
+    const report = textOf(
+      examineWithoutLeader(
+        failure,
+        linksIn(() => "small_packets_only"),
+      ),
+    );
+    expect(report).toMatch(/n1 reaches no other machine .* MTU black hole: give n1 /);
+    expect(report).not.toMatch(/-> start/);
+  });
+});
+
 describe("quorumfs doctor", () => {
   class Patient extends MemoryCluster {
     readonly asked: unknown[] = [];
     override get checkup(): Checkup {
       return {
+        links: async () => [],
         superNode: async () => processInfo,
         processes: async () => [1, 2, 3].map((node) => ({ node, process: processInfo })),
         disks: async (options) => {

@@ -1,4 +1,4 @@
-import { type Clock, invalidArgument, QuorumError } from "@quorumfs/core";
+import { type Clock, invalidArgument, type PortProbe, QuorumError } from "@quorumfs/core";
 import { AdminServiceService, MaintenanceServiceService, NodeRole, type ProcessFacts } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
@@ -10,6 +10,7 @@ import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { Checkup } from "../quorumfs.js";
 import { checkNodes, checkQuorums } from "./health.js";
+import { checkLinks } from "./links.js";
 import { addUpSpace } from "./space.js";
 
 /** The most files that one call of `disks` writes on each node. */
@@ -20,10 +21,11 @@ export interface CheckupOptions {
   readonly view: () => ClusterView | undefined;
   readonly clock: Clock;
   readonly nodes: NodeChannels;
+  readonly probePort?: PortProbe | undefined;
 }
 
 /** Diagnostics that each machine of the cluster reports about itself. */
-export function checkupOf({ control, view, clock, nodes }: CheckupOptions): Checkup {
+export function checkupOf({ control, view, clock, nodes, probePort }: CheckupOptions): Checkup {
   const timedProcessInfo = async <Response>(
     send: () => Promise<Response>,
     factsOf: (response: Response) => ProcessFacts,
@@ -37,6 +39,7 @@ export function checkupOf({ control, view, clock, nodes }: CheckupOptions): Chec
   return {
     health: (options = {}) => checkNodes(nodes, options),
     quorums: (options = {}) => checkQuorums({ nodes, view: view() }, options),
+    links: (options = {}) => checkLinks({ nodes, view: view(), probePort }, options),
     space: (options = {}) => askForSpace({ control, view, nodes }, options),
     superNode: (options = {}) =>
       timedProcessInfo(

@@ -52,6 +52,8 @@ export class ClusterView {
   /** All version numbers that were assigned since the last recovery are above this. */
   readonly counterBase: number;
   readonly nodes: ReadonlyMap<number, Node>;
+  /** Empty unless the cluster has, or has had, several SuperNodes. */
+  readonly superNodeAddresses: readonly string[];
   readonly #table: PartitionTable<Partition> | undefined;
   readonly #buckets: ReadonlyMap<string, Bucket>;
   /** By bucket id. */
@@ -76,6 +78,7 @@ export class ClusterView {
     this.layout = cluster.layout?.number ?? 0;
     this.replicas = cluster.replicas;
     this.counterBase = cluster.layout?.recovery?.counterBase ?? 0;
+    this.superNodeAddresses = cluster.superNodes?.addresses ?? [];
     this.nodes = new Map(cluster.nodes.map((node) => [node.id, node]));
     this.#table = cluster.layout;
     this.#buckets = new Map(cluster.buckets.map((bucket) => [bucket.name, bucket]));

@@ -1,4 +1,4 @@
-import type { QuorumError, TimeState } from "@quorumfs/core";
+import type { LinkState, QuorumError, TimeState } from "@quorumfs/core";
 import { type ClusterTime, type ProcessFacts, TimeState as WireState } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 
@@ -53,6 +53,15 @@ export interface QuorumHealth {
   readonly canWrite: boolean;
   /** The DataNodes that are missing; only complete if one of the above is false. */
   readonly unhealthy: readonly NodeHealth[];
+}
+
+/** Whether one machine reaches the port of a SuperNode or DataNode. */
+export interface LinkInfo {
+  /** The host of the machine that has tried; absent for this client. */
+  readonly from?: string;
+  /** `host:port`. */
+  readonly to: string;
+  readonly state: LinkState;
 }
 
 const timeStates: Readonly<Record<WireState, TimeState>> = {

@@ -1,6 +1,14 @@
 import type { NodeChange } from "@quorumfs/client";
-import { invalidArgument } from "@quorumfs/core";
-import { describePlan, examine, gatherFacts, summaryOf, summaryText } from "@quorumfs/diagnostics";
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import {
+  describePlan,
+  examine,
+  examineWithoutLeader,
+  gatherFacts,
+  linksOf,
+  summaryOf,
+  summaryText,
+} from "@quorumfs/diagnostics";
 import { Fields, readJson } from "@quorumfs/service/http";
 import type { DoctorReport, JoinView, PlanView } from "../api/index.js";
 import { nodeRoles } from "../api/values.js";
@@ -46,14 +54,19 @@ export function maintenanceRoutes(options: {
     },
     "POST /api/doctor": async ({ client, request, clock, signal }): Promise<DoctorReport> => {
       const fields = new Fields(await readJson(request, clock), ["disks"]);
-      const facts = await gatherFacts({
-        cluster: await client(),
+      const cluster = await client();
+      const call = { timeoutMs: doctorTimeoutMs, signal };
+      const findings = await gatherFacts({
+        cluster,
         here: { endpoints, version, runtimeVersion: process.version, nowMs: clock.wallMs() },
         withDisks: fields.flag("disks") ?? false,
-        call: { timeoutMs: doctorTimeoutMs, signal },
+        call,
         onWaiting: () => undefined,
+      }).then(examine, async (thrown: unknown) => {
+        const failure = QuorumError.from(thrown);
+        if (failure.code !== "unavailable") throw thrown;
+        return examineWithoutLeader(failure, await linksOf(cluster, call));
       });
-      const findings = examine(facts);
       return { findings, summary: summaryText(summaryOf(findings)) };
     },
   };

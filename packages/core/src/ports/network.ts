@@ -174,7 +174,23 @@ export interface ConnectOptions {
   readonly isRelayed?: boolean;
 }
 
-/** The network as the services see it: grpc-js in production, a seeded one in the simulator. */
+export const linkStates = [
+  "ok",
+  "refused",
+  "timed_out",
+  "no_route",
+  "unknown_name",
+  "silent",
+  "small_packets_only",
+] as const;
+
+/** How far packets get to a server's port. A `silent` one accepts connections, but does not answer. */
+export type LinkState = (typeof linkStates)[number];
+
+/** Tries `host:port` on a new connection, with small and with large packets. Never rejects. */
+export type PortProbe = (address: string) => Promise<LinkState>;
+
+/** The network as the services see it: gRPC in production, a seeded one in the simulator. */
 export interface Network {
   connect(options: ConnectOptions): Channel;
   listen(options: ListenOptions): Promise<Listener>;

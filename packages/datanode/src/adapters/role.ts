@@ -25,7 +25,7 @@ import {
   openVolumeProbe,
   setAsideStoresIn,
 } from "@quorumfs/storage";
-import { grpcNetwork } from "@quorumfs/rpc";
+import { grpcNetwork, probePort } from "@quorumfs/rpc";
 import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertificate } from "@quorumfs/security";
 import { type BinaryConfig, binaryConfigOf, configFor, flags } from "../config.js";
 import { type DataNode, startDataNode } from "../datanode.js";
@@ -254,7 +254,7 @@ async function startRun(
       random: systemRandom(),
       probe,
       tracer,
-      checkup: { processFacts, diskProbe: openDiskProbe(storesDirectory) },
+      checkup: { processFacts, diskProbe: openDiskProbe(storesDirectory), probePort },
       measureVolumes: nodeVolumeMeter({ ...config, storesDirectory }),
       log,
       version,

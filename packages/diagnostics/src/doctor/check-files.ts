@@ -293,7 +293,7 @@ export function checkCopies({ status }: Facts): readonly CheckResult[] {
         ? warning(backlogMessage, "it catches up by itself; keep the other nodes running until then", id)
         : warning(
             `node ${id} cannot catch up: ${obstacle}`,
-            "start the nodes that it is waiting for; see quorumfs node list",
+            "start or reconnect the nodes that it is waiting for; see quorumfs node list",
             id,
           ),
     ];

@@ -3,8 +3,12 @@ import type { NodeInfo } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { deadMachines } from "../dead-machines.js";
 import { ownDisksOf } from "../disk-tolerance.js";
+import { minorityAdvice } from "./check-links.js";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
+import { Reach } from "./reach.js";
+
+const cutOffAdvice = 'mend the network first; the check "links" says where';
 
 export function checkSuperNode(facts: Facts): readonly CheckResult[] {
   const { endpoints, status, superNode, superNodes = [], nowMs } = facts;
@@ -13,20 +17,23 @@ export function checkSuperNode(facts: Facts): readonly CheckResult[] {
   const upSeconds = Math.max(0, nowMs + superNode.clockAheadMs - startedAt.getTime()) / 1000;
   const okMessage = `${endpoints.join(" or ")} answers in ${superNode.roundTripMs.toFixed(1)} ms; version ${version}, up for ${durationText(upSeconds)}`;
   const advice = "start it again, or replace it with quorumfs supernode replace; a majority of them must stay up";
+  const reach = new Reach(facts);
   const downWarnings = superNodes
     .filter((one) => one.state === "down" && !reportedWithMachine.includes(one))
-    .map(({ address }) => warning(`the SuperNode at ${address} is down`, advice));
+    .map(({ address }) =>
+      reach.isCutOff(address)
+        ? warning(`the SuperNode at ${address} is running, but cut off from the leader`, cutOffAdvice)
+        : warning(`the SuperNode at ${address} is down`, reach.isMinority ? minorityAdvice : advice),
+    );
   if (ready) return [ok(okMessage), ...downWarnings];
-  return [
-    ok(okMessage),
-    ...downWarnings,
-    error(
-      `the cluster is not ready: ${condition}`,
-      status.outdated
-        ? "start all DataNodes, then run quorumfs supernode reseed"
-        : "start the missing DataNodes; quorumfs status lists those that have joined. If they are gone for good, see quorumfs recover",
-    ),
-  ];
+  return [ok(okMessage), ...downWarnings, error(`the cluster is not ready: ${condition}`, unreadyAdvice(facts, reach))];
+}
+
+function unreadyAdvice({ status }: Facts, reach: Reach): string {
+  if (status.outdated) return "start all DataNodes, then run quorumfs supernode reseed";
+  if (status.nodes.some(({ state, address }) => state === "down" && reach.isCutOff(address))) return cutOffAdvice;
+  if (reach.isMinority) return minorityAdvice;
+  return "start the missing DataNodes; quorumfs status lists those that have joined. If they are gone for good, see quorumfs recover";
 }
 
 function downMachines({ status, superNodes = [] }: Facts) {
@@ -41,6 +48,7 @@ const earlyAdvice = "start it again if it has stopped; if it stays down for a mi
 export function checkNodes(facts: Facts): readonly CheckResult[] {
   const { status, nowMs } = facts;
   const machines = downMachines(facts);
+  const reach = new Reach(facts);
   // An outdated SuperNode admits no node, so healthy ones look down, and must not be given up.
   if (status.outdated) return [warning("the state of the DataNodes is unknown", "check again after the reseed")];
   const faults = status.nodes.flatMap((node): readonly CheckResult[] => {
@@ -58,6 +66,10 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
           ),
         ];
       case "down": {
+        if (reach.isCutOff(node.address))
+          return [error(`${nodeName(node)} is running, but has been cut off ${since}`, cutOffAdvice, node.id)];
+        if (reach.isMinority)
+          return [error(`${nodeName(node)} has been down or cut off ${since}`, minorityAdvice, node.id)];
         // A machine that loses power closes no connection, so its nodes seem to hang.
         const machine = machines.find(({ nodes }) => nodes.includes(node));
         const mayBeLost = secondsInState >= lostAdviceAfterSeconds;
@@ -178,7 +190,9 @@ export function checkReplicas(facts: Facts): readonly CheckResult[] {
   ];
 }
 
-export function checkPorts({ processes, status }: Facts): readonly CheckResult[] {
+export function checkPorts(facts: Facts): readonly CheckResult[] {
+  const { processes, status } = facts;
+  const reach = new Reach(facts);
   const faults = processes.flatMap(({ node, error: failure }): readonly CheckResult[] => {
     if (!failure) return [];
     const member = status.nodes.find(({ id }) => id === node);
@@ -188,7 +202,9 @@ export function checkPorts({ processes, status }: Facts): readonly CheckResult[]
     return [
       error(
         `${name} cannot be reached from here: ${failure.message}`,
-        "the SuperNode gets its heartbeats, so it is running: open its port to clients, or give it an address they can reach (--advertise)",
+        member && reach.isCutOff(member.address)
+          ? cutOffAdvice
+          : "the SuperNode gets its heartbeats, so it is running: open its port to clients, or give it an address they can reach (--advertise)",
         node,
       ),
     ];

@@ -9,10 +9,13 @@ export function checkShards({ status: { coding, protection = [] } }: Facts): rea
   // `spare` is how many more shards the chunks can lose. It is negative if they cannot be read now.
   const faults = coding.degraded.map((group) =>
     group.spare < 0
-      ? error(degradedText(group), "start the DataNodes that are down; do not empty a disk or declare a node lost")
+      ? error(
+          degradedText(group),
+          "start or reconnect the DataNodes that are down; do not empty a disk or declare a node lost",
+        )
       : warning(
           degradedText(group),
-          "start the DataNodes that are down; keep the others running until this is repaired",
+          "start or reconnect the DataNodes that are down; keep the others running until this is repaired",
         ),
   );
   if (coding.obstacle !== undefined) {

@@ -22,6 +22,7 @@ import {
   checkVersions,
 } from "./check-members.js";
 import { checkMinioRules } from "./check-minio-rules.js";
+import { checkLinks } from "./check-links.js";
 import { checkPolicies } from "./check-policies.js";
 import { checkQuarantine } from "./check-quarantine.js";
 import { checkShards } from "./check-shards.js";
@@ -34,6 +35,7 @@ import { checkSites } from "./check-sites.js";
 /** The checks by name, in report order. */
 const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>> = {
   supernode: checkSuperNode,
+  links: checkLinks,
   nodes: checkNodes,
   ports: checkPorts,
   gateways: checkGateways,

@@ -6,6 +6,7 @@ import type {
   GatewayInfo,
   GatewayKeys,
   LayoutInfo,
+  LinkInfo,
   NodeDisk,
   NodeInfo,
   NodeProcess,
@@ -36,6 +37,7 @@ export interface Facts {
   readonly gatewayKeys?: readonly GatewayKeys[];
   readonly sites?: readonly SiteBucketStatus[];
   readonly processes: readonly NodeProcess[];
+  readonly links?: readonly LinkInfo[];
   /** Undefined if the disk measurement was skipped. */
   readonly disks: readonly NodeDisk[] | undefined;
   /** Callers from the last few minutes; known only while TLS is optional. */
@@ -77,6 +79,7 @@ export interface GatherOptions {
 
 const errorWindowMs = 60 * 60 * 1000;
 const errorsMax = 100;
+const probeWaitMs = 3000;
 /**
  * How far back to look for plaintext callers. It is short, so that a caller that has moved to TLS soon drops out of the
  * report.
@@ -101,17 +104,19 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
       onWaiting([...pendingQueries]);
     }
   };
-  const [status, layout, partitions, superNode, superNodes, gateways, processes, disks, errors] = await Promise.all([
-    track("SuperNode", () => cluster.status(call)),
-    track("layout", () => layoutOf(cluster, call)),
-    track("partitions", () => cluster.layout.partitions(call)),
-    track("clock of the SuperNode", () => cluster.checkup.superNode(call)),
-    track("other SuperNodes", () => superNodesOf(cluster, call)),
-    track("gateways", () => gatewaysOf(cluster, call)),
-    track("DataNodes", () => cluster.checkup.processes(call)),
-    withDisks ? track("disks", () => cluster.checkup.disks(call)) : undefined,
-    track("events", () => cluster.events({ ...call, severity: "error", limit: errorsMax })),
-  ]);
+  const [status, layout, partitions, superNode, superNodes, gateways, processes, disks, errors, links] =
+    await Promise.all([
+      track("SuperNode", () => cluster.status(call)),
+      track("layout", () => layoutOf(cluster, call)),
+      track("partitions", () => cluster.layout.partitions(call)),
+      track("clock of the SuperNode", () => cluster.checkup.superNode(call)),
+      track("other SuperNodes", () => superNodesOf(cluster, call)),
+      track("gateways", () => gatewaysOf(cluster, call)),
+      track("DataNodes", () => cluster.checkup.processes(call)),
+      withDisks ? track("disks", () => cluster.checkup.disks(call)) : undefined,
+      track("events", () => cluster.events({ ...call, severity: "error", limit: errorsMax })),
+      track("links", () => linksOf(cluster, call)),
+    ]);
   const recentErrors = errors.events.filter(({ at }) => at.getTime() >= here.nowMs - errorWindowMs);
   const callers = status.tls === "optional" ? await cluster.security.plaintextCallers(call) : [];
   const plaintextCallers = callers.filter(({ lastAt }) => lastAt.getTime() >= here.nowMs - plaintextWindowMs);
@@ -124,6 +129,7 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
     superNodes,
     gateways,
     processes,
+    links,
     disks,
     plaintextCallers,
     ...(status.tls !== "off" && (await track("policies", () => accessFactsOf(cluster, call)))),
@@ -132,6 +138,11 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
     minioSurprises: status.ready ? await findMinioSurprises(cluster, status.buckets, call) : [],
     errors: recentErrors,
   };
+}
+
+export async function linksOf(cluster: QuorumFs, call: GatherOptions["call"]): Promise<readonly LinkInfo[]> {
+  // The DataNodes first wait for the answers to their own probes.
+  return cluster.checkup.links({ ...call, timeoutMs: call.timeoutMs + probeWaitMs });
 }
 
 async function superNodesOf(cluster: QuorumFs, call: GatherOptions["call"]): Promise<readonly SuperNodeInfo[]> {

@@ -1,3 +1,4 @@
+import type { LinkInfo } from "@quorumfs/client";
 import { countText } from "@quorumfs/core";
 
 export type FindingLevel = "ok" | "warning" | "error";
@@ -13,6 +14,8 @@ export interface Finding {
   readonly message: string;
   /** What to do. */
   readonly advice?: string;
+  /** The links that the finding concerns. */
+  readonly links?: readonly LinkInfo[];
 }
 
 /** A finding without the name of its check. */

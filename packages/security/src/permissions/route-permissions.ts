@@ -239,6 +239,7 @@ export const routePermissions = {
   "/quorumfs.v1.MaintenanceService/PauseScrub": operate,
   "/quorumfs.v1.MaintenanceService/EmptyQuarantine": operate,
   "/quorumfs.v1.MaintenanceService/ProbeDisk": operate,
+  "/quorumfs.v1.MaintenanceService/ProbeLinks": observe,
   "/quorumfs.v1.MaintenanceService/StartScrub": operate,
 
   "/quorumfs.v1.RecoveryService/AcceptLostRecords": operate,

@@ -165,6 +165,20 @@ export interface CheckHealthResponse {
   fault: string;
 }
 
+export interface ProbeLinksRequest {
+}
+
+export interface ProbeLinksResponse {
+  links: ProbedLink[];
+}
+
+export interface ProbedLink {
+  /** host:port. */
+  address: string;
+  /** ok, refused, timed_out, no_route, unknown_name, silent or small_packets_only. */
+  state: string;
+}
+
 export interface StartScrubRequest {
   /** 0 means the rate at which a pass takes the configured period. */
   bytesPerSecond: number;
@@ -1192,6 +1206,171 @@ export const CheckHealthResponse: MessageFns<CheckHealthResponse> = {
   fromPartial(object: DeepPartial<CheckHealthResponse>): CheckHealthResponse {
     const message = createBaseCheckHealthResponse();
     message.fault = object.fault ?? "";
+    return message;
+  },
+};
+
+function createBaseProbeLinksRequest(): ProbeLinksRequest {
+  return {};
+}
+
+export const ProbeLinksRequest: MessageFns<ProbeLinksRequest> = {
+  encode(_: ProbeLinksRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProbeLinksRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProbeLinksRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ProbeLinksRequest>, I>>(base?: I): ProbeLinksRequest {
+    return ProbeLinksRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ProbeLinksRequest>, I>>(_: I): ProbeLinksRequest {
+    const message = createBaseProbeLinksRequest();
+    return message;
+  },
+};
+
+function createBaseProbeLinksResponse(): ProbeLinksResponse {
+  return { links: [] };
+}
+
+export const ProbeLinksResponse: MessageFns<ProbeLinksResponse> = {
+  encode(message: ProbeLinksResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.links) {
+      ProbedLink.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProbeLinksResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProbeLinksResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.links.push(ProbedLink.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ProbeLinksResponse>, I>>(base?: I): ProbeLinksResponse {
+    return ProbeLinksResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ProbeLinksResponse>, I>>(object: I): ProbeLinksResponse {
+    const message = createBaseProbeLinksResponse();
+    message.links = object.links?.map((e) => ProbedLink.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseProbedLink(): ProbedLink {
+  return { address: "", state: "" };
+}
+
+export const ProbedLink: MessageFns<ProbedLink> = {
+  encode(message: ProbedLink, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.state !== "") {
+      writer.uint32(18).string(message.state);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProbedLink {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProbedLink();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ProbedLink>, I>>(base?: I): ProbedLink {
+    return ProbedLink.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ProbedLink>, I>>(object: I): ProbedLink {
+    const message = createBaseProbedLink();
+    message.address = object.address ?? "";
+    message.state = object.state ?? "";
     return message;
   },
 };
@@ -3154,6 +3333,19 @@ export const MaintenanceServiceService = {
     responseSerialize: (value: CheckHealthResponse): Buffer => asBuffer(CheckHealthResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CheckHealthResponse => CheckHealthResponse.decode(value),
   },
+  /**
+   * Connects to the port of each SuperNode and DataNode that this node knows, and sends small and large packets. It
+   * takes at most 6 seconds, and needs no SuperNode. Concurrent calls share one round.
+   */
+  probeLinks: {
+    path: "/quorumfs.v1.MaintenanceService/ProbeLinks" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ProbeLinksRequest): Buffer => asBuffer(ProbeLinksRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ProbeLinksRequest => ProbeLinksRequest.decode(value),
+    responseSerialize: (value: ProbeLinksResponse): Buffer => asBuffer(ProbeLinksResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ProbeLinksResponse => ProbeLinksResponse.decode(value),
+  },
   /** The callers that recently connected without TLS. SuperNodes answer it, too. */
   listPlaintextCallers: {
     path: "/quorumfs.v1.MaintenanceService/ListPlaintextCallers" as const,
@@ -3204,6 +3396,11 @@ export interface MaintenanceServiceServer extends UntypedServiceImplementation {
   probeDisk: handleUnaryCall<ProbeDiskRequest, ProbeDiskResponse>;
   /** Succeeds if this DataNode accepts the caller, and votes. It does no I/O, and does not count as a request. */
   checkHealth: handleUnaryCall<CheckHealthRequest, CheckHealthResponse>;
+  /**
+   * Connects to the port of each SuperNode and DataNode that this node knows, and sends small and large packets. It
+   * takes at most 6 seconds, and needs no SuperNode. Concurrent calls share one round.
+   */
+  probeLinks: handleUnaryCall<ProbeLinksRequest, ProbeLinksResponse>;
   /** The callers that recently connected without TLS. SuperNodes answer it, too. */
   listPlaintextCallers: handleUnaryCall<ListPlaintextCallersRequest, ListPlaintextCallersResponse>;
   /** What takes the space on this node's volumes. The leading SuperNode answers it, too. */
@@ -3375,6 +3572,25 @@ export interface MaintenanceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Connects to the port of each SuperNode and DataNode that this node knows, and sends small and large packets. It
+   * takes at most 6 seconds, and needs no SuperNode. Concurrent calls share one round.
+   */
+  probeLinks(
+    request: ProbeLinksRequest,
+    callback: (error: ServiceError | null, response: ProbeLinksResponse) => void,
+  ): ClientUnaryCall;
+  probeLinks(
+    request: ProbeLinksRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ProbeLinksResponse) => void,
+  ): ClientUnaryCall;
+  probeLinks(
+    request: ProbeLinksRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ProbeLinksResponse) => void,
   ): ClientUnaryCall;
   /** The callers that recently connected without TLS. SuperNodes answer it, too. */
   listPlaintextCallers(
