@@ -23,6 +23,7 @@ import { codecOf, withEncoded } from "./codec.js";
 import { Connection, type Session } from "./connection.js";
 import { isDirect } from "./direct-call.js";
 import { InProcessClient } from "./in-process/endpoints.js";
+import type { KeepAlive } from "./keep-alive.js";
 import { chunkSilenceMsMax } from "./limits.js";
 import { isPoll, PollStream, streamedMethod } from "./poll-stream.js";
 import { fromStatus } from "./status.js";
@@ -33,6 +34,7 @@ const callHeaders = { ":method": "POST", "content-type": "application/grpc+proto
 
 interface ChannelContext {
   readonly clock: Clock;
+  readonly neighbors: Set<KeepAlive>;
   /** Required for a connection over TLS. */
   readonly contexts?: TlsContexts | undefined;
   readonly local?: LocalSockets | undefined;
@@ -67,13 +69,13 @@ export class GrpcChannel implements Channel {
   readonly #inProcess: InProcessClient | undefined;
   readonly #headers: OutgoingHttpHeaders;
 
-  constructor(options: ConnectOptions, { clock, contexts, local, inProcessAs }: ChannelContext) {
+  constructor(options: ConnectOptions, { clock, neighbors, contexts, local, inProcessAs }: ChannelContext) {
     assert(!options.server || contexts !== undefined, "a connection over TLS needs an authority");
     this.address = options.address;
     this.#options = options;
     this.#clock = clock;
     this.#contexts = options.server && contexts;
-    const connection = { peer: options, contexts: this.#contexts, clock };
+    const connection = { peer: options, contexts: this.#contexts, clock, neighbors };
     this.#ordinary = new Connection(connection);
     this.#direct = new Connection(connection);
     this.#duplexes = new Connection({

@@ -11,6 +11,7 @@ interface ConnectionOptions {
   readonly peer: ConnectOptions;
   readonly contexts: TlsContexts | undefined;
   readonly clock: Clock;
+  readonly neighbors: Set<KeepAlive>;
   /** How long running streams outlast a ping without an answer. Default: `answerTimeoutMs`. */
   readonly silenceMsMax?: number;
 }
@@ -71,7 +72,10 @@ export class Session {
   #keepAlive: KeepAlive | undefined;
   #streams = 0;
 
-  constructor({ peer, contexts, clock, silenceMsMax = answerTimeoutMs }: ConnectionOptions, onEnd: () => void) {
+  constructor(
+    { peer, contexts, clock, neighbors, silenceMsMax = answerTimeoutMs }: ConnectionOptions,
+    onEnd: () => void,
+  ) {
     this.#onEnd = onEnd;
     this.context = contexts?.context;
     const socket = (this.#socket = dial(peer, "h2", this.context));
@@ -91,6 +95,7 @@ export class Session {
       this.#cancelConnectTimeout();
       this.#keepAlive = new KeepAlive({
         clock,
+        neighbors,
         bytesRead: () => socket.bytesRead,
         ping: (onAnswer) => http2.destroyed || http2.ping(onAnswer),
         onSilence: (silentMs) => (silentMs < silenceMsMax ? this.retire() : this.end(new Error("no answer to a ping"))),

@@ -1,6 +1,7 @@
 import type { Log, Network, TlsSource } from "@quorumfs/core";
 import { LocalSockets, systemClock, TlsContexts } from "@quorumfs/platform";
 import { GrpcChannel } from "./channel.js";
+import type { KeepAlive } from "./keep-alive.js";
 
 export interface GrpcNetworkOptions {
   readonly log: Log;
@@ -17,7 +18,13 @@ export function grpcNetwork(options: GrpcNetworkOptions): Network {
   const { log, tls, socketDirectory: directory, inProcess = false } = options;
   const contexts = tls && new TlsContexts(tls);
   const local = tls && directory !== undefined ? new LocalSockets({ directory, source: tls, log }) : undefined;
-  const shared = { clock: systemClock(), contexts, local, inProcessAs: inProcess ? tls : undefined };
+  const shared = {
+    clock: systemClock(),
+    neighbors: new Set<KeepAlive>(),
+    contexts,
+    local,
+    inProcessAs: inProcess ? tls : undefined,
+  };
   return {
     connect: (connection) => new GrpcChannel(connection, shared),
     listen: async (listening) => {

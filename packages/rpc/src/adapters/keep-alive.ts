@@ -20,8 +20,10 @@ export function afterListening(clock: Clock, delayMs: number, action: () => void
   };
 }
 
-export interface KeepAliveOptions {
+interface KeepAliveOptions {
   readonly clock: Clock;
+  /** Those of all connections of one node or client. Each adds and removes itself. */
+  readonly neighbors: Set<KeepAlive>;
   readonly bytesRead: () => number;
   readonly ping: (onAnswer: () => void) => void;
   /** Called each time that an unanswered ping has been followed by `answerTimeoutMs` without any data. */
@@ -35,13 +37,15 @@ export class KeepAlive {
   #cancelEarlyPing: CancelTimer | undefined;
   /** Set while a ping is unanswered. */
   #cancelWait: CancelTimer | undefined;
+  #cancelWarning: CancelTimer | undefined;
 
   constructor(options: KeepAliveOptions) {
     const { clock } = options;
     this.#options = options;
+    options.neighbors.add(this);
     const round = (): void => {
       this.#cancelRound = clock.after(alignedMs(clock, keepAliveMs), round);
-      this.#ping();
+      this.#pingAndWarn();
     };
     this.#cancelRound = clock.after(keepAliveMs, round);
   }
@@ -50,7 +54,7 @@ export class KeepAlive {
   noteCall(): void {
     this.#cancelEarlyPing ??= this.#options.clock.after(pingAfterMs, () => {
       this.#cancelEarlyPing = undefined;
-      this.#ping();
+      this.#pingAndWarn();
     });
   }
 
@@ -63,12 +67,25 @@ export class KeepAlive {
     this.#cancelRound();
     this.#cancelEarlyPing?.();
     this.#cancelWait?.();
+    this.#cancelWarning?.();
+    this.#options.neighbors.delete(this);
+  }
+
+  /** A request needs several connections in a row. If each were found dead by itself, their timeouts would add up. */
+  #pingAndWarn(): void {
+    if (this.#cancelWait) return;
+    const { clock, neighbors } = this.#options;
+    this.#cancelWarning = afterListening(clock, tickMs, () => {
+      for (const neighbor of neighbors) neighbor.#ping();
+    });
+    this.#ping();
   }
 
   #ping(): void {
     if (this.#cancelWait) return;
     this.#wait(0);
     this.#options.ping(() => {
+      this.#cancelWarning?.();
       this.#cancelWait?.();
       this.#cancelWait = undefined;
     });

@@ -35,7 +35,8 @@ let clock: VirtualClock;
 let listener: Listener;
 let channel: GrpcChannel;
 
-const channelTo = (address: string) => new GrpcChannel({ address, purpose: "bulk", identity: new Map() }, { clock });
+const channelTo = (address: string) =>
+  new GrpcChannel({ address, purpose: "bulk", identity: new Map() }, { clock, neighbors: new Set() });
 const ask = (options = {}) => channel.unary(echo, { text: "hello" }, options);
 const poll = () => channel.unary(checkHealth, {}, {});
 

@@ -23,13 +23,14 @@ async function startBed({ Connection }, silenceMsMax: number | undefined) {
   });
   for (const one of [server, firewall]) await once(one.listen(0, "127.0.0.1"), "listening");
   const peer = { address: `127.0.0.1:${(firewall.address() as AddressInfo).port}` };
-  const connection = new Connection({ peer, clock, silenceMsMax });
+  const options = { peer, clock, silenceMsMax, neighbors: new Set() };
+  const [connection, neighbor] = [new Connection(options), new Connection(options)];
   const request = (session) => session.request({ ":method": "POST", ":path": "/" }).on("error", noop);
   const bed = {
-    ...{ clock, connection, request, isCut: false },
+    ...{ clock, connection, neighbor, request, isCut: false },
     /** Opens a stream. After that, nothing reaches the server any more. */
-    openAndForget: async () => {
-      const session = connection.session();
+    openAndForget: async (on = connection) => {
+      const session = on.session();
       const stream = request(session);
       const [[served]] = await Promise.all([once(server, "stream"), once(stream, "response")]);
       for (const socket of outer) socket.unpipe();
@@ -40,6 +41,7 @@ async function startBed({ Connection }, silenceMsMax: number | undefined) {
     },
     close() {
       connection.close();
+      neighbor.close();
       for (const socket of [...inner, ...outer]) socket.destroy();
       for (const one of [server, firewall]) one.close();
     },
@@ -80,6 +82,16 @@ const rules: readonly Rule[] = [
     async holds({ clock, openAndForget, request }) {
       const stream = request((await openAndForget()).session);
       await clock.advance(5000);
+      return stream.destroyed;
+    },
+  },
+  {
+    name: "its neighbors are found dead a second later",
+    without: [{ file: keepAliveFile, find: "neighbor.#ping();", replace: ";" }],
+    async holds({ clock, neighbor, openAndForget, request }) {
+      const { stream } = await openAndForget(neighbor);
+      request((await openAndForget()).session);
+      await clock.advance(6000);
       return stream.destroyed;
     },
   },
