@@ -1,5 +1,5 @@
 /** Decides whether this machine has caught up, so that the next one may be restarted, and whether it still works. */
-import type { ClusterStatus, NodeInfo, QuorumFs } from "@quorumfs/client";
+import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs } from "@quorumfs/client";
 import { isDisplaced } from "@quorumfs/core";
 import { emptyDownNodes, lacksOnlyCopies, obstacleOf } from "@quorumfs/diagnostics";
 import { isContainerId } from "@quorumfs/security";
@@ -7,6 +7,8 @@ import { addressAt, type Peer, portOffsets } from "./config.js";
 
 /** Long enough for a busy SuperNode, and short enough to notice a new leader quickly. */
 export const shortTimeout = { timeoutMs: 5000 };
+/** Enough for a new connection within the machine. */
+const secondTryMs = 1500;
 
 /** Comparing takes seconds. A peer that needs longer has trouble of its own, which must not keep this machine out of use. */
 const peersWaitMs = 20_000;
@@ -79,7 +81,13 @@ export function peerObstacle({ nodes }: ClusterStatus, self: Peer, wallMs: numbe
  */
 export async function dataNodeObstacle(cluster: QuorumFs, nodes: readonly number[]): Promise<string | undefined> {
   // One call each, since a call fails as a whole if one of its nodes has left the cluster.
-  const ask = (node: number) => cluster.checkup.health({ ...shortTimeout, nodes: [node] }).catch(() => []);
+  const askOnce = (node: number, call: OperationOptions) =>
+    cluster.checkup.health({ ...call, nodes: [node] }).catch(() => []);
+  const ask = async (node: number) => {
+    const first = await askOnce(node, shortTimeout);
+    // Only the connection may have died, as when the machine gets a new address. That is no reason to catch up again.
+    return first[0]?.error?.details.mayHaveRun ? askOnce(node, { timeoutMs: secondTryMs }) : first;
+  };
   const answers = (await Promise.all(nodes.map(ask))).flat();
   // If all have left, others may have taken their places, and those have to catch up.
   if (answers.length === 0) return nodes.length > 0 ? "its DataNodes to join" : undefined;

@@ -72,3 +72,13 @@ test("a machine that has returned waits for its peers to compare, but not for on
   for (const peer of [up(2), down(2), up(2, { sync: { state: "catching_up", obstacle: "the disk is nearly full" } })])
     expect(obstacleWith(peer)).toBeUndefined();
 });
+
+test("a lost connection to its own DataNode makes a machine unready only if the next one fails too", async () => {
+  const lost = {
+    node: 1,
+    error: { code: "unavailable", message: "no answer to a ping", details: { mayHaveRun: true } },
+  };
+  const obstacleAfter = (...answers) => dataNodeObstacle({ checkup: { health: async () => [answers.shift()] } }, [1]);
+  expect(await obstacleAfter(lost, { node: 1 })).toBeUndefined();
+  expect(await obstacleAfter(lost, lost)).toContain("no answer to a ping");
+});
