@@ -5,13 +5,16 @@ import { runBinary, type Running } from "@quorumfs/service/process";
 import { thisMachine } from "./nemesis/adapters/machine.js";
 import { requireReportDir, writeReport } from "./nemesis/adapters/write-report.js";
 import { runDailyCommand } from "./nemesis/daily/command.js";
+import { runNetworkCommand } from "./nemesis/network/command.js";
 import { type NemesisConfig, nemesisConfig, settings } from "./nemesis/options.js";
 import { reportAsTable } from "./nemesis/report/table.js";
 import { runNemesis } from "./nemesis/run.js";
 
 const version = installedVersion();
 
-await (process.argv[2] === "daily" ? runDailyCommand() : runFaultsCommand());
+if (process.argv[2] === "daily") await runDailyCommand();
+else if (process.argv[2] === "network") await runNetworkCommand();
+else await runFaultsCommand();
 
 function runFaultsCommand(): Promise<void> {
   return runBinary({
@@ -60,6 +63,7 @@ function runFaultsCommand(): Promise<void> {
       ["$0 --supernodes 3 --faults supernode,join,drain --leader-kills 200", "Measure the time of 200 failovers"],
       ["$0 --tls --encrypt --supernodes 3 --gateways 2", "With TLS, encryption at rest, three SuperNodes and S3"],
       ["$0 daily --help", "Daily use instead: no faults, default settings and small volumes"],
+      ["$0 network --help", "Long faults of a real network instead, between machines in namespaces"],
     ],
     configOf: (values) => nemesisConfig(values, Math.floor(systemRandom().fraction() * 2 ** 32)),
     start: async (config) => start(config),
