@@ -706,6 +706,13 @@ describe("links between machines", () => {
     expect(report).not.toMatch(/-> start/);
   });
 
+  it("does not replace the SuperNode of a machine that nobody can call, but whose DataNode reports", () => {
+    const links = linksIn((_from, to) => to === "n3" && "refused");
+    const report = textOf(examine(factsOf({ facts: { links, superNodes: [{ address: "n3:7000", state: "down" }] } })));
+    expect(report).toMatch(/open ports 7000, 7001 in the firewall of n3/);
+    expect(report).not.toMatch(irreversible);
+  });
+
   it("advises giving up a machine only where most machines can be reached", () => {
     expect(reportOn((_from, to) => to === "n3" && "no_route", [3])).toMatch(/node remove 3 --lost/);
     const report = reportOn(() => "no_route", [2, 3]);

@@ -35,6 +35,11 @@ export class Reach {
     // It has stopped so recently that the leader does not know yet.
     for (const { from, to, state } of links) if (from === hostIn(to) && state === "refused") this.#running.delete(to);
     for (const { to, state } of links) if (state === "ok" || state === "small_packets_only") this.#running.add(to);
+    // The heartbeats of one server get out of a machine that nobody can call. The same firewall then hides the others.
+    for (const host of new Set([...this.#running].map(hostIn))) {
+      const inbound = links.filter(({ to }) => hostIn(to) === host);
+      if (inbound.every(isBroken)) for (const { to } of inbound) this.#running.add(to);
+    }
   }
 
   /** Whether this process reaches at most half of the machines. The others may then be working well without them. */
@@ -43,7 +48,7 @@ export class Reach {
     return this.hosts.length > 0 && reached.size * 2 <= this.hosts.length;
   }
 
-  /** Whether anybody has heard from the server at this address. */
+  /** Whether there is a sign that the server at this address runs. */
   runs(address: string): boolean {
     return this.#running.has(address);
   }

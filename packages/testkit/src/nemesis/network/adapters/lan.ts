@@ -89,8 +89,6 @@ export class Host {
       QUORUMFS_BUCKETS: bucket,
     };
     const server = (this.#server = spawn("nsenter", [...this.#namespaces, process.execPath, ...this.#serverArgs], {
-      // In a session of its own, as `startChild` starts servers.
-      detached: true,
       cwd: this.#home,
       env: { ...this.#environment, ...settings },
     }));
