@@ -1,7 +1,8 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|promises|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import`:
+ * `npm run bench -- small|peers|large|cores|s3|aged|ladder|consistency|idle|slow|policies|promises|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import`:
  * measures the performance and resource use of a cluster. See docs/BENCHMARKS.md.
  */
+import { benchAged } from "./aged/aged.js";
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";
 import { benchCoding } from "./coding.js";
@@ -41,6 +42,9 @@ switch (what) {
     break;
   case "s3":
     await benchS3(args);
+    break;
+  case "aged":
+    await benchAged(args);
     break;
   case "ladder":
     await benchLadder(args);
@@ -96,7 +100,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|ladder|consistency|idle|slow|policies|promises|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|aged|ladder|consistency|idle|slow|policies|promises|overload|state|catalog|observe|tls|versions|snapshots|mount|coding|scale|import [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

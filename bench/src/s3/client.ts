@@ -20,7 +20,7 @@ const alwaysSigned = "host;x-amz-content-sha256;x-amz-date";
 const noBody: Buffer = Buffer.alloc(0);
 
 interface Request {
-  readonly method: "GET" | "PUT" | "POST" | "DELETE";
+  readonly method: "GET" | "HEAD" | "PUT" | "POST" | "DELETE";
   readonly key?: string;
   /** In canonical form: sorted and encoded. */
   readonly query?: string;
@@ -87,6 +87,16 @@ export class S3Client implements Disposable {
     };
     await this.#send({ method: "GET", key, extraHeaders, sink });
     if (!isSame || offset !== content.length) throw new Error(`${key} has the wrong content`);
+  }
+
+  head(key: string): Promise<void> {
+    return this.#send({ method: "HEAD", key });
+  }
+
+  /** Lists one page. */
+  list({ prefix, after, keysMax }: { prefix: string; after: string; keysMax: number }): Promise<void> {
+    const bounds = `prefix=${encodeURIComponent(prefix)}&start-after=${encodeURIComponent(after)}`;
+    return this.#send({ method: "GET", query: `list-type=2&max-keys=${keysMax}&${bounds}` });
   }
 
   /** Lists all pages, and returns the number of keys. */

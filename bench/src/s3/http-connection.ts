@@ -22,6 +22,8 @@ export type BodySink = (bytes: Buffer) => void;
 
 interface Exchange {
   readonly sink: BodySink;
+  /** The answer to a HEAD describes a body, but has none. */
+  readonly hasBody: boolean;
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
   expecting: "head" | "body" | "chunk size" | "trailer";
@@ -72,7 +74,8 @@ export class HttpConnection {
   /** Resolves when a successful response is complete. Any failure closes the connection. */
   request(head: string, body: Buffer, sink: BodySink): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#exchange = { sink, resolve, reject, expecting: "head", missingBytes: 0, refusal: undefined };
+      const hasBody = !head.startsWith("HEAD ");
+      this.#exchange = { sink, hasBody, resolve, reject, expecting: "head", missingBytes: 0, refusal: undefined };
       this.#socket.cork();
       this.#socket.write(head, "latin1");
       this.#send(body);
@@ -125,8 +128,9 @@ export class HttpConnection {
     if (exchange.expecting === "head") {
       this.lastHead = text;
       if (!text.startsWith("HTTP/1.1 2")) exchange.refusal = `${text.split("\r\n", 1)[0]} `;
-      exchange.expecting = /\ntransfer-encoding: *chunked/i.test(text) ? "chunk size" : "body";
-      exchange.missingBytes = Number(/\ncontent-length: *(\d+)/i.exec(text)?.[1] ?? 0);
+      const framing = exchange.hasBody ? text : "";
+      exchange.expecting = /\ntransfer-encoding: *chunked/i.test(framing) ? "chunk size" : "body";
+      exchange.missingBytes = Number(/\ncontent-length: *(\d+)/i.exec(framing)?.[1] ?? 0);
     } else if (exchange.expecting === "chunk size" && text !== "") {
       exchange.missingBytes = Number.parseInt(text, 16);
       if (exchange.missingBytes === 0) exchange.expecting = "trailer";

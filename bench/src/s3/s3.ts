@@ -142,7 +142,7 @@ function parseOptions(args: readonly string[]): Options | string {
 }
 
 /** Returns undefined if the comma-separated list has an unknown name. */
-function chosen<Name extends string>(names: readonly Name[], list: string): readonly Name[] | undefined {
+export function chosen<Name extends string>(names: readonly Name[], list: string): readonly Name[] | undefined {
   const wanted = new Set(list.toLowerCase().split(","));
   const found = names.filter((name) => wanted.has(name.toLowerCase()));
   return found.length === wanted.size ? found : undefined;

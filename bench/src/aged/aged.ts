@@ -1,0 +1,177 @@
+/** `npm run bench -- aged`: S3 requests to a store that is much larger than its server's memory. */
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { checkRoom } from "../disk-room.js";
+import { describeMachine } from "../machine.js";
+import { versionOf } from "../peer-processes.js";
+import { writeResults } from "../results-file.js";
+import { canModelHardDisk, createImage, type DiskName, diskNames, mountImage } from "../s3/hard-disk.js";
+import { isInNamespace, rerunInNamespace } from "../s3/namespace.js";
+import { chosen } from "../s3/s3.js";
+import { generate } from "./generate.js";
+import { MemoryLimit } from "./memory-limit.js";
+import { measureRows, type Plan, type Row, rowNames } from "./rows.js";
+import { startServer, type StoreName, storeNames } from "./server.js";
+
+const usage = `npm run bench -- aged [options]
+
+Measures one server with a large store, under a memory limit and with cold caches. Each store is generated once, as an
+ext4 image, and kept for later runs. Needs root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev.
+
+  --objects N,...    sizes of the stores (default 200000); a million take 7 GB, and 16 GB in MinIO
+  --stores A,B,...   some of ${storeNames.join()} (default quorumfs,minio)
+  --disks A,B,...    some of ${diskNames.join()} (default: all); cloud takes 1 ms a request, and many at once
+  --rows A,B,...     some of ${rowNames.join()} (default: all); delete needs put
+  --memory MIB       the server's limit, including its page cache (default 512)
+  --clients N        requests in flight (default 32)
+  --seconds N        measured time of each row (default 5)
+  --warm-up N        seconds of load after each start (default 10)
+  --baseline DIR     a built clone of another commit, which runs as the store "baseline"
+  --directory DIR    where the images are kept (default: quorumfs-aged in the system's temporary directory)
+  --generate-only    make the images that are missing, and measure nothing
+  --name NAME        write bench/results/NAME.json (default: aged)
+`;
+
+interface Options extends Plan {
+  readonly sizes: readonly number[];
+  readonly stores: readonly StoreName[];
+  readonly disks: readonly DiskName[];
+  readonly memoryBytes: number;
+  readonly baseline: string | undefined;
+  readonly directory: string;
+  readonly name: string;
+}
+
+interface Turn {
+  readonly store: StoreName;
+  readonly objects: number;
+  readonly disk: DiskName;
+}
+
+export async function benchAged(args: readonly string[]): Promise<void> {
+  const options = parseOptions(args);
+  if (typeof options === "string") {
+    process.stderr.write(options === "help" ? usage : `${options}\n\n${usage}`);
+    process.exitCode = options === "help" ? 0 : 2;
+  } else if (isInNamespace) await measureAll(options);
+  else process.exitCode = await rerunInNamespace(["--mount"]);
+}
+
+/** Returns the options, an error message, or `help`. */
+function parseOptions(args: readonly string[]): Options | string {
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      objects: { type: "string", default: "200000" },
+      stores: { type: "string", default: "quorumfs,minio" },
+      disks: { type: "string", default: diskNames.join() },
+      rows: { type: "string", default: rowNames.join() },
+      memory: { type: "string", default: "512" },
+      clients: { type: "string", default: "32" },
+      seconds: { type: "string", default: "5" },
+      "warm-up": { type: "string", default: "10" },
+      baseline: { type: "string" },
+      directory: { type: "string", default: join(tmpdir(), "quorumfs-aged") },
+      "generate-only": { type: "boolean", default: false },
+      name: { type: "string", default: "aged" },
+      help: { type: "boolean", default: false },
+    },
+  });
+  if (values.help) return "help";
+  const { baseline, name } = values;
+  const sizes = values.objects.split(",").map(Number);
+  const [memoryMib, clients] = [Number(values.memory), Number(values.clients)];
+  if (![...sizes, memoryMib, clients].every((number) => Number.isInteger(number) && number > 0))
+    return "--objects, --memory and --clients must be whole numbers above 0";
+  const [measureMs, warmUpMs] = [Number(values.seconds) * 1000, Number(values["warm-up"]) * 1000];
+  if (!(measureMs > 0 && warmUpMs >= 0)) return "--seconds must be above 0, and --warm-up at least 0";
+  const stores = chosen(storeNames, values.stores);
+  const disks = values["generate-only"] ? [] : chosen(diskNames, values.disks);
+  const rows = chosen(rowNames, values.rows);
+  if (!stores || !disks || !rows) return "--stores, --disks or --rows has an unknown name";
+  if (rows.includes("delete") && !rows.includes("put")) return "the row delete needs the row put";
+  if (stores.includes("baseline") && baseline === undefined) return "the store baseline needs --baseline";
+  if (stores.includes("minio") && !versionOf("minio")) return "minio is not on the PATH; choose other --stores";
+  if (!canModelHardDisk()) return "this needs root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev";
+  const plan = { rows, clients, measureMs, warmUpMs, memoryBytes: memoryMib * 2 ** 20 };
+  return { ...plan, sizes, stores, disks, baseline, directory: resolve(values.directory), name };
+}
+
+async function measureAll(options: Options): Promise<void> {
+  const { sizes, stores, disks, clients, measureMs, warmUpMs, memoryBytes } = options;
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
+  const kinds = sizes.flatMap((objects) => stores.map((store) => ({ store, objects })));
+  for (const kind of kinds) await generateIfMissing(kind, options);
+  const about = { benchmark: "aged", startedAt: new Date().toISOString(), machine: describeMachine() };
+  const versions = stores.includes("minio") ? { MinIO: versionOf("minio") } : {};
+  const turns = [];
+  for (const turn of disks.flatMap((disk) => kinds.map((kind) => ({ ...kind, disk })))) {
+    turns.push({ ...turn, ...(await measureTurn(turn, options)) });
+    // After every turn, so that an interrupted run has results too.
+    await writeResults(options.name, { ...about, versions, memoryBytes, clients, measureMs, warmUpMs, turns });
+  }
+}
+
+function imageOf({ store, objects }: Omit<Turn, "disk">, { directory }: Options): string {
+  return join(directory, `${store}-${objects}.ext4`);
+}
+
+async function generateIfMissing({ store, objects }: Omit<Turn, "disk">, options: Options): Promise<void> {
+  const { directory, baseline } = options;
+  const image = imageOf({ store, objects }, options);
+  if (existsSync(image)) return;
+  print(`generating ${image}`);
+  const draft = `${image}.new`;
+  mkdirSync(directory, { recursive: true });
+  rmSync(draft, { force: true });
+  const bytes = objects * (store === "minio" ? 16_000 : 7000);
+  await checkRoom(directory, bytes, "use fewer --objects or another --directory");
+  // The image is sparse. Its size leaves room for a rebuild, and gives MinIO enough inodes.
+  createImage(draft, 3 * bytes + 4 * 2 ** 30);
+  {
+    using volume = mountImage(draft, "unsynced");
+    await generate(store, { volume: volume.path, objects, baseline });
+  }
+  spawnSync("sync", [draft]);
+  renameSync(draft, image);
+}
+
+async function measureTurn(turn: Turn, options: Options): Promise<{ startMs: number; rows: readonly Row[] }> {
+  const { store: name, objects, disk } = turn;
+  using limit = new MemoryLimit(options.memoryBytes);
+  using volume = mountImage(imageOf(turn, options), disk);
+  const sinceMs = performance.now();
+  await using store = await startServer(name, { ...options, volume: volume.path, launcher: limit.launcher });
+  const startMs = performance.now() - sinceMs;
+  print(`\n${name}, ${objects} objects, ${disk} disk: ready after ${(startMs / 1000).toFixed(1)} s`);
+  printCells(["", "per s", "p99 ms", "CPU µs", "reads", "in flight", "blocking", "own MiB", "failed"]);
+  const evict = (): void => {
+    spawnSync("sync", ["--file-system", volume.path]);
+    limit.evict();
+  };
+  const rows: Row[] = [];
+  for await (const row of measureRows(store, { ...options, objects, statPath: volume.statPath, evict })) {
+    rows.push(row);
+    printCells([
+      row.row,
+      ...[row.perSecond, row.p99Ms, row.serverMicroseconds].map((figure) => figure.toFixed(0)),
+      ...[row.readsPerRequest, row.readsInFlight].map((figure) => figure.toFixed(1)),
+      ...[row.blockingReads, row.anonymousBytes / 2 ** 20, row.failed].map((figure) => figure.toFixed(0)),
+    ]);
+    if (row.firstError === undefined) continue;
+    print(row.firstError);
+    process.exitCode = 1;
+  }
+  return { startMs, rows };
+}
+
+function printCells(cells: readonly string[]): void {
+  print(cells.map((cell) => (cell === "NaN" ? "-" : cell).padStart(11)).join(""));
+}
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
