@@ -183,6 +183,7 @@ async function startRun(
 ): Promise<NodeRun> {
   const config = address === undefined ? baseConfig : onPortOf(address, baseConfig);
   const storeMeter = new StoreMeter();
+  const onRead = (read: keyof StoreMeter["reads"]): void => void (storeMeter.reads[read] += 1);
   let endRun: (runEnd: RunEnd) => void = noop;
   const ended = new Promise<RunEnd>((resolve) => (endRun = resolve));
   const spare = {
@@ -192,6 +193,7 @@ async function startRun(
     mainStore,
     keys: keyRing?.keys,
     log,
+    onRead,
   };
   const restored = await restoreIfLost(spare);
   let node: DataNode | undefined;
@@ -205,6 +207,7 @@ async function startRun(
     log,
     rowChecks: voteRowChecks,
     onDamage: (error) => endRun({ kind: "failed", error }),
+    onRead,
     onCommit: storeMeter.committed.bind(storeMeter),
     keys: keyRing?.keys,
   });

@@ -113,6 +113,7 @@ export class Serving {
       versions: new VersionCalls({ history, snapshots, changes: versions, files: changes, clock, random }),
       lister,
       buckets,
+      replica,
       time: options.time,
       admission,
       meter: options.countsOperations ? meter : undefined,

@@ -111,6 +111,15 @@ export function storeMetrics(metrics: Metrics, sources: () => StoreSources | und
     read: one(({ storeMeter }) => storeMeter?.bytes),
   });
   metrics.gauge({
+    name: "quorumfs_datanode_store_reads_total",
+    type: "counter",
+    help: "Reads of records that may not have been in memory: prefetched ones, and slow blocking ones, for which all requests waited.",
+    labels: ["what"],
+    read: many(({ storeMeter }) =>
+      Object.entries(storeMeter?.reads ?? {}).map(([what, value]) => ({ labels: { what }, value })),
+    ),
+  });
+  metrics.gauge({
     name: "quorumfs_datanode_encrypted_ratio",
     help: "How much of the older data has been encrypted with the current key, from 0 to 1; absent without --encrypt-with.",
     labels: ["what"],

@@ -22,6 +22,7 @@ import { clusterIn, isLarge, lastSharedRun, nodeKeys } from "./spare-rows.js";
 
 const bytesPerCommit = 4 * 1024 * 1024;
 const rowsPerCommit = 1024;
+const keysPerFetch = 64;
 
 export interface RowCopierOptions {
   /** The node's own store. */
@@ -47,7 +48,13 @@ export class RowCopier {
     let bytes = 0;
     // Entries come first, because they decide whether a head is needed.
     for (const group of [entries, distinct([...files, ...entries.map(headKeyOf)])]) {
+      let fetchedUntil = 0;
       for (const [at, key] of group.entries()) {
+        const fetching = at < fetchedUntil ? undefined : this.#prefetch(spare, group, at);
+        if (fetching) {
+          fetchedUntil = at + keysPerFetch;
+          await fetching;
+        }
         for (const write of this.#writesFor(spare, key)) {
           writes.push(write);
           bytes += write.value?.length ?? 0;
@@ -112,6 +119,17 @@ export class RowCopier {
       ...held.map(({ key, value }) => new SealedTable(holdings).write(key, value)),
       ...givenUp.map(({ key }) => ({ table: holdings, key, value: undefined })),
     ].filter(({ table, key, value = new Uint8Array() }) => !asBuffer(value).equals(table.get(key) ?? new Uint8Array()));
+  }
+
+  /** Fetches what {@link #writesFor} reads for the next keys. Few manifests have rows of their own, so those are left. */
+  #prefetch(spare: Disk, keys: readonly Buffer[], from: number): Promise<unknown> | undefined {
+    const [own, spared] = [this.#options.disk, spare].map((store) => store.table("records").prefetcher);
+    if (!own && !spared) return undefined;
+    const next = keys.slice(from, from + keysPerFetch);
+    const entries = next
+      .filter((key) => !isTwinBucketId(bucketOfKey(key)))
+      .map((key) => recordKey(twinBucketId(bucketOfKey(key)), entryPrefix(pathOfKey(key))).bytes);
+    return Promise.all([own?.keys(next), spared?.keys([...next, ...entries])]);
   }
 
   #writesFor(spare: Disk, key: Buffer): readonly TableWrite[] {

@@ -6,12 +6,14 @@ import type { HotFiles } from "../../observe/hot-files.js";
 import { type MeteredKind, type OperationMeter, outcomeOf } from "../../observe/operation-meter.js";
 import { type OperationLog, slowOperationMs } from "../../observe/tracing/operation-log.js";
 import type { CancelOperation, Done } from "../../vote/coordinator/operations.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { Admission } from "../admission/admission.js";
 import type { Call, FileResult } from "./call.js";
 
 export interface AdmittedCallsOptions {
   readonly buckets: Buckets;
   readonly time: Pick<Timekeeper, "beforeWrite">;
+  readonly replica: Pick<LocalReplica, "prefetch">;
   readonly admission: Admission;
   /** Undefined if metrics are off. */
   readonly meter: OperationMeter | undefined;
@@ -57,7 +59,7 @@ export class AdmittedCalls {
     done: Done<FileResult>,
     begin: (bucket: BucketView, settle: Done<FileResult>) => CancelOperation,
   ): CancelOperation {
-    const { admission, buckets, time, clock } = this.#options;
+    const { admission, buckets, replica, time, clock } = this.#options;
     // The operations of a session are all one call to the guard.
     clock.pace?.use();
     const refusal = admission.enter(call);
@@ -84,15 +86,18 @@ export class AdmittedCalls {
       const readOnly = call.kind === "write" && siteWriteRefusal(bucket, subject.siteTurn);
       if (readOnly) throw readOnly;
       const clocksRead = call.kind === "write" ? time.beforeWrite(bucket, subject.path ?? "") : undefined;
-      if (!clocksRead) return begin(bucket, finish);
+      return clocksRead ? beginAfter(clocksRead) : begin(bucket, finish);
+    };
+    const beginAfter = (wait: Promise<unknown>): CancelOperation => {
       // The bucket's settings may change meanwhile.
-      const found = clocksRead.then(() => buckets.named(subject.bucket) ?? buckets.lookUp(subject.bucket));
+      const found = wait.then(() => buckets.named(subject.bucket) ?? buckets.lookUp(subject.bucket));
       return this.#beginWhenFound(found, beginInBucket, finish);
     };
     const bucket = buckets.named(subject.bucket);
-    return bucket
-      ? beginOrFail(beginInBucket, bucket, finish)
-      : this.#beginWhenFound(buckets.lookUp(subject.bucket), beginInBucket, finish);
+    if (!bucket) return this.#beginWhenFound(buckets.lookUp(subject.bucket), beginInBucket, finish);
+    // A write is planned from the local record, before the coordinator would fetch that.
+    const fetching = call.kind === "write" && subject.path ? replica.prefetch(bucket.id, subject.path) : undefined;
+    return fetching ? beginAfter(fetching) : beginOrFail(beginInBucket, bucket, finish);
   }
 
   #siteRefusal({ bucket: name, siteTurn }: OperationSubject): QuorumError | undefined {

@@ -5,14 +5,15 @@
  */
 import type { Buffer } from "node:buffer";
 import { type BucketId, type Clock, type Disk, noop, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
+import { allFetched } from "../all-fetched.js";
 import { asBuffer } from "../records/as-buffer.js";
 import { type BucketChunks, diskBytesOf, isEmpty, noCounters, withPiece } from "./bucket-chunks.js";
-import { bucketPartOf, isShardKey } from "./chunk-key.js";
+import { bucketPartOf, isShardKey, ownerPartOf, uploadPartOf } from "./chunk-key.js";
 import { type ChunkRow, type LeaseRow, openChunkRow, openLeaseRow, retiredKey } from "./chunk-rows.js";
 import { ChunkSummary, type ChunkTotals, noTotals, type SummaryRuns } from "./chunk-summary.js";
 import { IndexChange, type IndexChangeOptions } from "./index-change.js";
 import { KeptDigests, pieceOfEntry } from "./kept-digests.js";
-import { type KeyRange, pageOf, pagesOf, rangeAfter, type RowEntry, wholeTable } from "./row-range.js";
+import { type KeyRange, pageOf, pagesOf, prefixRange, rangeAfter, type RowEntry, wholeTable } from "./row-range.js";
 
 /**
  * Limit on queued changes. Writes, KEEP notices and queries together never have this many in progress, so only a stuck
@@ -208,6 +209,28 @@ export class ChunkIndex {
       }
     }
     this.#areDigestsStale = false;
+  }
+
+  /** Fetches the rows that adding and keeping this chunk read; see `Prefetcher`. */
+  prefetchForWrite(key: Buffer): Promise<void> | undefined {
+    const { chunks, leases, kept, owners, digests } = this.tables;
+    if (!chunks.prefetcher) return undefined;
+    const entry = this.digests.entryOf(key);
+    return allFetched([
+      chunks.prefetcher?.keys([key]),
+      entry && digests.prefetcher?.keys([entry]),
+      leases.prefetcher?.keys([uploadPartOf(key)]),
+      kept.prefetcher?.keys([uploadPartOf(key)]),
+      owners.prefetcher?.keys([ownerPartOf(key)]),
+    ]);
+  }
+
+  /** Fetches the first rows of a file's chunks and uploads; see `Prefetcher`. */
+  prefetchOwner(ownerKey: Buffer): Promise<void> | undefined {
+    const { chunks, leases, kept, owners } = this.tables;
+    return allFetched(
+      [chunks, leases, kept, owners].map((table) => table.prefetcher?.range(prefixRange(ownerKey), rowsPerTurn)),
+    );
   }
 
   /** The row of a chunk, which may not be durable yet. */

@@ -83,10 +83,11 @@ export class ChunkReader {
     const keyBytes = chunkKeyBytes(key);
     let cursor: Cursor | undefined;
     const first = () => this.#nextPiece(() => (cursor = this.#cursorFor(key, keyBytes, range, pieceBytes)));
+    const begin = () => (index.chunk(keyBytes) ? first() : adopt(key).then(first));
     const pieces: AsyncIterableIterator<StoredPiece> = {
       [Symbol.asyncIterator]: () => pieces,
       next: () => {
-        if (!cursor) return index.chunk(keyBytes) ? first() : adopt(key).then(first);
+        if (!cursor) return index.tables.chunks.prefetcher?.keys([keyBytes])?.then(begin) ?? begin();
         return cursor.start < cursor.end ? this.#nextPiece(cursor) : noMorePieces;
       },
     };

@@ -98,6 +98,8 @@ export class ChunkWriter {
     sender: { readonly fromClient: boolean },
   ): Promise<"held" | ChunkWrite> {
     const chunk = { ...checkedIncomingChunk(key, content), ...sender };
+    const fetching = this.#options.index.prefetchForWrite(chunk.keyBytes);
+    if (fetching) await fetching;
     const hasRow = () => this.#options.index.chunk(chunk.keyBytes) !== undefined;
     if (hasRow() && (await this.#isHeld(chunk))) return "held";
     // Before the check for space, since the disk may be full of the very chunks that a rebuild asks for.

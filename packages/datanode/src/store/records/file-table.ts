@@ -14,6 +14,7 @@ import {
 } from "@quorumfs/core";
 import { classifyRow, type Evidence } from "../../damage/classify.js";
 import { LostRanges } from "../../damage/lost-ranges.js";
+import { allFetched } from "../all-fetched.js";
 import type { RowEntry } from "../chunks/row-range.js";
 import { asBuffer } from "./as-buffer.js";
 import type { Ceiling } from "./ceiling.js";
@@ -79,6 +80,25 @@ export class FileTable {
   /** The cached state of a file. */
   find(name: string): FileState | undefined {
     return this.#cache.get(name);
+  }
+
+  /** Brings the rows into memory that a vote on the file will read. Changes no state; see `Prefetcher`. */
+  prefetch(
+    { name, bucket, path }: Pick<FileState, "name" | "bucket" | "path">,
+    { withContent }: { readonly withContent: boolean },
+  ): Promise<void> | undefined {
+    const key = recordKey(bucket, path);
+    const fetchFrom = (table: Table): Promise<void> | undefined => table.prefetcher?.keys([key.bytes]);
+    const cached = this.find(name);
+    const fetchingRecord = cached ? undefined : fetchFrom(this.records);
+    if (!withContent)
+      return allFetched([fetchingRecord, this.#promiseCount > 0 ? fetchFrom(this.promises) : undefined]);
+    const fetchContent = (): Promise<void> | undefined => {
+      const row = cached ? undefined : this.records.get(key.bytes);
+      const record = row ? openRecord(key, asBuffer(row)) : cached?.record;
+      return record?.contentInTable ? fetchFrom(this.contents) : undefined;
+    };
+    return fetchingRecord?.then(fetchContent) ?? fetchContent();
   }
 
   /**

@@ -76,6 +76,8 @@ interface PageDraft {
   readonly rows: RangeRows;
   /** Approximate size of the rows in a message. */
   bytes: number;
+  /** Rows since the last common prefix. */
+  rowsSinceSkip: number;
 }
 
 export class RangeReader {
@@ -93,12 +95,30 @@ export class RangeReader {
     }
     const rows = new RangeRows({ bucket, limit, committedOf: (path) => this.#committedOf(bucket, path) });
     const checksGaps = (this.#options.lost?.all.length ?? 0) > 0 && request.skipsLost !== true;
-    const draft: PageDraft = { bucket, rollUp: { prefix, delimiter }, withMarkers, checksGaps, limit, rows, bytes: 0 };
+    const draft: PageDraft = {
+      bucket,
+      rollUp: { prefix, delimiter },
+      withMarkers,
+      checksGaps,
+      limit,
+      rows,
+      bytes: 0,
+      rowsSinceSkip: 0,
+    };
     let range: KeyRange | undefined = prefixRange(bucket, prefix);
     if (after !== "") range = rangeAfterPath(range, bucket, after);
     for (;;) {
       const stopAtCount = rows.count + stepRecordsMax;
-      while (range && rows.count < stopAtCount && !isFull(draft)) range = this.#readStep(range, draft, stopAtCount);
+      while (range && rows.count < stopAtCount && !isFull(draft)) {
+        const { prefetcher } = this.#options.records;
+        const stepRows = Math.min(stopAtCount - rows.count, prefetcher ? rowsToFetch(draft) : Infinity);
+        const fetching = prefetcher?.range(range, stepRows);
+        if (fetching) await fetching;
+        range = this.#readStep(range, draft, {
+          stopAtCount: rows.count + stepRows,
+          isFetched: prefetcher !== undefined,
+        });
+      }
       if (!range || isFull(draft)) break;
       await this.#endOfTurn();
     }
@@ -167,7 +187,11 @@ export class RangeReader {
    *
    * @returns what is left of the range; undefined at its end
    */
-  #readStep(range: KeyRange, draft: PageDraft, stopAtCount: number): KeyRange | undefined {
+  #readStep(
+    range: KeyRange,
+    draft: PageDraft,
+    { stopAtCount, isFetched }: { readonly stopAtCount: number; readonly isFetched: boolean },
+  ): KeyRange | undefined {
     const { bucket, rollUp, withMarkers, rows } = draft;
     let rangeAfterSkip: KeyRange | undefined;
     let skippedRows = 0;
@@ -189,7 +213,10 @@ export class RangeReader {
       if (draft.checksGaps) gapStart = (rangeAfterSkip ?? rangeAfterKey(range, key)).start;
       rows.add(key, record, rangeAfterSkip !== undefined);
       draft.bytes += key.length + entryBytes + (record?.attributesMessageBytes ?? 0);
-      if (rows.count === stopAtCount || isFull(draft)) return rangeAfterSkip ?? rangeAfterKey(range, key);
+      draft.rowsSinceSkip = rangeAfterSkip ? 0 : draft.rowsSinceSkip + 1;
+      // Skipping would pass the rows that were fetched, and any read may show that the table needs fetching.
+      const mustFetch = isFetched ? rangeAfterSkip !== undefined : this.#options.records.prefetcher !== undefined;
+      if (rows.count === stopAtCount || isFull(draft) || mustFetch) return rangeAfterSkip ?? rangeAfterKey(range, key);
     }
     if (draft.checksGaps) this.#checkGap(bucket, gapStart, range.end);
     return undefined;
@@ -243,6 +270,11 @@ export class RangeReader {
   async #endOfTurn(): Promise<void> {
     await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
   }
+}
+
+/** With a delimiter, any row may begin a common prefix whose other rows are not needed, so the count grows slowly. */
+function rowsToFetch({ rollUp, rows, limit, rowsSinceSkip }: PageDraft): number {
+  return Math.min(limit - rows.count, rollUp.delimiter === "" ? Infinity : 1 + 2 * rowsSinceSkip);
 }
 
 function isFull({ rows, limit, bytes }: PageDraft): boolean {

@@ -157,7 +157,7 @@ export class Coordinator {
       if (operation.ended) return false;
       hasStarted = true;
       tracer?.dequeued();
-      operation.start();
+      operation.startAfter(this.#options.replica.prefetch(bucket.id, path));
       return true;
     });
     if (!isQueued) {
@@ -184,7 +184,7 @@ export class Coordinator {
       },
     });
     const slot = this.#deadlines.watch(operation);
-    operation.start();
+    operation.startAfter(this.#options.replica.prefetch(bucket.id, path, request));
     return () => operation.cancel();
   }
 
@@ -217,7 +217,7 @@ export class Coordinator {
       },
     });
     const slot = this.#deadlines.watch(operation);
-    operation.start();
+    operation.startAfter(replica.prefetch(bucket.id, path));
     return () => operation.cancel();
   }
 

@@ -64,7 +64,7 @@ const attemptsMax = 3;
 export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | CollectionOutcome> implements Expiring {
   readonly #context: OperationContext;
   readonly #options: FileOperationOptions<Outcome>;
-  #state: "new" | "running" | "refreshing" | "ended" = "new";
+  #state: "new" | "fetching" | "running" | "refreshing" | "ended" = "new";
   #run: OperationRun<Outcome> | undefined;
   #attempts = 0;
   /** Whether any attempt may have taken effect, including one under an older layout. */
@@ -84,6 +84,20 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
 
   get ended(): boolean {
     return this.#state === "ended";
+  }
+
+  /** @param fetching the local replica's prefetch of the file */
+  startAfter(fetching: Promise<void> | undefined): void {
+    if (!fetching) return this.start();
+    this.#state = "fetching";
+    fetching
+      .then(() => (this.ended ? undefined : this.start()))
+      .catch((thrown: unknown) => {
+        // Once votes may be on their way, only they or the deadline can tell the outcome.
+        if (this.ended || this.#run) return;
+        const { code, message } = QuorumError.from(thrown);
+        this.#fail(code, message, thrown);
+      });
   }
 
   start(): void {
@@ -120,6 +134,9 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
     switch (this.#state) {
       case "new":
         this.#fail("unavailable", "timed out behind earlier changes to the file; try again");
+        break;
+      case "fetching":
+        this.#fail("unavailable", "timed out waiting for this DataNode's disk; try again");
         break;
       case "running":
         this.#run?.expire();

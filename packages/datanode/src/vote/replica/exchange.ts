@@ -54,7 +54,15 @@ export function dispatchVote(options: {
     // An id of 0 marks a one-way message.
     if (id !== 0) reply(replyToWire(id, answer, callerBallot));
   };
-  replica.handle(target, request, finish, span);
+  // A COMMIT hint reads no row. To the protocol, a vote that waits here is a delayed message.
+  const fetching =
+    request.kind === "commit"
+      ? undefined
+      : replica.prefetch(target.bucket, target.path, request.kind === "read" ? request : undefined);
+  if (!fetching) return void replica.handle(target, request, finish, span);
+  fetching
+    .then(() => replica.handle(target, request, finish, span))
+    .catch((thrown: unknown) => id !== 0 && reply(refuseVote(message, QuorumError.from(thrown))));
 }
 
 export function refuseVote(message: RequestMessage, error: QuorumError): ResponseMessage {

@@ -40,6 +40,7 @@ import type { FileState } from "../../store/records/file-state.js";
 import type { Floors } from "../../store/records/floors.js";
 import type { InspectedCopy, ReplicaTarget } from "../../store/records/messages.js";
 import { EarlyVotes } from "./early-votes.js";
+import { FilePrefetches } from "./file-prefetches.js";
 import { RecentMarks } from "./recent-marks.js";
 import { ReplicaBuckets } from "./replica-buckets.js";
 import { ReplicaPartitions } from "./replica-partitions.js";
@@ -76,6 +77,7 @@ export class LocalReplica {
   readonly #state: ReplicaState;
   readonly #recentMarks = new RecentMarks();
   readonly #earlyVotes: EarlyVotes;
+  readonly #prefetches: FilePrefetches;
   readonly #admission: VoteAdmission;
   readonly #watches = new Set<{ readonly name: string; readonly layout: number; hasVoted: boolean }>();
   #closing: Promise<void> | undefined;
@@ -84,6 +86,7 @@ export class LocalReplica {
     this.#options = options;
     this.#state = new ReplicaState(options);
     this.#earlyVotes = new EarlyVotes(options.context);
+    this.#prefetches = new FilePrefetches(this.#state);
     this.#admission = new VoteAdmission({ ...options, batches: this.#state.batches });
     this.scans = new ReplicaScans(this.#state, options);
     this.repair = new ReplicaRepair(this.#state, options.log);
@@ -133,6 +136,15 @@ export class LocalReplica {
     };
     this.#watches.add(watch);
     return watch;
+  }
+
+  /**
+   * Brings a file's rows into memory, so that votes and hints on it do not block. Never rejects.
+   *
+   * @returns undefined if there is nothing to wait for
+   */
+  prefetch(bucket: BucketId, path: string, options?: { readonly withContent: boolean }): Promise<void> | undefined {
+    return this.#closing ? undefined : this.#prefetches.prefetch(bucket, path, options?.withContent ?? false);
   }
 
   /**

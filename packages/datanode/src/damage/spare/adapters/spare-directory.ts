@@ -31,9 +31,10 @@ export interface SpareOptions {
   readonly mainStore: string;
   readonly keys: KeyRing["keys"] | undefined;
   readonly log: Log;
+  readonly onRead?: Parameters<typeof openLmdbDisk>[0]["onRead"];
 }
 
-export function spareDirectoryAt({ dataDirectory, spareStore, keys, log }: SpareOptions): SpareDirectory {
+export function spareDirectoryAt({ dataDirectory, spareStore, keys, log, onRead }: SpareOptions): SpareDirectory {
   const directory = join(dataDirectory, spareStore);
   // Half of a spare must not pass for a whole one.
   const removed = `${directory}.removed`;
@@ -41,7 +42,7 @@ export function spareDirectoryAt({ dataDirectory, spareStore, keys, log }: Spare
   return {
     exists: () => existsSync(directory),
     open: (onDamage) =>
-      openLmdbDisk({ directory, keys, log, settleMs, opensTables, rowChecks: voteRowChecks, onDamage }),
+      openLmdbDisk({ directory, keys, log, settleMs, opensTables, rowChecks: voteRowChecks, onDamage, onRead }),
     remove() {
       if (existsSync(directory)) renameSync(directory, removed);
       syncDirectory(dataDirectory);

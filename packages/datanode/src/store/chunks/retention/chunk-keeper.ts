@@ -27,6 +27,7 @@ import {
 } from "@quorumfs/core";
 import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChosenVersion } from "../chunk.js";
+import { allFetched } from "../../all-fetched.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import {
   chunkKeyOf,
@@ -244,6 +245,8 @@ export class ChunkKeeper {
         return job.steps.next(change).done !== true;
       });
     try {
+      const fetching = allFetched(jobs.map(({ ownerKey }) => index.prefetchOwner(ownerKey)));
+      if (fetching) await fetching;
       while (unfinished.length > 0) unfinished = await index.change(step);
     } catch (thrown) {
       for (const { mapKey } of jobs) this.#lastReferenced.delete(mapKey);
