@@ -133,6 +133,9 @@ importers:
       '@quorumfs/core':
         specifier: workspace:*
         version: link:../packages/core
+      '@quorumfs/datanode':
+        specifier: workspace:*
+        version: link:../packages/datanode
       '@quorumfs/local-cluster':
         specifier: workspace:*
         version: link:../packages/local-cluster
@@ -151,6 +154,9 @@ importers:
       '@quorumfs/security':
         specifier: workspace:*
         version: link:../packages/security
+      '@quorumfs/storage':
+        specifier: workspace:*
+        version: link:../packages/storage
       '@quorumfs/testkit':
         specifier: workspace:*
         version: link:../packages/testkit

@@ -1,74 +1,85 @@
-/**
- * Fills a volume through the real server, so that its store has all that use would leave: scattered pages, digests, spare
- * records. Ours is filled through the SDK, which takes a fraction of the time that S3 would.
- */
-import { hash, randomBytes } from "node:crypto";
+/** Fills a volume. Ours gets versions, a snapshot and large objects through its server, and the small ones directly. */
+import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect, logIn } from "@quorumfs/client";
-import { attributeOfFacts } from "@quorumfs/platform";
+import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { inlineBytesMax } from "@quorumfs/core";
 import { ClusterSecret } from "@quorumfs/security";
+import { sleep } from "../load.js";
 import { retry } from "../peer-processes.js";
 import { bucket, S3Client } from "../s3/client.js";
-import type { Store } from "../s3/quorumfs.js";
 import { run } from "../s3/workload.js";
 import { inParallel } from "../scenarios.js";
-import { contentOf, keyOf } from "./objects.js";
+import { attributesOf, contentOf, keyOf } from "./objects.js";
 import { keyFileIn, startServer, type StoreName } from "./server.js";
+import { writeSmallRecords } from "./small-records.js";
 
 /** For each file of the bucket `history`, which has three versions of it, and a snapshot of the first. */
-const objectsPerVersionedFile = 100;
-const progressEvery = 50_000;
+const objectsPerVersionedFile = 500;
 
-export async function generate(
-  name: StoreName,
-  options: { readonly volume: string; readonly objects: number; readonly baseline: string | undefined },
-): Promise<void> {
+interface GenerateOptions {
+  readonly volume: string;
+  readonly objects: number;
+  readonly baseline: string | undefined;
+}
+
+export async function generate(name: StoreName, options: GenerateOptions): Promise<void> {
+  if (name === "minio") return fillThroughS3(name, options);
   const { volume, objects } = options;
-  if (name === "encrypted") writeFileSync(keyFileIn(volume), randomBytes(32).toString("hex"), { mode: 0o600 });
+  const keyFile = name === "encrypted" ? keyFileIn(volume) : undefined;
+  if (keyFile !== undefined) writeFileSync(keyFile, randomBytes(32).toString("hex"), { mode: 0o600 });
+  const [uploaded, small]: [number[], number[]] = [[0], []];
+  for (let object = 1; object < objects; object += 1)
+    (contentOf(object).length > inlineBytesMax ? uploaded : small).push(object);
+  await withClient(name, options, async (client) => {
+    await writeHistory(client, Math.ceil(objects / objectsPerVersionedFile));
+    await client.buckets.create(bucket);
+    for (const object of uploaded) await put(client, `${bucket}/${keyOf(object)}`, contentOf(object));
+  });
+  await writeSmallRecords({ dataDirectory: join(volume, "data/_quorumfs/datanode"), keyFile, objects: small });
+  await withClient(name, options, async (client) => {
+    for (; ; await sleep(1000)) {
+      const { isCounting, missing } = await retry(() => client.space());
+      if (!isCounting && missing.length === 0) return;
+    }
+  });
+}
+
+async function fillThroughS3(name: StoreName, options: GenerateOptions): Promise<void> {
   await using store = await startServer(name, options);
   for (const endpoint of store.endpoints) {
     using client = new S3Client(endpoint, store.credentials);
     await retry(() => client.createBucket());
   }
-  await (name === "minio" ? fillThroughS3(store, objects) : fillThroughSdk(volume, objects));
-}
-
-async function fillThroughS3(store: Store, objects: number): Promise<void> {
   let next = 0;
-  const put = (client: S3Client): Promise<void> => {
+  const putNext = (client: S3Client): Promise<void> => {
     const object = next++;
-    showProgress(object);
     return client.put(keyOf(object), contentOf(object));
   };
   // Each run has new clients, whose signatures are fresh.
-  for (let left = objects; left > 0; left = objects - next) {
-    const { firstError } = await run(store, put, { kib: 0, inFlight: 32, durationMs: 60_000, requestsMax: left });
+  for (let left = options.objects; left > 0; left = options.objects - next) {
+    const { firstError } = await run(store, putNext, { kib: 0, inFlight: 32, durationMs: 60_000, requestsMax: left });
     if (firstError !== undefined) throw new Error(firstError);
+    process.stdout.write(`  ${next} objects at ${process.uptime().toFixed(0)} s\n`);
   }
 }
 
-async function fillThroughSdk(volume: string, objects: number): Promise<void> {
+async function withClient(name: StoreName, options: GenerateOptions, use: (client: QuorumFs) => Promise<void>): Promise<void> {
+  await using _server = await startServer(name, options);
   const endpoint = "127.0.0.1:7000";
-  const login = await logIn(endpoint, ClusterSecret.read(join(volume, "data/_quorumfs/secret")).key);
-  await using client = await connect({ endpoints: [endpoint], login });
-  const put = (name: string, content: Buffer): Promise<unknown> => {
-    const attributes = attributeOfFacts(hash("sha256", content), { etag: hash("md5", content) });
-    return retry(() => client.put(name, content, { attributes }));
-  };
+  const { key } = ClusterSecret.read(join(options.volume, "data/_quorumfs/secret"));
+  await using client = await retry(async () => connect({ endpoints: [endpoint], login: await logIn(endpoint, key) }));
+  await use(client);
+}
+
+async function writeHistory(client: QuorumFs, files: number): Promise<void> {
   await client.buckets.create("history", { versioning: "enabled" });
-  const versionedFiles = Math.ceil(objects / objectsPerVersionedFile);
   for (const version of [0, 1, 2]) {
-    await inParallel(versionedFiles, (file) => put(`history/${keyOf(file)}`, contentOf(file + version)));
+    await inParallel(files, (file) => put(client, `history/${keyOf(file)}.doc`, contentOf(file + version)));
     if (version === 0) await retry(() => client.snapshots.create("history", { name: "first" }));
   }
-  await inParallel(objects, (object) => {
-    showProgress(object);
-    return put(`${bucket}/${keyOf(object)}`, contentOf(object));
-  });
 }
 
-function showProgress(object: number): void {
-  if (object > 0 && object % progressEvery === 0)
-    process.stdout.write(`  ${object} objects at ${process.uptime().toFixed(0)} s\n`);
+function put(client: QuorumFs, name: string, content: Buffer): Promise<unknown> {
+  return retry(() => client.put(name, content, { attributes: attributesOf(content) }));
 }

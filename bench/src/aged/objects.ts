@@ -1,5 +1,6 @@
 /** The objects of an aged store. Each follows from its number, so a later run can ask for any of them and check it. */
 import { createCipheriv, hash } from "node:crypto";
+import { attributeOfFacts } from "@quorumfs/platform";
 
 /** Objects arrive in groups with neighboring keys, like a photo and its thumbnails. The groups' keys are random. */
 const groupSize = 8;
@@ -28,4 +29,9 @@ export function contentOf(object: number): Buffer {
   const size = from + (digest.readUInt32LE(4) % (to - from));
   const start = digest.readUInt32LE(8) % (pool.length - size);
   return pool.subarray(start, start + size);
+}
+
+/** What the S3 gateway would store with this content. */
+export function attributesOf(content: Buffer, sha256 = hash("sha256", content, "buffer")): Record<string, string> {
+  return attributeOfFacts(sha256.toString("hex"), { etag: hash("md5", content) });
 }

@@ -12,10 +12,10 @@ export type DiskName = (typeof diskNames)[number];
 
 // The trap only marks the model and the loop device for removal: they go when the file system is unmounted.
 const mountScript = `
-  source=$1 file=$2 disk=$3 direct=on options=defaults
+  source=$1 file=$2 disk=$3 options=defaults
   trap '[ -z "$loop" ] || losetup --detach "$loop"; [ "$file" != device ] || umount --lazy device' EXIT
   case $disk in
-    unsynced) direct=off options=nobarrier ;;
+    unsynced) options=nobarrier ;;
     cloud | hard)
       gcc -O2 "$source" $(pkg-config --cflags --libs fuse3) -o model
       touch device
@@ -23,7 +23,7 @@ const mountScript = `
       file=device
   esac
   mkdir -p disk
-  loop=$(losetup --find --show --direct-io=$direct "$file")
+  loop=$(losetup --find --show --direct-io=on "$file")
   mount -o $options "$loop" disk
   echo "$loop"
 `;

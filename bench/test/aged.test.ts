@@ -1,0 +1,23 @@
+import { expect, test } from "@jest/globals";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { canModelHardDisk } from "../src/s3/hard-disk.js";
+import { runBench, timeoutMs } from "./run-bench.js";
+
+(canModelHardDisk() ? test : test.skip)(
+  "aged: a generated store answers every row from the disk, and is used again",
+  async () => {
+    const directory = await temporaryDirectory("quorumfs-");
+    try {
+      const args = [..."aged --objects 3000 --stores encrypted --seconds 1 --warm-up 1".split(" "), "--directory", directory.path];
+      const { output, results } = await runBench([...args, "--disks", "cloud"]);
+      const [{ rows }] = results.turns;
+      expect(rows.map(({ failed }) => failed)).toEqual([0, 0, 0, 0, 0, 0]);
+      expect(rows.find(({ row }) => row === "get").readsPerRequest).toBeGreaterThan(0);
+      expect(output).toContain("generating");
+      expect((await runBench([...args, "--disks", "plain", "--rows", "get"])).output).not.toContain("generating");
+    } finally {
+      await directory.remove();
+    }
+  },
+  2 * timeoutMs,
+);
