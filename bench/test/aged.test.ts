@@ -8,7 +8,11 @@ import { runBench, timeoutMs } from "./run-bench.js";
   async () => {
     const directory = await temporaryDirectory("quorumfs-");
     try {
-      const args = [..."aged --objects 3000 --stores encrypted --seconds 1 --warm-up 1".split(" "), "--directory", directory.path];
+      const args = [
+        ..."aged --objects 3000 --stores encrypted --seconds 1 --warm-up 1".split(" "),
+        "--directory",
+        directory.path,
+      ];
       const { output, results } = await runBench([...args, "--disks", "cloud"]);
       const [{ rows }] = results.turns;
       expect(rows.map(({ failed }) => failed)).toEqual([0, 0, 0, 0, 0, 0]);

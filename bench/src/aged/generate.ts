@@ -39,7 +39,7 @@ export async function generate(name: StoreName, options: GenerateOptions): Promi
   await writeSmallRecords({ dataDirectory: join(volume, "data/_quorumfs/datanode"), keyFile, objects: small });
   await withClient(name, options, async (client) => {
     for (; ; await sleep(1000)) {
-      const { isCounting, missing } = await retry(() => client.space());
+      const { isCounting, missing } = await retry(() => client.checkup.space());
       if (!isCounting && missing.length === 0) return;
     }
   });
@@ -64,7 +64,11 @@ async function fillThroughS3(name: StoreName, options: GenerateOptions): Promise
   }
 }
 
-async function withClient(name: StoreName, options: GenerateOptions, use: (client: QuorumFs) => Promise<void>): Promise<void> {
+async function withClient(
+  name: StoreName,
+  options: GenerateOptions,
+  use: (client: QuorumFs) => Promise<void>,
+): Promise<void> {
   await using _server = await startServer(name, options);
   const endpoint = "127.0.0.1:7000";
   const { key } = ClusterSecret.read(join(options.volume, "data/_quorumfs/secret"));

@@ -32,7 +32,11 @@ export async function writeSmallRecords(options: {
     for (const [done, object] of objects.entries()) {
       if (done % progressEvery === 0) process.stdout.write(`  ${done} objects at ${process.uptime().toFixed(0)} s\n`);
       const key = recordKey(bucket, keyOf(object));
-      const { record, tableContent } = encodeRecord(key, { promised: version, accepted: version, value: valueOf(object) });
+      const { record, tableContent } = encodeRecord(key, {
+        promised: version,
+        accepted: version,
+        value: valueOf(object),
+      });
       writes.push({ table: records, key: key.bytes, value: record.bytes });
       if (tableContent) writes.push({ table: contents, key: key.bytes, value: tableContent });
       if (writes.length < writesPerCommit) continue;

@@ -170,6 +170,7 @@ export const datanode: Dashboard = {
           queries: [{ expr: mean(metric("commit_group_writes"), { by: "node", where: at }), legend: "node {{node}}" }],
         },
         counter("Journal", "commit_bytes_total", "Bps"),
+        counter("Reads of records from the disk", "store_reads_total", "ops", ["what"]),
         gauge("Records", "records", "short"),
         gauge("Chunks", "chunks", "short"),
         gauge("Bytes in chunks", "chunk_bytes", "bytes", ["what"]),

@@ -101,7 +101,11 @@ export class PageFetcher {
     }
     const sinceMs = nowMs();
     const bytes = file.read(page, count);
-    if (this.#misses.record(nowMs() - sinceMs, count)) onRead?.("blocking");
+    if (this.#misses.record(nowMs() - sinceMs, count)) {
+      onRead?.("blocking");
+      // If the system has dropped a page that counted as being in memory, it will have dropped others.
+      if (this.#wanted) this.#startGeneration(new PageSet());
+    }
     if (this.#wanted) this.#remember(page, count);
     return bytes;
   }
@@ -151,8 +155,12 @@ export class PageFetcher {
     const nowMs = this.#options.nowMs();
     const { pages, count, sinceMs } = this.#young;
     if (count < generation.pagesMax && nowMs - sinceMs < generation.msMax) return;
-    this.#old = nowMs - sinceMs < 2 * generation.msMax ? pages : new PageSet();
-    this.#young = { pages: new PageSet(), count: 0, sinceMs: nowMs };
+    this.#startGeneration(nowMs - sinceMs < 2 * generation.msMax ? pages : new PageSet());
+  }
+
+  #startGeneration(old: PageSet): void {
+    this.#old = old;
+    this.#young = { pages: new PageSet(), count: 0, sinceMs: this.#options.nowMs() };
   }
 }
 

@@ -1,4 +1,5 @@
 export * from "./damage.js";
 export * from "./freezable-volume.js";
 export * from "./paged-store.js";
+export * from "./slow-reads.js";
 export * from "./small-volume.js";
