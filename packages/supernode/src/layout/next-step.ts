@@ -29,12 +29,10 @@ import type { Health } from "../membership/membership.js";
 /**
  * How many partitions move at a time. A DataNode finds a batch's records by scanning all that it has, so a batch must
  * be worth a scan: with a quarter of all partitions, a whole change scans a node four times. Larger batches would make
- * more writes wait for two quorums, and a stop take longer.
+ * more writes wait for two quorums, and a stop take longer. There is no limit in bytes, which would make the number of
+ * scans grow with the store.
  */
 export const batchPartitionsMax = 256;
-
-/** A few minutes of transfer for one DataNode. A larger batch would delay a stop, or a change of plan, for too long. */
-export const batchBytesMax = 16 * 2 ** 30;
 
 /** The fraction of a DataNode's free space that a batch may fill, leaving room for uploads. */
 const freeSpaceFraction = 0.8;
@@ -190,7 +188,7 @@ function choosePartitions(
     const newcomers = (view.targets[partition] ?? []).filter((node) => !nodes.includes(node));
     const full = newcomers.filter((node) => !hasRoom(view, reservedBytes, node));
     for (const node of full) obstacles.add(partition, `waiting for space on DataNode ${node}`);
-    if (full.length > 0 || newcomers.some((node) => (reservedBytes.get(node) ?? 0) > batchBytesMax)) continue;
+    if (full.length > 0) continue;
     for (const node of newcomers) reservedBytes.set(node, (reservedBytes.get(node) ?? 0) + view.partitionBytes);
     chosen.push(partition);
   }

@@ -2,14 +2,7 @@ import { describe, expect, test } from "@jest/globals";
 import { type Layout, type NodeId, nodeId, type PartitionAssignment, type Targets } from "@quorumfs/core";
 import fc from "fast-check";
 import type { Role } from "../../src/cluster/member.js";
-import {
-  batchBytesMax,
-  batchPartitionsMax,
-  nextStep,
-  sameSet,
-  type Step,
-  type StepView,
-} from "../../src/layout/next-step.js";
+import { batchPartitionsMax, nextStep, sameSet, type Step, type StepView } from "../../src/layout/next-step.js";
 import type { Health } from "../../src/membership/membership.js";
 
 const ids = (...numbers: number[]): readonly NodeId[] => numbers.map(nodeId);
@@ -50,9 +43,9 @@ describe("beginning moves", () => {
     expect(next?.partitions[399]).toBe(layout.partitions[399]);
   });
 
-  test("limits the bytes that a node receives per batch, also by its free space", () => {
+  test("limits a batch by free space, but makes it no smaller for a large store, since each costs a scan", () => {
     const { layout, targets } = many(40);
-    expect(step(layout, targets, { partitionBytes: batchBytesMax / 4 }).begun).toBe(5);
+    expect(step(layout, targets, { partitionBytes: 2 ** 33, freeBytes: () => 2 ** 44 }).begun).toBe(40);
     const { begun, obstacles } = step(layout, targets, { partitionBytes: 100, freeBytes: () => 1000 });
     expect(begun).toBe(8);
     expect(obstacles).toEqual(["waiting for space on DataNode 4 (32 partitions)"]);
@@ -63,7 +56,8 @@ describe("beginning moves", () => {
     const layout = layoutOf([{}, { nodes: ids(1, 2, 5) }]);
     const { layout: next } = step(layout, [ids(1, 2, 4), ids(1, 2, 4)], {
       healthOf,
-      partitionBytes: batchBytesMax * 2,
+      partitionBytes: 100,
+      freeBytes: () => 200,
     });
     expect(next?.partitions.map(({ joining }) => joining.length)).toEqual([0, 3]);
   });

@@ -71,16 +71,15 @@ export class RecordTakeover {
       this.#remaining.set(version.partition, { ...version, sources });
     }
     const floors = new Map<PartitionId, number>();
-    let after: FileName | undefined;
+    let window: RecordWindow | undefined;
     do {
       this.#blockMoved();
       if (this.#remaining.size === 0 || signal.aborted) break;
-      const window = await readWindow(this.#options, [...this.#remaining.values()], after, signal);
+      window = await readWindow(this.#options, [...this.#remaining.values()], window, signal);
       this.#blockWithoutQuorum(window);
       await this.#takeAll(window, signal);
       for (const [partition, floor] of window.floors) floors.set(partition, floor);
-      after = window.endsAt;
-    } while (after);
+    } while (window.endsAt);
     if (signal.aborted) return { done: [], blocked: this.#blocked };
     // Raise floors after copying, because a file without a record rejects votes below the floor.
     await replica.partitions.raiseFloors(new Map([...floors].filter(([partition]) => this.#remaining.has(partition))));

@@ -2,6 +2,9 @@
  * Reads the records that several nodes hold of some partitions, one window at a time. Each node lists a bounded number
  * of records from the end of the previous window, and the window ends where the shortest incomplete listing does.
  *
+ * What a node has listed beyond that is kept for the next window. A node with few records in these partitions would
+ * otherwise scan the rest of its store for each window.
+ *
  * No node's list waits for another's, because two nodes that held back each other's lists could deadlock.
  */
 import {
@@ -50,6 +53,8 @@ export interface RecordWindow {
    * ballot counters of the tombstones that were collected.
    */
   readonly floors: ReadonlyMap<PartitionId, number>;
+  /** What each node has listed after `endsAt`. */
+  readonly leftovers: ReadonlyMap<NodeId, Listing>;
 }
 
 /** A partition and the nodes to ask about it. */
@@ -72,16 +77,23 @@ interface Listing {
   readonly floors: ReadonlyMap<number, number> | undefined;
 }
 
-/** Always includes this node's own records, even if it is not a source. Never throws. */
+/**
+ * Always includes this node's own records, even if it is not a source. Never throws.
+ *
+ * @param partitions those of the previous window, or some of them. Files of the others may still appear.
+ */
 export async function readWindow(
   { self, replica, context, peers, clock }: RecordWindowsOptions,
   partitions: readonly WindowPartition[],
-  after: FileName | undefined,
+  previous: RecordWindow | undefined,
   signal: AbortSignal,
 ): Promise<RecordWindow> {
   const partitionOf = ({ bucket, path }: FileName) => filePartition(context.layout(), bucket, path);
 
-  async function* localPages(selected: readonly WindowPartition[]): AsyncGenerator<PulledPage> {
+  async function* localPages(
+    selected: readonly WindowPartition[],
+    after: FileName | undefined,
+  ): AsyncGenerator<PulledPage> {
     const numbers = new Set<number>(selected.map(({ partition }) => partition));
     const filter = (file: FileName): boolean => numbers.has(partitionOf(file));
     for await (const records of replica.scans.survey({ filter, ...(after && { after }) }))
@@ -93,12 +105,15 @@ export async function readWindow(
   const listings = new Map<NodeId, Listing>();
   const failures = new Map<NodeId, QuorumError>();
   const list = async ([node, selected]: [NodeId, WindowPartition[]]) => {
+    const leftover = previous?.leftovers.get(node) ?? { records: [], floors: undefined };
+    if (leftover.floors || leftover.records.length >= windowRecords / 2) return void listings.set(node, leftover);
+    const after = leftover.records.at(-1) ?? previous?.endsAt;
     try {
       const pages =
         node === self
-          ? localPages(selected)
+          ? localPages(selected, after)
           : pullRecords({ channel: bulkChannelTo(peers, node), partitions: selected, after, clock, signal });
-      listings.set(node, await listingOf(pages));
+      listings.set(node, await listingOf(leftover, pages));
     } catch (thrown) {
       failures.set(node, QuorumError.from(thrown));
     }
@@ -108,7 +123,10 @@ export async function readWindow(
   const endsAt = windowEndOf([...listings.values()]);
   const files = new Map<string, WindowFile & { readonly held: Map<NodeId, HeldState> }>();
   const floors = new Map<PartitionId, number>();
+  const leftovers = new Map<NodeId, Listing>();
   for (const [node, { records, floors: nodeFloors }] of listings) {
+    const later = endsAt ? records.filter((record) => compareNames(record, endsAt) > 0) : [];
+    leftovers.set(node, { records: later, floors: nodeFloors });
     for (const record of records) {
       const { bucket, path } = record;
       if (endsAt && compareNames(record, endsAt) > 0) break;
@@ -123,11 +141,11 @@ export async function readWindow(
       floors.set(partition, Math.max(floor, floors.get(partition) ?? 0));
     }
   }
-  return { files: [...files.values()], respondents: new Set(listings.keys()), failures, endsAt, floors };
+  return { files: [...files.values()], respondents: new Set(listings.keys()), failures, endsAt, floors, leftovers };
 }
 
-async function listingOf(pages: AsyncIterable<PulledPage>): Promise<Listing> {
-  const records: PulledRecord[] = [];
+async function listingOf(leftover: Listing, pages: AsyncIterable<PulledPage>): Promise<Listing> {
+  const records = [...leftover.records];
   for await (const page of pages) {
     if (page.kind === "floors") return { records, floors: page.floors };
     records.push(...page.records);

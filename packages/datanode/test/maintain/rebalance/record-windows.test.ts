@@ -53,21 +53,21 @@ class Subject {
   async readAll() {
     const found = new Map<string, NodeId[]>();
     let windows = 0;
-    let after: FileName | undefined;
+    let window;
     for (;;) {
       const sources = this.#nodes.slice(1).map((_, index) => nodeId(index + 2));
-      const window = await readWindow(this.options, [{ partition, layout: 1, sources }], after, never);
+      window = await readWindow(this.options, [{ partition, layout: 1, sources }], window, never);
       windows += 1;
       for (const { path, held } of window.files) {
         if (found.has(path)) throw new Error(`${path} was listed twice`);
         found.set(path, [...held.keys()]);
       }
-      after = window.endsAt;
-      if (!after) return { found, windows, last: window };
+      if (!window.endsAt) return { found, windows, last: window };
     }
   }
 
   async *#survey(after: FileName | undefined) {
+    this.asked.push({ node: 1, after: after?.path ?? "" });
     const rest = (this.#nodes[0]?.has ?? []).map(pathOf).filter((path) => !after || path > after.path);
     const meta = {
       bucket: files,
@@ -122,6 +122,15 @@ describe("windows over the records of several nodes", () => {
     expect([...(found.get(pathOf(9000)) ?? [])].sort()).toEqual([1, 2, 3]);
     expect(found.get(pathOf(11_999))).toEqual([3]);
     expect(windows).toBeGreaterThan(2);
+  });
+
+  test("a node with few of the records scans its store once, not once for each window", async () => {
+    const subject = new Subject({ has: [] }, { has: range(0, 20_500) }, { has: [7, 19_000], floor: 9 });
+    const { found, last } = await subject.readAll();
+    const scansOf = (wanted: number) => subject.asked.filter(({ node }) => node === wanted).length;
+    expect([1, 2, 3].map(scansOf)).toEqual([1, 5, 1]);
+    expect(found.get(pathOf(19_000))?.toSorted()).toEqual([2, 3]);
+    expect(last.floors.get(partition)).toBe(9);
   });
 
   test("returns the highest floor in the last window", async () => {
