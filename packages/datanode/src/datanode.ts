@@ -149,7 +149,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     owedFiles,
     changeLog,
     context,
-    disk: digests.disk,
+    disk: spare?.attachTo(digests.disk) ?? digests.disk,
     onDiskFailure,
     onDamage: (key) => {
       spare?.onDamage(key);

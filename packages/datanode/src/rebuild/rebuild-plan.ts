@@ -25,7 +25,7 @@ import { voteRowChecks } from "../store/records/row-checks.js";
 import { type IdentityCopy, identityWrites } from "./identity-copy.js";
 
 const sealedTables = ["node", "holdings", "access", "upkeep", "conflicts", "digests", lostTable];
-const derivedTables = ["digests", "tombstones", "chunk-summary", "chunk-digests", "chunk-retired"];
+const derivedTables = ["digests", "tombstones", "chunk-summary", "chunk-digests", "chunk-retired", "spare-log"];
 /** Tables in which a lost row is a forgotten vote, or leaves open what the node may vote on. */
 const voteTables = ["promises", "holdings", lostTable];
 

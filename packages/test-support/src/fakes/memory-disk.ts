@@ -11,6 +11,8 @@ class MemoryTable implements Table {
   rows: readonly Row[] = [];
   /** How many rows scans have read. */
   scannedRows = 0;
+  /** Called for each of them. */
+  onScanned: (() => void) | undefined;
 
   constructor(name: string) {
     this.name = name;
@@ -26,6 +28,7 @@ class MemoryTable implements Table {
     for (const { key, value } of reverse === true ? within.reverse() : within) {
       const copy = Buffer.from(value);
       this.scannedRows += 1;
+      this.onScanned?.();
       yield { key, value: copy };
       if (reuseBuffer === true) copy.fill(0xdb);
     }

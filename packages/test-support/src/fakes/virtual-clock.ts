@@ -68,7 +68,7 @@ export class VirtualClock implements Clock {
     const untilMs = this.#nowMs + ms;
     await this.quiet();
     while (this.#fireNext(untilMs)) await this.quiet();
-    this.#nowMs = untilMs;
+    this.#nowMs = Math.max(this.#nowMs, untilMs);
   }
 
   /** Like {@link advance}, for code without promises. */
@@ -77,6 +77,11 @@ export class VirtualClock implements Clock {
     do this.endTurns();
     while (this.#fireNext(untilMs));
     this.#nowMs = untilMs;
+  }
+
+  /** Simulates a call that blocks the thread: time passes, and timers wait for the next {@link advance}. */
+  block(ms: number): void {
+    this.#nowMs += ms;
   }
 
   /** Simulates a paused process: time passes without timers, and then all overdue ones fire at once. */

@@ -10,6 +10,7 @@ import { Buffer } from "node:buffer";
 import {
   assert,
   assignmentsOf,
+  type BucketId,
   type CancelSignal,
   type Clock,
   type Disk,
@@ -19,18 +20,21 @@ import {
   pause,
   QuorumError,
   Semaphore,
+  twinBucketId,
 } from "@quorumfs/core";
 import { type Rewritable, SealedTable } from "@quorumfs/storage";
 import type { Job } from "../../jobs/job.js";
 import type { Worker } from "../../jobs/worker.js";
 import type { EventOutbox } from "../../observe/event-outbox.js";
-import { keyAfter, pageOf, wholeTable } from "../../store/chunks/row-range.js";
+import { keyAfter, type KeyRange, pageOf, wholeTable } from "../../store/chunks/row-range.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
-import { rawKey } from "../../store/records/record-key.js";
+import { prefixRange, rawKey } from "../../store/records/record-key.js";
 import type { StoredRecord } from "../../store/records/record.js";
+import { copyRow, readStep } from "../../store/scan-steps.js";
 import { classifyRow } from "../classify.js";
 import { RowCopier, type RowCopierOptions } from "./row-copier.js";
+import { SpareLog } from "./spare-log.js";
 import {
   doubtText,
   isAhead,
@@ -51,6 +55,9 @@ const changedMax = 65_536;
 
 /** A step of a comparison takes a few milliseconds. */
 const rowsPerStep = 1024;
+
+/** The spare notes its place in the log after this many rows, even if they changed nothing. A start reads the rest. */
+const logRowsBehindMax = 32;
 
 /** On each side of a garbled key. It is still in order, so only later files lie between it and the right one. */
 const nearKeysMax = 64;
@@ -97,6 +104,7 @@ export class SpareRecords implements RecordChanges {
   readonly #options: SpareRecordsOptions;
   readonly #worker: Worker;
   readonly #copier: RowCopier;
+  readonly #log: SpareLog;
   readonly #opening = new Semaphore({ unitsMax: 1 });
   /** The keys of the records that may differ, by their bytes. */
   readonly #changed = new Map<string, Buffer>();
@@ -106,10 +114,15 @@ export class SpareRecords implements RecordChanges {
   #hasViewChanged = true;
   #asOfMs: number | undefined;
   #putBackCount = 0;
+  /** What the spare's state says. */
+  #saved: { readonly logRow: number; readonly coverage?: Coverage } = { logRow: 0 };
+  /** Whether it has yet to copy the last changes before a crash. */
+  #isBehind = false;
 
   constructor(options: SpareRecordsOptions) {
     const { job, local } = options;
     this.#options = options;
+    this.#log = new SpareLog(options.disk, local.identity.incarnation);
     this.#copier = new RowCopier({
       ...options,
       onPutBack: (file) => {
@@ -120,7 +133,8 @@ export class SpareRecords implements RecordChanges {
     this.#worker = job.worker({ retryLongestMs, work: (signal) => this.#work(signal) });
     job.watch(() => ({ items: this.#changed.size + Number(this.#coverage.from !== undefined) }));
     local.store.onInstalled((view, before) => {
-      if ([...before.buckets.keys()].some((bucket) => view.isDeleted(bucket))) this.compare();
+      for (const bucket of before.buckets.keys())
+        if (!isTwinBucketId(bucket) && view.isDeleted(bucket)) this.#noteRowsOf([bucket, twinBucketId(bucket)]);
       this.#onView();
     });
   }
@@ -130,18 +144,27 @@ export class SpareRecords implements RecordChanges {
     return this.#isWanted;
   }
 
+  /** @returns the disk to write records through */
+  attachTo(disk: Disk): Disk {
+    return this.#log.attachTo(disk);
+  }
+
   /** Call it before the node joins, so that the spare knows of every run that the cluster has seen. Never rejects. */
   async open(): Promise<void> {
     this.#onView();
     // After a failure, the worker tries again. The node must start on a full disk, too.
     if (this.#isWanted) await this.#openAndCopy().catch((thrown: unknown) => this.#warn(thrown));
+    if (this.#isBehind) this.#reportPutBack();
+    this.#isBehind = false;
   }
 
   changed(file: FileState, before: StoredRecord | undefined): void {
     this.#options.next.changed(file, before);
     if (!this.#isWanted) return;
     const isHead = (file.record ?? before)?.isVersioned === true && !isTwinBucketId(file.bucket);
-    if (isHead || isLarge(file.record) || isLarge(before)) this.#note(file.key.bytes);
+    if (!(isHead || isLarge(file.record) || isLarge(before))) return;
+    this.#note(file.key.bytes);
+    this.#log.add(file.key.bytes);
   }
 
   invalidated(): void {
@@ -211,7 +234,7 @@ export class SpareRecords implements RecordChanges {
   }
 
   get #isComplete(): boolean {
-    return this.#coverage.kind === "complete" || this.#coverage.kind === "verifying";
+    return !this.#isBehind && (this.#coverage.kind === "complete" || this.#coverage.kind === "verifying");
   }
 
   #ifOpen<T>(read: (spare: Disk) => T): T | undefined {
@@ -243,6 +266,14 @@ export class SpareRecords implements RecordChanges {
     }
     if (this.#changed.size === 0) this.#worker.wakeWithin(copyAfterMs);
     this.#changed.set(key.toString("latin1"), key);
+  }
+
+  /** Only an empty bucket is deleted, so the spare has few rows of it, if any. */
+  #noteRowsOf(buckets: readonly BucketId[]): void {
+    const ranges = buckets.map((bucket) => prefixRange(bucket, ""));
+    const rows = this.#ifOpen((spare) => ranges.flatMap((range) => pageOf(spare.table("records"), range, rowsPerStep)));
+    if (!rows || rows.length >= rowsPerStep) return this.compare();
+    for (const { key, value } of rows) if (classifyRow(rawKey(key), value).kind === "intact") this.#note(key);
   }
 
   async #work(signal: AbortSignal): Promise<boolean> {
@@ -300,7 +331,7 @@ export class SpareRecords implements RecordChanges {
 
   /** Opens or creates the spare, and finds out how it stands to the store. */
   #load(): SpareState | undefined {
-    const { directory, local } = this.#options;
+    const { directory } = this.#options;
     assert(this.#spare.kind === "closed", "only a closed spare is opened");
     const disk = directory.open(() => this.#onSpareDamage({ mayBeNeeded: this.#spare.kind !== "following" }));
     // Until its state has been read, nothing shows that the store has all that it holds.
@@ -309,11 +340,26 @@ export class SpareRecords implements RecordChanges {
     const hasLaterRecords = state !== undefined && isAhead(state, this.#progress);
     if (state && state.store !== this.#storeId) this.#spare = { kind: "unusable", disk, mayBeNeeded: true };
     else if (!hasLaterRecords) this.#spare = { kind: "following", disk };
-    const wasComplete = this.#spare.kind === "following" && state?.completeRun === local.identity.incarnation - 1;
-    this.#coverage = wasComplete && this.#coverage.kind === "unknown" ? { kind: "complete" } : fromStart("filling");
+    const isFirstUse = this.#spare.kind === "following" && this.#coverage.kind === "unknown";
+    this.#coverage = (isFirstUse && this.#resume(state)) || fromStart("filling");
     this.#asOfMs = state?.asOfMs;
     this.#hasViewChanged = true;
     return state;
+  }
+
+  /** Goes on where the previous run has ended. @returns undefined if nothing says what the spare lacks */
+  #resume(state: SpareState | undefined): Coverage | undefined {
+    const { local } = this.#options;
+    if (state?.completeRun === local.identity.incarnation - 1) return { kind: "complete" };
+    const { incarnation, summarizedSince } = local.identity;
+    // A rebuild, which resets `summarizedSince`, may have cost the end of the log.
+    const hasLog = state?.position?.incarnation === incarnation - 1 && summarizedSince < incarnation;
+    const keys = hasLog && state?.logRow !== undefined ? this.#log.keysOfPreviousRun(state.logRow) : undefined;
+    if (!state || !keys) return undefined;
+    for (const key of keys) this.#changed.set(key.toString("latin1"), key);
+    this.#isBehind = keys.length > 0;
+    const { comparison } = state;
+    return comparison ? { kind: comparison.kind, from: Buffer.from(comparison.from, "hex") } : { kind: "complete" };
   }
 
   async #putBackLater(spare: Disk): Promise<void> {
@@ -376,32 +422,38 @@ export class SpareRecords implements RecordChanges {
     const { local, replica, clock } = this.#options;
     assert(this.#spare.kind !== "ahead", "nothing changes a spare that is ahead of its store");
     const [keys, hasViewChanged, wasComplete] = [[...this.#changed.values()], this.#hasViewChanged, this.#isComplete];
-    const takenAtMs = clock.wallMs();
+    const [takenAtMs, logRow, coverage] = [clock.wallMs(), this.#log.endRow(), this.#coverage];
     this.#changed.clear();
     this.#hasViewChanged = false;
     await replica().settled();
     const rows = await this.#copier.copy(spare, keys);
     if (wasComplete) this.#asOfMs = takenAtMs;
-    if (rows.length === 0 && !hasViewChanged && !isLast) return;
+    const isStateDue = isLast || coverage !== this.#saved.coverage || logRow - this.#saved.logRow >= logRowsBehindMax;
+    if (rows.length === 0 && !hasViewChanged && !isStateDue) return;
+    this.#saved = { logRow, coverage };
     const state: SpareState = {
       store: this.#storeId,
       asOfMs: this.#asOfMs,
       ceiling: replica().repair.ceiling ?? 0,
       completeRun: isLast && wasComplete && !this.#coverage.from ? local.identity.incarnation : undefined,
+      logRow,
+      comparison: coverage.from && { kind: coverage.kind, from: Buffer.from(coverage.from).toString("hex") },
       position: positionOf(this.#progress),
     };
     await spare.commit([...rows, ...(hasViewChanged ? this.#copier.viewWrites(spare) : []), stateWrite(spare, state)]);
   }
 
   async #compareSome(spare: Disk): Promise<void> {
-    const { disk, replica, job } = this.#options;
+    const { disk, replica, job, clock } = this.#options;
     const coverage = this.#coverage;
     assert(coverage.from !== undefined, "a comparison is owed");
-    const own = pageOf(disk.table("records"), { start: coverage.from }, rowsPerStep);
-    const spared = pageOf(spare.table("records"), { start: coverage.from }, rowsPerStep);
-    const [last] = [own, spared].flatMap((page) => page[rowsPerStep - 1]?.key ?? []).sort((a, b) => a.compare(b));
-    const keys = spared.flatMap(({ key, value }) => (classifyRow(rawKey(key), value).kind === "intact" ? [key] : []));
-    for (const { key, value } of own) {
+    const own = await stepOf(disk, { start: coverage.from }, clock);
+    const spared = await stepOf(spare, { start: coverage.from }, clock);
+    const [last] = [own, spared].flatMap(({ lastKey }) => lastKey ?? []).sort((a, b) => a.compare(b));
+    const keys = spared.items.flatMap(({ key, value }) =>
+      classifyRow(rawKey(key), value).kind === "intact" ? [key] : [],
+    );
+    for (const { key, value } of own.items) {
       const row = classifyRow(rawKey(key), value);
       // The file of a misplaced row may look deleted, and would lose its row in the spare.
       if (row.kind !== "intact" && value.length > 0) await replica().repair.rescue(key, this);
@@ -409,13 +461,11 @@ export class SpareRecords implements RecordChanges {
     }
     const writes = await this.#copier.copy(spare, last ? keys.filter((key) => key.compare(last) <= 0) : keys);
     if (writes.length > 0) await spare.commit(writes);
-    job.count({ items: own.length });
+    job.count({ items: own.items.length });
     // Another comparison may have begun meanwhile.
     if (this.#coverage !== coverage) return;
     if (!last) this.#reportPutBack();
     this.#coverage = last ? { ...coverage, from: keyAfter(last) } : { kind: "complete" };
-    // So that the next commit says until when the spare is complete.
-    this.#hasViewChanged ||= !last;
   }
 
   #reportPutBack(): void {
@@ -427,4 +477,10 @@ export class SpareRecords implements RecordChanges {
       files,
     });
   }
+}
+
+async function stepOf(disk: Disk, range: KeyRange, clock: Clock) {
+  const records = disk.table("records");
+  await records.prefetcher?.range(range, rowsPerStep);
+  return readStep(records, range, { clock, rowsMax: rowsPerStep }, copyRow);
 }

@@ -22,6 +22,10 @@ export interface SpareState {
   readonly ceiling: number;
   /** Set by a clean stop: it has every change of this run. */
   readonly completeRun?: number | undefined;
+  /** It has the changes in the rows of the last run's log before this one; see `spare-log.ts`. */
+  readonly logRow?: number | undefined;
+  /** A comparison that is under way, and its next key in hexadecimal. */
+  readonly comparison?: { readonly kind: "filling" | "verifying"; readonly from: string } | undefined;
   /** How far the store had got at the last write. `runId` is in hexadecimal. */
   readonly position?: { readonly incarnation: number; readonly runId: string; readonly commits: number } | undefined;
 }

@@ -33,9 +33,8 @@ export function dropDeletedBuckets({ buckets, chunks, store, jobs, clock, log }:
     bucketsLeft = absent.length - unknown.length;
     for (const bucket of absent.filter((id) => isDeleted(view, id))) {
       let rows = 0;
-      for await (const removed of buckets.drop(bucket)) {
+      for await (const removed of buckets.drop(bucket, clock)) {
         rows += removed;
-        await new Promise<void>((resolve) => clock.endOfTurn(resolve));
         await job.yieldToClients(signal);
         if (signal.aborted) return false;
       }

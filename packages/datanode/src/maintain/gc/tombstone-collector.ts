@@ -127,7 +127,7 @@ export class TombstoneCollector {
   async #completeIndex(signal: AbortSignal): Promise<boolean> {
     const { disk, run, clock } = this.#options;
     for (let savedAtMs = -Infinity; !signal.aborted;) {
-      const { writes = [], after } = this.#indexedUpTo ? this.#index.findUnlisted(this.#indexedUpTo) : {};
+      const { writes = [], after } = this.#indexedUpTo ? await this.#index.findUnlisted(this.#indexedUpTo, clock) : {};
       if (writes.length > 0 || !after || clock.nowMs() - savedAtMs >= saveEveryMs) {
         const state = after ? `from ${after.toString("hex")}` : "done";
         await disk.commit([...writes, this.#indexedRow.write(Buffer.from(`${run} ${state}`))]);
@@ -185,7 +185,7 @@ export class TombstoneCollector {
     const inFlight = new Semaphore({ unitsMax: collectionsAtOnce });
     let nextAtMs = clock.nowMs();
     let previousDeleteMs = -Infinity;
-    for await (const tombstones of this.#index.pages()) {
+    for await (const tombstones of this.#index.pages(clock)) {
       let hasCollected = false;
       for (const tombstone of tombstones) {
         if (!this.#isDue(tombstone)) continue;
@@ -200,7 +200,6 @@ export class TombstoneCollector {
         const release = await inFlight.acquire();
         void this.#collect(tombstone, signal).finally(release);
       }
-      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
       if (!hasCollected) await this.#job.yieldToClients(signal);
       if (signal.aborted) break;
     }

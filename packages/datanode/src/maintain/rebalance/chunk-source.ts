@@ -18,8 +18,8 @@ import { inMessages, keepAliveMs } from "../resync/scan-stream.js";
 /** Maximum concurrent scans: one for each node of a large cluster. Each holds a page of rows in memory. */
 const scansMax = 64;
 
-/** Rows scanned before yielding to the event loop: less than a millisecond of work. */
-const rowsPerTurn = 256;
+/** Rows scanned before giving way to clients: less than a millisecond of work. */
+const rowsPerBatch = 256;
 
 export interface ChunkSourceOptions {
   readonly chunks: ChunkStore;
@@ -62,9 +62,7 @@ export function pullChunksRoute({ chunks: store, context, gate, clock, jobs }: C
         chunks.push({ ...owner, upload, index, size: content.size, crc32c: content.checksum });
       }
       rows += 1;
-      if (rows % rowsPerTurn !== 0) continue;
-      yield chunks.splice(0);
-      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+      if (rows % rowsPerBatch === 0) yield chunks.splice(0);
     }
     yield chunks;
   }

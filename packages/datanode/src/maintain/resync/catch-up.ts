@@ -105,10 +105,10 @@ export class CatchUp {
     if (this.#comparison.left.items > 0 || liveReplicas.some(({ state }) => state === "lacking")) {
       return SyncState.SYNC_STATE_CATCHING_UP;
     }
-    // Before `start`, no replica is known and none has been compared.
+    // Before `start`, no replica is known and none has been compared. Without replicas, digests would prove nothing.
     const isAllCompared =
       this.#isStarted &&
-      this.#options.digests.isReady &&
+      (this.#options.digests.isReady || this.#replicas.size === 0) &&
       this.#options.diskFault() === undefined &&
       liveReplicas.every(({ state, isOutdated }) => state === "in-sync" && !isOutdated);
     // A node whose peers are all down cannot know what it lacks.

@@ -7,13 +7,15 @@
  * every write.
  *
  *     key           row         value
- *     0             state       the epoch, which grows with every checkpoint; 0; the run; whether totals are stored
+ *     0             state       the epoch, which grows with every checkpoint; 0; the run; whether totals are stored;
+ *                               during a rebuild, the last key that is covered
  *     1, partition  checkpoint  the digests of its sub-ranges at the start of the epoch; no row means no records
  *     2, number     changes     the epoch, then changes that were made since its checkpoint
  *     3, bucket     totals      the totals of its partitions at the start of the epoch; no row means no files
  *
  * The digests are valid only if no older release has run since they were stored: it does not update them,
- * and would silently leave them stale. Releases whose changes have 12 bytes read the 0 as the run, and rebuild.
+ * and would silently leave them stale. Releases whose changes have 12 bytes read the 0 as the run, and rebuild. So
+ * does 0.5.0 if the state has a key.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -72,6 +74,13 @@ export interface RecordSummary {
   readonly totals: BucketTotals | undefined;
 }
 
+/** A rebuild in progress. */
+export interface Rebuild extends RecordSummary {
+  readonly totals: BucketTotals;
+  /** The last key scanned; undefined before the first. */
+  position: Buffer | "end" | undefined;
+}
+
 export interface DigestLogOptions {
   readonly disk: Disk;
   /** The incarnation of this run. */
@@ -92,6 +101,10 @@ export class DigestLog {
   #digests: DigestTable | undefined;
   #totals: BucketTotals | undefined;
   #areTotalsStored = false;
+  /** Set if they belong to a rebuild. */
+  #rebuild: Rebuild | undefined;
+  /** Its position at the last checkpoint. Changes beyond that are not logged. Undefined if all records are covered. */
+  #coveredUpTo: Buffer | undefined;
   /** The buckets that have changed in this epoch, and those that have a row of totals. */
   readonly #dirtyBuckets = new Set<BucketId>();
   readonly #storedBuckets = new Set<BucketId>();
@@ -129,7 +142,7 @@ export class DigestLog {
   }
 
   /** Loads the previous run's digests. Call this first. @returns undefined if they must be recomputed */
-  resume(): RecordSummary | undefined {
+  resume(): RecordSummary | Rebuild | undefined {
     const summary = this.#read();
     this.#digests = summary?.digests;
     this.#totals = summary?.totals;
@@ -148,7 +161,8 @@ export class DigestLog {
    * @returns the number of partitions whose previous digests were wrong
    */
   persist({ digests, totals }: RecordSummary): number {
-    const previous = this.#digests;
+    const previous = this.#rebuild ? undefined : this.#digests;
+    this.#rebuild = undefined;
     const previousTotals = previous && this.#areTotalsStored ? this.#totals : undefined;
     this.#digests = digests;
     this.#totals = totals;
@@ -169,10 +183,19 @@ export class DigestLog {
     return wrongCount;
   }
 
+  /** Stores a rebuild that has begun, unless complete digests are stored. */
+  saveProgress(rebuild: Rebuild): void {
+    if (this.#digests && !this.#rebuild) return;
+    ({ digests: this.#digests, totals: this.#totals } = this.#rebuild = rebuild);
+    this.#isCheckpointDue = true;
+    if (this.#pendingChanges.size === 0) this.#ignoreFailure(this.#commit([]));
+  }
+
   /** Marks the stored digests as outdated, so that the next start recomputes them. */
   invalidate(): void {
     if (!this.#digests) return;
     this.#digests = undefined;
+    this.#rebuild = undefined;
     this.#isCheckpointDue = false;
     this.#isStateDue = false;
     this.#ignoreFailure(this.#options.disk.commit([this.#table.write(keyOf(keyKinds.state, 0), undefined)]));
@@ -199,7 +222,7 @@ export class DigestLog {
       const change = table === this.#records ? this.#pendingChanges.get(key) : undefined;
       if (!change) continue;
       this.#pendingChanges.delete(key);
-      if (!this.#digests) continue;
+      if (!this.#digests || (this.#coveredUpTo && this.#coveredUpTo.compare(key) < 0)) continue;
       for (const part of loggedPartsOf(change)) {
         this.#append(part);
         isRowDirty = true;
@@ -246,6 +269,10 @@ export class DigestLog {
     const digests = this.#digests;
     this.#isCheckpointDue = false;
     if (!digests) return;
+    const position = this.#rebuild?.position;
+    this.#coveredUpTo = position === "end" ? undefined : position;
+    // The scan changes digests and totals without marking them.
+    if (this.#rebuild) this.#isDirty.fill(1);
     for (const [partition, isDirty] of this.#isDirty.entries()) {
       if (!isDirty) continue;
       const isEmpty = digests.digestOf(partition).every((byte) => byte === 0);
@@ -262,7 +289,7 @@ export class DigestLog {
 
   #writeTotals(extraWrites: TableWrite[]): void {
     const totals = this.#totals && this.#totals.storedBytes <= totalsBytesMax ? this.#totals : undefined;
-    const isContinued = totals && this.#areTotalsStored;
+    const isContinued = totals && this.#areTotalsStored && !this.#rebuild;
     const buckets = isContinued ? this.#dirtyBuckets : new Set([...this.#storedBuckets, ...(totals?.buckets ?? [])]);
     for (const bucket of buckets) {
       const row = totals?.encode(bucket);
@@ -279,21 +306,22 @@ export class DigestLog {
 
   #stateWrite(): TableWrite {
     this.#isStateDue = false;
-    const state = Buffer.alloc(stateOffsets.end);
+    const state = Buffer.alloc(stateOffsets.end + (this.#coveredUpTo?.length ?? 0));
+    this.#coveredUpTo?.copy(state, stateOffsets.end);
     state.writeDoubleLE(this.#epoch, 0);
     state.writeUInt32LE(this.#options.run, stateOffsets.run);
     state.writeUInt8(Number(this.#areTotalsStored), stateOffsets.hasTotals);
     return this.#table.write(keyOf(keyKinds.state, 0), state);
   }
 
-  #read(): RecordSummary | undefined {
+  #read(): RecordSummary | Rebuild | undefined {
     const rows = this.#rows();
     const [first] = rows;
     for (const { kind, number } of rows) {
       if (kind === keyKinds.checkpoint) this.#checkpointedPartitions.add(number);
       if (kind === keyKinds.totals) this.#storedBuckets.add(bucketId(number));
     }
-    if (first?.kind !== keyKinds.state || first.value.length !== stateOffsets.end) return undefined;
+    if (first?.kind !== keyKinds.state || first.value.length < stateOffsets.end) return undefined;
     const { run, summarizedSince = run - 1 } = this.#options;
     const storedRun = first.value.readUInt32LE(stateOffsets.run);
     if (storedRun < summarizedSince || storedRun >= run) return undefined;
@@ -313,7 +341,9 @@ export class DigestLog {
       // Start a new row instead of continuing a partial one.
       this.#beginRow(Math.max(this.#rowNumber, number + 1));
     }
-    return { digests, totals };
+    if (first.value.length === stateOffsets.end) return { digests, totals };
+    this.#coveredUpTo = first.value.subarray(stateOffsets.end);
+    return (this.#rebuild = totals && { digests, totals, position: this.#coveredUpTo });
   }
 
   #rows(): readonly { readonly kind: number; readonly number: number; readonly value: Buffer }[] {

@@ -6,14 +6,15 @@
  *
  * A rebuild scans records in key order while writes continue. A write behind its position updates the new digests. A
  * write ahead of it is left to the scan, which reads from memory any files that are not durable yet. The new digests
- * therefore always match the records up to the position.
+ * therefore always match the records up to the position. While there are no valid stored digests, they are stored with it,
+ * so that a restart continues the scan.
  *
  * The bucket totals (`bucket-totals.ts`) are updated, stored and rebuilt with the digests.
  *
  * Damaged records are excluded. Their ballot is unknown and cannot be subtracted, so damage triggers a rebuild. Until
  * then a sub-range may falsely appear to differ, which only costs a pull.
  */
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import {
   type BucketId,
   type Clock,
@@ -33,7 +34,7 @@ import {
 import type { BucketCount } from "@quorumfs/proto";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
-import { asBuffer } from "../../store/records/as-buffer.js";
+import { readStep } from "../../store/scan-steps.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
 import {
@@ -55,7 +56,7 @@ import {
   sharedTallyOf,
   tallyOf,
 } from "./bucket-totals.js";
-import { DigestLog, type RecordChange } from "./digest-log.js";
+import { DigestLog, type Rebuild, type RecordChange } from "./digest-log.js";
 import { RecentRecords } from "./recent-records.js";
 
 /** Records scanned before yielding to the event loop: about a millisecond of work. */
@@ -66,6 +67,9 @@ const rebuildAfterDamageMs = 60_000;
 
 /** With stored digests the rebuild is not urgent, so it waits until startup is over. */
 const rebuildAfterStartMs = 5000;
+
+/** After a crash, at most this much of a rebuild is repeated. Saving it writes 2 MiB or more. */
+const saveEveryMs = 60_000;
 
 /** Up to this many records, a rebuild takes a tenth of a second. */
 const smallStoreRecordsMax = 32_768;
@@ -88,14 +92,6 @@ export interface DigestsOptions {
   readonly rowsMax?: number;
 }
 
-/** A rebuild in progress. */
-interface Rebuild {
-  readonly digests: DigestTable;
-  readonly totals: BucketTotals;
-  /** The last key scanned; undefined before the first. */
-  position: Buffer | "end" | undefined;
-}
-
 export class Digests implements RecordChanges {
   /** Recently changed records, for replicas that have missed them. */
   readonly recent: RecentRecords;
@@ -116,7 +112,9 @@ export class Digests implements RecordChanges {
     this.#records = options.disk.table("records");
     this.recent = new RecentRecords(this.#records);
     this.#digestLog = new DigestLog(options);
-    ({ digests: this.#digests, totals: this.#totals } = this.#digestLog.resume() ?? {});
+    const stored = this.#digestLog.resume();
+    if (stored && "position" in stored) this.#rebuild = stored;
+    else ({ digests: this.#digests, totals: this.#totals } = stored ?? {});
     this.#worker = options.jobs.get("digests").worker({ firstAfterMs: Infinity, work: (signal) => this.#pass(signal) });
   }
 
@@ -232,8 +230,10 @@ export class Digests implements RecordChanges {
     await this.#rebuildAll(signal).catch((error: unknown) => {
       this.#options.log.error("digests.count-failed", { error });
       this.#needsRebuild = true;
+      this.#digestLog.invalidate();
     });
-    this.#rebuild = undefined;
+    // The last votes must still update a rebuild that the next run continues.
+    if (!signal.aborted) this.#rebuild = undefined;
     if (this.#needsRebuild) this.#scheduleRebuild(rebuildAfterDamageMs);
     return true;
   }
@@ -241,18 +241,27 @@ export class Digests implements RecordChanges {
   async #rebuildAll(signal: AbortSignal): Promise<void> {
     const { clock, log, jobs } = this.#options;
     const startedAtMs = clock.nowMs();
+    // Damage that was found since the start may lie in what the previous run has scanned.
+    if (this.#needsRebuild) this.#rebuild = undefined;
     this.#needsRebuild = false;
-    const rebuild: Rebuild = {
+    const rebuild = (this.#rebuild ??= {
       digests: new DigestTable(partitionCount),
       totals: new BucketTotals(),
       position: undefined,
-    };
-    this.#rebuild = rebuild;
+    });
     let records = 0;
-    while (rebuild.position !== "end") {
-      records += this.#step(rebuild);
+    for (let savedAtMs = startedAtMs; rebuild.position !== "end";) {
+      const { prefetcher } = this.#records;
+      if (prefetcher) await prefetcher.range(remainingRange(rebuild.position), stepRecordsDefault);
+      const items = this.#step(rebuild);
+      records += items;
+      jobs.get("digests").count({ items });
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
       await jobs.get("digests").yieldToClients(signal);
+      if (!this.#needsRebuild && (signal.aborted || clock.nowMs() - savedAtMs >= saveEveryMs)) {
+        this.#digestLog.saveProgress(rebuild);
+        savedAtMs = clock.nowMs();
+      }
       if (signal.aborted) return;
     }
     this.#rebuild = undefined;
@@ -268,22 +277,15 @@ export class Digests implements RecordChanges {
   /** Synchronous, so that no write can occur between reading the disk and reading the pending writes. */
   #step(rebuild: Rebuild): number {
     const { position: after } = rebuild;
-    const { partitions, stepRecords = stepRecordsDefault } = this.#options;
+    const { partitions, clock, stepRecords: rowsMax = stepRecordsDefault } = this.#options;
     const layoutPartitions = partitions();
     const unsynced = this.#unsyncedFiles?.() ?? new Set();
     const unsyncedKeys = new Set([...unsynced].map(({ key }) => key.bytes.toString("latin1")));
     let scanned = 0;
-    let lastKey: Buffer | undefined;
-    for (const { key, value } of this.#records.range(remainingRange(after))) {
-      const keyBuffer = asBuffer(key);
-      if (!unsyncedKeys.has(keyBuffer.toString("latin1")))
-        addRow(rebuild, { key: keyBuffer, value: asBuffer(value) }, layoutPartitions);
+    const { lastKey } = readStep(this.#records, remainingRange(after), { clock, rowsMax }, (key, value) => {
+      if (!unsyncedKeys.has(key.toString("latin1"))) addRow(rebuild, { key, value }, layoutPartitions);
       scanned += 1;
-      if (scanned === stepRecords) {
-        lastKey = Buffer.from(key);
-        break;
-      }
-    }
+    });
     const position = lastKey ?? "end";
     for (const { key, bucket, partition, record } of unsynced) {
       if (!record || hasReached(after, key.bytes) || !hasReached(position, key.bytes)) continue;

@@ -5,10 +5,14 @@ import { classifyPromise, classifyRow } from "../../damage/classify.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import { rangeAfterKey, rawKey, wholeRange } from "../../store/records/record-key.js";
+import { openRecord } from "../../store/records/record.js";
+import { beginStep, readStep } from "../../store/scan-steps.js";
 
 // About a millisecond of work. A record with large content ends its step early.
 const stepRowsMax = 128;
 const stepRowBytesMax = 256 * 1024;
+// While reads wait for the disk, a step is shorter, since the content of each row may have to be fetched too.
+const coldStepRowsMax = 16;
 
 // A full-size chunk ends its step; small chunks share one.
 const stepChunkBytesMax = 1024 * 1024;
@@ -81,7 +85,7 @@ function rowWalk(
       for (const reverse of [false, true]) {
         const sampleEnd = sampleCount + sampledRows;
         for (const { key, value } of table.range({ ...wholeRange, reverse })) {
-          bytes += check(asBuffer(key), asBuffer(value)).bytes;
+          bytes += key.length + value.length + (name === "records" ? contentBytesOf(asBuffer(key), value) : 0);
           sampleCount += 1;
           if (sampleCount === sampleEnd) break;
         }
@@ -95,12 +99,19 @@ function rowWalk(
       let bytes = 0;
       let lastKey: Buffer | undefined;
       const range = after.length === 0 ? wholeRange : rangeAfterKey(wholeRange, asBuffer(after));
+      const rowsMax = table.prefetcher ? coldStepRowsMax : stepRowsMax;
+      if (table.prefetcher) {
+        await table.prefetcher.range(range, rowsMax);
+        const keys = name === "records" ? readStep(table, range, { clock, rowsMax }, keyOfContent).items : [];
+        await disk.table("contents").prefetcher?.keys(keys);
+      }
+      const isOver = beginStep({ clock, rowsMax });
       for (const { key, value } of table.range(range)) {
         const result = check(asBuffer(key), asBuffer(value));
         rows += 1;
         bytes += result.bytes;
         if (!result.isIntact) suspects.push(Buffer.from(key));
-        if (rows === stepRowsMax || bytes >= stepRowBytesMax) {
+        if (isOver() || bytes >= stepRowBytesMax) {
           lastKey = Buffer.from(key);
           break;
         }
@@ -114,6 +125,16 @@ function rowWalk(
       return { records: name === "records" ? rows : 0, chunks: 0, bytes, after: lastKey };
     },
   };
+}
+
+/** The size of inline content that has a row of its own, without reading that. */
+function contentBytesOf(key: Buffer, row: Uint8Array): number {
+  const record = openRecord(rawKey(key), asBuffer(row));
+  return record?.contentInTable && !record.hasManifest ? record.size : 0;
+}
+
+function keyOfContent(key: Buffer, row: Buffer): Buffer | undefined {
+  return openRecord(rawKey(key), row)?.contentInTable ? Buffer.from(key) : undefined;
 }
 
 /** Verifies each chunk's row and its whole file. The store itself reports any damage. */

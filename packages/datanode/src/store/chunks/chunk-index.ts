@@ -13,7 +13,8 @@ import { type ChunkRow, type LeaseRow, openChunkRow, openLeaseRow, retiredKey } 
 import { ChunkSummary, type ChunkTotals, noTotals, type SummaryRuns } from "./chunk-summary.js";
 import { IndexChange, type IndexChangeOptions } from "./index-change.js";
 import { KeptDigests, pieceOfEntry } from "./kept-digests.js";
-import { type KeyRange, pageOf, pagesOf, prefixRange, rangeAfter, type RowEntry, wholeTable } from "./row-range.js";
+import { type KeyRange, prefixRange, type RowEntry, wholeTable } from "./row-range.js";
+import { beginStep, copyRow, stepsOf } from "../scan-steps.js";
 
 /**
  * Limit on queued changes. Writes, KEEP notices and queries together never have this many in progress, so only a stuck
@@ -26,6 +27,8 @@ const changesPerCommitMax = 512;
 
 /** Rows scanned per event loop turn: a millisecond or two. */
 const rowsPerTurn = 1024;
+/** Rows whose lookups in other tables are fetched together. Each may take a seek, which clients queue behind. */
+const lookupsPerStep = 32;
 
 export interface ChunkTables {
   readonly chunks: Table;
@@ -195,20 +198,38 @@ export class ChunkIndex {
 
   /** Makes the digests and the list of retired chunks agree with the rows of the chunks. Other changes go on meanwhile. */
   async rebuildDigests(signal: { readonly aborted: boolean }): Promise<void> {
+    const step = { clock: this.#options.clock, rowsMax: rowsPerTurn };
     for (const table of [this.tables.digests, this.tables.chunks]) {
-      for (const page of pagesOf(table, rowsPerTurn)) {
-        if (signal.aborted) return;
-        await this.change((change) => {
-          const toggledBefore = change.toggledEntries.length;
-          for (const { key } of page) {
-            if (table === this.tables.digests) change.updateDigests(pieceOfEntry(key), key);
-            else change.restoreEntries(key);
-          }
-          if (change.toggledEntries.length > toggledBefore && !this.#areDigestsStale) this.noteDamagedRow();
-        });
+      const isDigests = table === this.tables.digests;
+      for await (const page of stepsOf(table, wholeTable, step, copyRow)) {
+        while (page.length > 0) {
+          if (signal.aborted) return;
+          const rowsMax = table.prefetcher ? lookupsPerStep : rowsPerTurn;
+          if (table.prefetcher)
+            await this.#prefetchEntriesOf(
+              page.slice(0, rowsMax).map(({ key }) => (isDigests ? pieceOfEntry(key) : key)),
+            );
+          await this.change((change) => {
+            const toggledBefore = change.toggledEntries.length;
+            const isOver = beginStep({ ...step, rowsMax });
+            for (let row = page.shift(); row; row = isOver() ? undefined : page.shift()) {
+              if (isDigests) change.updateDigests(pieceOfEntry(row.key), row.key);
+              else change.restoreEntries(row.key);
+            }
+            if (change.toggledEntries.length > toggledBefore && !this.#areDigestsStale) this.noteDamagedRow();
+          });
+        }
       }
     }
     this.#areDigestsStale = false;
+  }
+
+  async #prefetchEntriesOf(pieceKeys: readonly Buffer[]): Promise<void> {
+    const { chunks, kept, digests } = this.tables;
+    const validKeys = pieceKeys.filter((key) => this.digests.entryOf(key));
+    await chunks.prefetcher?.keys(validKeys);
+    await kept.prefetcher?.keys(validKeys.map(uploadPartOf));
+    await digests.prefetcher?.keys(validKeys.flatMap((key) => this.digests.entryOf(key) ?? []));
   }
 
   /** Fetches the rows that adding and keeping this chunk read; see `Prefetcher`. */
@@ -294,14 +315,8 @@ export class ChunkIndex {
   }
 
   /** Copies of the entries of a range, so that the caller may change the index meanwhile. Yields to the event loop. */
-  async *scan(table: Table, range: KeyRange): AsyncGenerator<RowEntry, void, undefined> {
-    let next: KeyRange | undefined = range;
-    while (next) {
-      const page: RowEntry[] = pageOf(table, next, rowsPerTurn);
-      yield* page;
-      next = rangeAfter(next, page, rowsPerTurn);
-      if (next) await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
-    }
+  async *scan(table: Table, range: KeyRange, rowsMax = rowsPerTurn): AsyncGenerator<RowEntry, void, undefined> {
+    for await (const page of stepsOf(table, range, { clock: this.#options.clock, rowsMax }, copyRow)) yield* page;
   }
 
   async #run(): Promise<void> {

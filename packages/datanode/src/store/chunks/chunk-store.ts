@@ -64,7 +64,7 @@ import { OwnerRound } from "./retention/owner-round.js";
 import { receiptValidityMs } from "./retention/receipt.js";
 import { ReceiptIssuer, type Withdraw } from "./retention/receipt-issuer.js";
 import { Reaper, type ReaperOptions } from "./retention/reaper.js";
-import { keyAfter, type KeyRange, pageOf, prefixRange, wholeTable } from "./row-range.js";
+import { keyAfter, pageOf, prefixRange, wholeTable } from "./row-range.js";
 import { ChunkReader } from "./chunk-reader.js";
 import { type AbortResult, UnfinishedUploads, type UploadPage } from "./retention/unfinished-uploads.js";
 import { type StatOptions, UploadLeases } from "./retention/upload-leases.js";
@@ -541,17 +541,11 @@ export class ChunkStore {
 
   /** Chunks that are here or should be, in key order, starting after `after`. */
   async *entries(after?: Uint8Array): AsyncGenerator<ChunkEntry, void, undefined> {
-    let range: KeyRange | undefined = after ? { start: keyAfter(after) } : wholeTable;
-    while (range) {
-      const page = pageOf(this.#index.tables.chunks, range, entriesPerPage);
-      for (const { key, value } of page) {
-        const chunk = chunkKeyOf(key);
-        const row = openChunkRow(key, value);
-        if (chunk)
-          yield { key: chunk, position: key, content: row, isRetired: row !== undefined && row.retiredAtMs > 0 };
-      }
-      const last = page.at(-1);
-      range = last ? { start: keyAfter(last.key) } : undefined;
+    const range = after ? { start: keyAfter(after) } : wholeTable;
+    for await (const { key, value } of this.#index.scan(this.#index.tables.chunks, range, entriesPerPage)) {
+      const chunk = chunkKeyOf(key);
+      const row = openChunkRow(key, value);
+      if (chunk) yield { key: chunk, position: key, content: row, isRetired: row !== undefined && row.retiredAtMs > 0 };
     }
   }
 

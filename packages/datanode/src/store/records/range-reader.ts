@@ -39,6 +39,7 @@ import {
   wholeRange,
 } from "./record-key.js";
 import type { StoredRecord } from "./record.js";
+import { stepsOf } from "../scan-steps.js";
 
 /** Records read before yielding to the event loop: about two milliseconds of work. */
 const stepRecordsMax = 512;
@@ -160,25 +161,9 @@ export class RangeReader {
     fullRange: KeyRange,
     pick: (key: Buffer, value: Buffer) => T | undefined,
   ): AsyncGenerator<readonly T[]> {
-    for (let range = fullRange; ;) {
-      const batch: T[] = [];
-      let scanned = 0;
-      let lastKey: Buffer | undefined;
-      for (const row of this.#options.records.range(range)) {
-        const key = asBuffer(row.key);
-        const item = pick(key, asBuffer(row.value));
-        if (item) batch.push(item);
-        scanned += 1;
-        if (scanned === stepRecordsMax) {
-          lastKey = Buffer.from(key);
-          break;
-        }
-      }
+    const { records, clock } = this.#options;
+    for await (const batch of stepsOf(records, fullRange, { clock, rowsMax: stepRecordsMax }, pick))
       yield batch.length > 0 ? await this.#whenDurable(batch) : batch;
-      if (!lastKey) return;
-      range = rangeAfterKey(range, lastKey);
-      await this.#endOfTurn();
-    }
   }
 
   /**

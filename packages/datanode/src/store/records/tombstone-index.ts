@@ -6,8 +6,9 @@
  * before use, and a scan adds those that damage or an earlier release has left out.
  */
 import { Buffer } from "node:buffer";
-import type { BucketId, Disk, Table, TableWrite } from "@quorumfs/core";
-import { pageOf, pagesOf } from "../chunks/row-range.js";
+import type { BucketId, Clock, Disk, Table, TableWrite } from "@quorumfs/core";
+import { wholeTable } from "../chunks/row-range.js";
+import { readStep, stepsOf } from "../scan-steps.js";
 import { asBuffer } from "./as-buffer.js";
 import { bucketOfKey, keySeed, pathOfKey, rangeAfterKey, wholeRange } from "./record-key.js";
 import { openRecord, type StoredRecord } from "./record.js";
@@ -47,18 +48,21 @@ export class TombstoneIndex {
   }
 
   /** All tombstones, oldest first. Removes the rows that match no record. */
-  async *pages(): AsyncGenerator<readonly Tombstone[]> {
-    for (const page of pagesOf(this.#table, rowsPerStep)) {
-      const tombstones: Tombstone[] = [];
-      const stale: TableWrite[] = [];
-      for (const { key: row } of page) {
-        const key = row.subarray(timeBytes);
-        const record = recordIn(key, key.length > 0 ? this.#records.get(key) : undefined);
-        if (record && rowOf(key, record)?.equals(row)) {
-          tombstones.push({ bucket: bucketOfKey(key), path: pathOfKey(key), modifiedAtMs: record.modifiedAtMs });
-        } else stale.push({ table: this.#table, key: row, value: undefined });
-      }
-      if (stale.length > 0) await this.#disk.commit(stale);
+  async *pages(clock: Clock): AsyncGenerator<readonly Tombstone[]> {
+    const stale: TableWrite[] = [];
+    const prefetchFor = (rows: readonly Buffer[]) =>
+      this.#records.prefetcher?.keys(rows.map((row) => row.subarray(timeBytes)).filter((key) => key.length > 0));
+    const tombstoneOf = (row: Buffer): Tombstone | undefined => {
+      const key = row.subarray(timeBytes);
+      const record = recordIn(key, key.length > 0 ? this.#records.get(key) : undefined);
+      if (record && rowOf(key, record)?.equals(row))
+        return { bucket: bucketOfKey(key), path: pathOfKey(key), modifiedAtMs: record.modifiedAtMs };
+      stale.push({ table: this.#table, key: Buffer.from(row), value: undefined });
+      return undefined;
+    };
+    const steps = stepsOf(this.#table, wholeTable, { clock, rowsMax: rowsPerStep, prefetchFor }, tombstoneOf);
+    for await (const tombstones of steps) {
+      if (stale.length > 0) await this.#disk.commit(stale.splice(0));
       yield tombstones;
     }
   }
@@ -69,13 +73,17 @@ export class TombstoneIndex {
    * @param after the last key of the previous step; empty at the beginning
    * @returns the rows to add, and where to continue; undefined at the end
    */
-  findUnlisted(after: Buffer): { readonly writes: readonly TableWrite[]; readonly after: Buffer | undefined } {
-    const page = pageOf(this.#records, rangeAfterKey(wholeRange, after), rowsPerStep);
-    const rows = page.flatMap(({ key, value }) => rowOf(key, recordIn(key, value)) ?? []);
-    const writes = rows
-      .filter((key) => !this.#table.get(key))
-      .map((key) => ({ table: this.#table, key, value: noValue }));
-    return { writes, after: page[rowsPerStep - 1]?.key };
+  async findUnlisted(
+    after: Buffer,
+    clock: Clock,
+  ): Promise<{ readonly writes: readonly TableWrite[]; readonly after: Buffer | undefined }> {
+    const range = rangeAfterKey(wholeRange, after);
+    await this.#records.prefetcher?.range(range, rowsPerStep);
+    const { items, lastKey } = readStep(this.#records, range, { clock, rowsMax: rowsPerStep }, (key, value) => {
+      const row = rowOf(key, recordIn(key, value));
+      return row && !this.#table.get(row) ? { table: this.#table, key: row, value: noValue } : undefined;
+    });
+    return { writes: items, after: lastKey };
   }
 }
 

@@ -32,6 +32,7 @@ import { openRecord, type StoredRecord } from "./record.js";
 import { WindowRows } from "./window-rows.js";
 import { WindowTallies } from "./window-tallies.js";
 import type { Window, WindowRequest } from "./window.js";
+import { beginStep } from "../scan-steps.js";
 
 /** Records read before yielding to the event loop: about a millisecond of work. */
 const stepRecordsMax = 512;
@@ -76,6 +77,7 @@ export class WindowReader {
 
   async read(request: WindowRequest): Promise<Window> {
     const { bucket, prefix, after, until, parts } = request;
+    const { records } = this.#options;
     let range: KeyRange | undefined = prefixRange(bucket, prefix);
     if (after !== "") range = rangeAfterPath(range, bucket, after);
     if (until !== "") range = rangeUpToPath(range, bucket, until);
@@ -89,6 +91,7 @@ export class WindowReader {
     };
     let lastKey: Buffer | undefined;
     for (;;) {
+      if (records.prefetcher) await records.prefetcher.range(range, Math.min(request.limit, stepRecordsMax));
       lastKey = this.#step(range, draft);
       if (lastKey === undefined || isFull(draft)) break;
       range = rangeAfterKey(range, lastKey);
@@ -106,11 +109,11 @@ export class WindowReader {
 
   /** @returns the last key that was scanned; undefined at the end of the range */
   #step(range: KeyRange, draft: WindowDraft): Buffer | undefined {
-    const stopAtCount = draft.scannedRecords + stepRecordsMax;
+    const isOver = beginStep({ clock: this.#options.clock, rowsMax: stepRecordsMax });
     for (const { key, value } of this.#options.records.range({ ...range, reuseBuffer: true })) {
       this.#addRecord(draft, asBuffer(key), value);
       draft.scannedRecords += 1;
-      if (draft.scannedRecords === stopAtCount || isFull(draft)) return Buffer.from(key);
+      if (isOver() || isFull(draft)) return Buffer.from(key);
     }
     return undefined;
   }

@@ -1,9 +1,9 @@
 import { Buffer } from "node:buffer";
-import { type BucketId, bucketId } from "@quorumfs/core";
-import { asBuffer } from "../../store/records/as-buffer.js";
-import { bucketBytes, type KeyRange, pathOfKey, prefixRange, rangeAfterKey } from "../../store/records/record-key.js";
+import { type BucketId, bucketId, type Clock } from "@quorumfs/core";
+import { bucketBytes, pathOfKey, prefixRange } from "../../store/records/record-key.js";
 import { voteRowChecks } from "../../store/records/row-checks.js";
 import type { ReplicaState } from "./replica-state.js";
+import { stepsOf } from "../../store/scan-steps.js";
 
 /** Rows per commit: a few milliseconds of work. */
 const rowsPerCommit = 256;
@@ -41,28 +41,17 @@ export class ReplicaBuckets {
    * @returns the number of rows that each commit has removed, once it is durable
    * @throws QuorumError `unavailable`: the disk failed
    */
-  async *drop(bucket: BucketId): AsyncGenerator<number> {
+  async *drop(bucket: BucketId, clock: Clock): AsyncGenerator<number> {
+    const [range, step] = [prefixRange(bucket, ""), { clock, rowsMax: rowsPerCommit }];
     for (const table of tables) {
-      for (let range: KeyRange | undefined = prefixRange(bucket, ""); range;) {
-        const { paths, rest } = this.#pathsIn(table, range);
+      // A damaged key may name the wrong bucket. The scrub moves such a row back to its file.
+      const pathOf = (key: Buffer, row: Buffer) => (voteRowChecks[table](key, row) ? pathOfKey(key) : undefined);
+      for await (const paths of stepsOf(this.#state.files[table], range, step, pathOf)) {
         const removed = paths.filter((path) => this.#erase(bucket, path)).length;
         await this.#state.batches.settled();
         yield removed;
-        range = rest;
       }
     }
-  }
-
-  #pathsIn(table: (typeof tables)[number], range: KeyRange): { paths: string[]; rest: KeyRange | undefined } {
-    const paths: string[] = [];
-    let rows = 0;
-    for (const { key, value } of this.#state.files[table].range(range)) {
-      // A damaged key may name the wrong bucket. The scrub moves such a row back to its file.
-      if (voteRowChecks[table](asBuffer(key), asBuffer(value))) paths.push(pathOfKey(asBuffer(key)));
-      rows += 1;
-      if (rows === rowsPerCommit) return { paths, rest: rangeAfterKey(range, asBuffer(key)) };
-    }
-    return { paths, rest: undefined };
   }
 
   #erase(bucket: BucketId, path: string): boolean {

@@ -1,8 +1,9 @@
 import { assert, bucketId, type TableWrite, type Value, withContent } from "@quorumfs/core";
 import { classifyPromise, classifyRow, type NodeFiles } from "../../damage/classify.js";
-import { pagesOf, type RowEntry } from "../../store/chunks/row-range.js";
+import { type RowEntry, wholeTable } from "../../store/chunks/row-range.js";
 import { type FileId, fileOfKey, rawKey, recordKey } from "../../store/records/record-key.js";
 import type { ReplicaState, ReplicaStateOptions } from "./replica-state.js";
+import { copyRow, stepsOf } from "../../store/scan-steps.js";
 
 /** Rows scanned per event loop turn: a millisecond or two. */
 const rowsPerTurn = 512;
@@ -29,14 +30,13 @@ export class ReplicaPartitions {
   async *values(partitions: ReadonlySet<number>): AsyncGenerator<StoredValue> {
     const state = this.#state;
     await state.batches.settled();
-    for (const page of pagesOf(state.files.records, rowsPerTurn)) {
+    for await (const page of this.#pagesOf("records")) {
       for (const { key } of page) {
         const id = fileOfKey(key);
         const file = id && this.#isIn(partitions, id) ? state.fileOf(id.bucket, id.path) : undefined;
         const content = file?.record && state.files.contentOf(file);
         if (file?.record && content) yield { file, value: withContent(file.record.decode().value, content) };
       }
-      await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
     }
   }
 
@@ -45,24 +45,24 @@ export class ReplicaPartitions {
    * Resolves when that is durable, or early, with data left, if `signal` is aborted. It scans all records, so many
    * partitions take no longer than one.
    *
-   * @param options.pause called between commits, each of a few hundred rows
+   * @param options.pause called between steps, each of a few hundred rows
    * @throws QuorumError `unavailable`: the disk failed
    */
   async drop(
     partitions: ReadonlySet<number>,
     options: { readonly signal: AbortSignal; readonly pause: () => Promise<void> },
   ): Promise<void> {
-    const { context, disk, clock } = this.#options;
+    const { context, disk } = this.#options;
     for (const partition of partitions)
       assert(!context.holds(partition), "a partition is dropped only when this node no longer holds it");
     // Wait for earlier votes. No new ones are accepted for these partitions.
     await this.#state.batches.settled();
     for (const table of ["records", "promises"] as const) {
-      for (const page of pagesOf(this.#state.files[table], rowsPerTurn)) {
+      for await (const page of this.#pagesOf(table)) {
         if (options.signal.aborted) return;
         const writes = page.flatMap((row) => this.#dropRow(table, row, partitions));
-        if (writes.length > 0) await disk.commit(writes).then(options.pause);
-        else await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+        if (writes.length > 0) await disk.commit(writes);
+        await options.pause();
       }
     }
     if (options.signal.aborted) return;
@@ -93,6 +93,10 @@ export class ReplicaPartitions {
       this.#state.erasures.noteAny(partition, floor);
       this.#state.floors.onDurable(partition, floor);
     }
+  }
+
+  #pagesOf(table: "records" | "promises"): AsyncIterable<readonly RowEntry[]> {
+    return stepsOf(this.#state.files[table], wholeTable, { clock: this.#options.clock, rowsMax: rowsPerTurn }, copyRow);
   }
 
   /** @returns no writes if the row stays */

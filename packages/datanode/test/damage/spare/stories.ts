@@ -4,7 +4,7 @@ import { filePartition, firstPageIndex, QuorumError } from "@quorumfs/core";
 import { type Bucket, Cluster, Versioning } from "@quorumfs/proto";
 import { encodeManifest } from "@quorumfs/rpc";
 import { hasLostCommits, SealedTable } from "@quorumfs/storage";
-import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
+import { MemoryDisk, settle, turnUntil } from "@quorumfs/test-support/fakes";
 import { ClusterView } from "../../../src/cluster/cluster-view.js";
 import { restoreFromSpare } from "../../../src/damage/spare/restore.js";
 import type { SpareDirectory } from "../../../src/damage/spare/spare-records.js";
@@ -82,13 +82,21 @@ async function startWorld(nodes: number, bucket: Bucket) {
     await wait();
   };
   await start(await stop(), spare);
+  /** Starts the node again from what is durable now. */
+  const kill = async () => {
+    const [disk, unclosed] = [new MemoryDisk(cluster.disks[0]), new MemoryDisk(spare.disk)];
+    await stop();
+    spare.disk = unclosed;
+    await start(disk, spare);
+    return disk;
+  };
   const restored = async (from = spare.disk) => {
     const disk = new MemoryDisk();
     await restoreFromSpare({ spare: new MemoryDisk(from), disk, random: new CountingRandom() });
     return disk;
   };
   const reports = () => cluster.superNode.events.filter(({ kind }) => kind === "records.restored");
-  return { cluster, spare, client: new LargeClient(cluster), wait, stop, start, restored, reports };
+  return { cluster, spare, client: new LargeClient(cluster), wait, stop, start, kill, restored, reports };
 }
 
 function garble(disk: MemoryDisk, path: string): MemoryDisk {
@@ -124,6 +132,24 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       assert.deepEqual(spare.paths, ["kept"], "what is gone is still in the spare");
     }),
 
+  "a deleted bucket leaves the spare, and no other bucket is read": () =>
+    onCluster(1, async ({ cluster, spare, client, wait }) => {
+      const other = { ...filesBucket, readQuorum: 1, writeQuorum: 1, id: owner.bucket + 1, name: "other" };
+      cluster.superNode.publish({ buckets: [...cluster.superNode.cluster.buckets, other] });
+      await wait();
+      for (let at = 0; at < 50; at += 1) await cluster.files(0).put(`small-${at}`, "x", { bucket: "other" });
+      await client.write("a", 1, bytes);
+      await wait(10);
+      // The store keeps a damaged row, so no change of it tells the spare.
+      const records = garble(cluster.disks[0], "a").table("records");
+      records.scannedRows = 0;
+      const tombstones = { buckets: [{ first: owner.bucket, last: owner.bucket }], certificates: [] };
+      cluster.superNode.publish({ buckets: [other], tombstones });
+      await wait();
+      assert.deepEqual(spare.paths, []);
+      assert.ok(records.scannedRows < 10, "the records were scanned");
+    }),
+
   "a node that has replicas keeps no spare": () =>
     onCluster(3, async ({ spare, client, wait }) => {
       await client.write("a", 1, bytes);
@@ -139,6 +165,44 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       await client.write("new", 2, bytes);
       await start(await stop(), spare);
       assert.deepEqual(spare.paths, ["new"], "the spare is out of date");
+    }),
+
+  "after a kill, the spare catches up without a comparison": () =>
+    onCluster(1, async ({ cluster, spare, client, wait, kill }) => {
+      for (let at = 0; at < 50; at += 1) await cluster.files(0).put(`small-${at}`, "x");
+      await client.write("deleted", 1, bytes);
+      await wait();
+      await cluster.files(0).delete("deleted");
+      await client.write("new", 2, bytes);
+      assert.deepEqual(spare.paths, ["deleted"]);
+      const disk = await kill();
+      assert.deepEqual(spare.paths, ["new"], "the spare is out of date");
+      assert.ok(disk.table("records").scannedRows < 10, "the records were scanned");
+    }),
+
+  "after a kill, the log does not stand for a run that the spare has missed": () =>
+    onCluster(1, async ({ spare, client, stop, start }) => {
+      const unclosed = new MemoryDisk(spare.disk);
+      await start(await stop());
+      await client.write("new", 1, bytes);
+      spare.disk = unclosed;
+      await start(await stop(), spare);
+      assert.deepEqual(spare.paths, ["new"], "the spare is out of date");
+    }),
+
+  "a comparison goes on where a kill has interrupted it": () =>
+    onCluster(1, async ({ cluster, spare, client, stop, start, kill }) => {
+      await start(await stop());
+      for (let at = 0; at < 50; at += 1) await cluster.files(0).put(`small-${at}`, "x");
+      await client.write("very last", 1, bytes);
+      const slow = await stop();
+      const records = slow.table("records");
+      records.onScanned = () => cluster.clock.block(100);
+      await cluster.startNode(0, slow, { spareDirectory: spare });
+      await turnUntil(() => records.scannedRows >= 40);
+      const disk = await kill();
+      assert.deepEqual(spare.paths, ["very last"], "the spare is out of date");
+      assert.ok(disk.table("records").scannedRows < 35, "the comparison began again");
     }),
 
   "a spare that cannot be written stops no write, and catches up": () =>
@@ -201,6 +265,8 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       for (const [at, path] of ["a", "b", "c"].entries()) await client.write(path, at + 1, bytes);
       await wait();
       const unclosed = new MemoryDisk(spare.disk);
+      // A run without the spare makes the next one compare.
+      await start(await stop());
       const disk = await stop();
       spare.disk = unclosed;
       for (const [path, store] of Object.entries({ a: disk, b: disk, c: unclosed })) {

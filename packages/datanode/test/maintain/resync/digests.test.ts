@@ -226,6 +226,34 @@ describe("stored digests", () => {
     }
   });
 
+  test.each(seeds)("that were still being counted go on after a crash or a stop: seed %d", async (seed) => {
+    const pick = numbers(seed);
+    let subject = new Subject(new MemoryDisk(), partitionCount, 1);
+    let counter = 2;
+    for (; counter < 600; counter += 1) change(subject.replica, pick, counter);
+    await settle();
+    // No run lives long enough to scan a third of the records.
+    for (let run = 2; !subject.digests.isReady; run += 1) {
+      expect(run).toBeLessThan(20);
+      change(subject.replica, pick, (counter += 1));
+      subject.count();
+      for (let turn = 0; turn < 7; turn += 1) {
+        if (turn === 3) subject.clock.advanceSync(60_000);
+        for (let left = pick(30); left > 0; left -= 1) change(subject.replica, pick, (counter += 1));
+        await new Promise<void>((resolve) => setImmediate(resolve));
+      }
+      if (pick(2) === 0)
+        await counting
+          .at(-1)
+          ?.close()
+          .then(() => subject.replica.settled());
+      subject = new Subject(subject.disk.crash(), partitionCount, run);
+    }
+    const { digests: counted } = await new Subject(subject.disk.crash()).counted();
+    expect(all(subject.digests)).toEqual(all(counted));
+    expect(subject.digests.talliesOf(wholeBucket)).toEqual(counted.talliesOf(wholeBucket));
+  });
+
   test.each([
     ["an older release, which stores no digests, ran in between", 3],
     ["the incarnation has not increased", 1],

@@ -33,6 +33,22 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /out of date/,
   },
   {
+    rule: "a change is logged with its vote",
+    story: "without a comparison",
+    file: spare,
+    find: "this.#log.add(file.key.bytes)",
+    replace: "undefined",
+    failure: /out of date/,
+  },
+  {
+    rule: "the log covers only the last run",
+    story: "does not stand for a run",
+    file: spare,
+    find: "state?.position?.incarnation === incarnation - 1",
+    replace: "true",
+    failure: /out of date/,
+  },
+  {
     rule: "another store's spare is kept",
     story: "another store",
     file: spare,

@@ -126,9 +126,10 @@ export class Inventory {
 
   /** Reads only the directory and the adjacent rows of its places, so that a hard disk hardly has to seek. */
   async #compare(shelves: ContentShelves, shelf: string): Promise<ShelfDifference> {
-    const { quarantine } = this.#options.index.tables;
+    const { quarantine, places } = this.#options.index.tables;
     const unmatched = new Set(await shelves.list(shelf));
     const files = unmatched.size;
+    if (places.prefetcher) await places.prefetcher.range(rangeOf(shelf), files + 1);
     const lost = [...this.#lostIn(rangeOf(shelf), unmatched)];
     return { files, lost, stray: [...unmatched].filter((place) => !quarantine.get(quarantineKey(place))) };
   }

@@ -1,0 +1,51 @@
+/** Background scans on a disk where each row takes a seek. */
+import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { SyncState } from "@quorumfs/proto";
+import { MemoryDisk, settle, turnUntil } from "@quorumfs/test-support/fakes";
+import { filesBucket } from "../support/fake-super-node.js";
+import { SmallCluster } from "../support/small-cluster.js";
+
+const files = 100;
+let cluster: SmallCluster;
+/** As after an earlier release: the digests and the index of tombstones each need a scan. */
+let disk: MemoryDisk;
+
+beforeEach(async () => {
+  cluster = await SmallCluster.start({ nodes: 1, buckets: [{ ...filesBucket, readQuorum: 1, writeQuorum: 1 }] });
+  for (let at = 0; at < files; at += 1) await cluster.files(0).put(`file-${at}`, "x");
+  await cluster.stop(0);
+  disk = new MemoryDisk(cluster.disks[0]);
+  disk.table("node").put(Buffer.from("summarized"), undefined);
+});
+
+afterEach(() => cluster.close());
+
+test("no scan holds the thread for more than a few seeks", async () => {
+  const records = disk.table("records");
+  let [rows, rowsMax] = [0, 0];
+  records.onScanned = () => {
+    cluster.clock.block(8);
+    if (rows === 0) setImmediate(() => (rows = 0));
+    rowsMax = Math.max(rowsMax, (rows += 1));
+  };
+  await cluster.startNode(0, disk);
+  await turnUntil(() => records.scannedRows >= 2 * files);
+  expect(rowsMax).toBeLessThan(10);
+});
+
+test("a lone node serves, and is in sync, while its scans wait for the disk", async () => {
+  let deliver;
+  const fetched = new Promise((resolve) => (deliver = resolve));
+  const records = Object.assign(disk.table("records"), { prefetcher: { range: () => fetched, keys: () => undefined } });
+  try {
+    await cluster.startNode(0, disk);
+    await cluster.clock.advance(2000);
+    expect(records.scannedRows).toBeLessThan(10);
+    expect(cluster.superNode.beats.at(-1)?.load?.sync?.state).toBe(SyncState.SYNC_STATE_IN_SYNC);
+    expect((await cluster.files(0).get("file-7")).file?.size).toBe(1);
+  } finally {
+    deliver();
+  }
+  await settle();
+  expect(records.scannedRows).toBeGreaterThanOrEqual(2 * files);
+});
