@@ -26,6 +26,8 @@ export type UploadStanding =
       readonly abortable?: true;
       /** Set by an abort that came too late for that, until the upload is renewed. Changes when it is counted. */
       readonly abortId?: number;
+      /** Nobody will resume the upload, so it is aborted once its client falls silent. An abort clears this. */
+      readonly isShort?: true | undefined;
     }
   /** The upload's mutation has taken effect. */
   | { readonly kind: "kept" };
@@ -86,7 +88,8 @@ export function renewed(
 
 /** Records that another DataNode relies on the local copies, so that no abort may delete them at once. */
 export function reliedOn(upload: UploadStanding): UploadStanding {
-  return upload.kind === "kept" ? upload : { kind: "leased", untilMs: upload.untilMs };
+  if (upload.kind === "kept") return upload;
+  return { kind: "leased", untilMs: upload.untilMs, ...(upload.isShort && { isShort: true }) };
 }
 
 export function isAbortable(upload: UploadStanding | undefined): boolean {

@@ -1,7 +1,7 @@
 /**
  * A DataNode that runs out of space deletes replaced content after five seconds, unless it is being read. The node
  * cannot see that by itself: a reader may pause, or be busy with the chunks of other nodes. So the client tells all
- * nodes what it is reading, in one call for all its reads.
+ * nodes what it is reading, in one call for all its reads. The same call renews the short leases of its uploads.
  */
 import { type CancelTimer, type Extent, QuorumError, sameBytes } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
@@ -17,7 +17,7 @@ const uploadsMax = 32_768;
 type Deps = Pick<OperationDeps, "clock" | "dataNodes" | "log">;
 
 interface OpenRead {
-  readonly extents: readonly Extent[];
+  readonly extents: readonly Pick<Extent, "upload">[];
   readonly lifetime: Lifetime;
 }
 

@@ -340,7 +340,13 @@ class Append {
 
   /** @param progress undefined if the upload includes old content, or is a resend */
   #newUpload(owner: ChunkOwner, progress: Progress | undefined): Upload {
-    const upload = new Upload(this.#context, { ...this.#scope, owner, upload: this.#uploadId, progress });
+    const upload = new Upload(this.#context, {
+      ...this.#scope,
+      owner,
+      upload: this.#uploadId,
+      progress,
+      shortLease: true,
+    });
     this.#uploads.set(this.#uploadId, upload);
     return upload;
   }

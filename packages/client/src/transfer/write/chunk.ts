@@ -11,6 +11,7 @@ export interface OutgoingChunk {
   readonly title: string;
   readonly owner: ChunkOwner;
   readonly upload: Uint8Array;
+  readonly shortLease?: true | undefined;
   readonly index: number;
   readonly checksum: number;
   /** Already filled. Returned to the pool once all sends have ended. */

@@ -47,7 +47,15 @@ export async function copyFile(
   const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: size, lifetime });
   const owner = await ownerOf(context, name, lifetime);
   const ids = uploadIdsOf(context, options);
-  const upload = new Upload(context, { name, owner, upload: ids.upload, timeoutMs, lifetime, progress });
+  const upload = new Upload(context, {
+    name,
+    owner,
+    upload: ids.upload,
+    timeoutMs,
+    lifetime,
+    progress,
+    shortLease: true,
+  });
 
   const sinceMs = context.clock.nowMs();
   const remainingChunks = withIndices(chunksOf(source.extents, { offset: 0, length: size }));
@@ -129,12 +137,12 @@ async function copyOnReplicas(
   upload: Upload,
   { source, piece, index }: ChunkCopy,
 ): Promise<ReadonlySet<number>> {
-  const { owner, upload: id, timeoutMs, lifetime } = upload.options;
+  const { owner, upload: id, shortLease, timeoutMs, lifetime } = upload.options;
   const request = {
     owner: source.owner,
     upload: piece.upload,
     index: piece.index,
-    target: { owner, upload: id, index, size: piece.bytes, crc32c: piece.checksum },
+    target: { owner, upload: id, index, size: piece.bytes, crc32c: piece.checksum, shortLease },
   };
   const placement = upload.placement(index);
   const holders = new Set<number>();

@@ -123,7 +123,7 @@ export async function putContent(
   const owner = await ownerOf(context, name, lifetime);
   const ids = uploadIdsOf(context, options);
   const scope = { name, owner, upload: ids.upload, timeoutMs, lifetime, progress, resume: options.resume };
-  const upload = new Upload(context, scope);
+  const upload = new Upload(context, { ...scope, shortLease: options.keepOnFailure === false || undefined });
   try {
     using hash = streamingHash("sha256", context.hashOnThreads ? source.size : undefined);
     const sinceMs = context.clock.nowMs();

@@ -50,7 +50,15 @@ export class ChunkUpload implements ChunkStorage, Straggler {
     this.#context = context;
     this.#options = options;
     const wantsReceipt = options.onReceipt && true;
-    this.#header = { owner: { ...owner }, upload, index, size: buffer.size, crc32c: checksum, wantsReceipt };
+    this.#header = {
+      owner: { ...owner },
+      upload,
+      index,
+      size: buffer.size,
+      crc32c: checksum,
+      wantsReceipt,
+      shortLease: options.shortLease,
+    };
     this.#lastProgressAtMs = context.clock.nowMs();
   }
 

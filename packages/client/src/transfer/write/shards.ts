@@ -74,12 +74,12 @@ export class ShardUpload implements ChunkStorage {
   }
 
   #send(targets: readonly (Pick<ShardPlace, "shard"> & { readonly peer: BulkPeer })[]): void {
-    const { owner, upload, index, buffer, onReceipt } = this.#chunk;
+    const { owner, upload, index, buffer, onReceipt, shortLease } = this.#chunk;
     const [first] = targets;
     assert(first !== undefined, "a scheme has shards");
     this.#shards = encodeShards(buffer.bytes, first.shard, [...targets.keys()]);
     const whole = { size: buffer.size, blockCrc32c: blockChecksums(buffer.bytes) };
-    const common = { owner: { ...owner }, upload, index, whole, wantsReceipt: onReceipt && true };
+    const common = { owner: { ...owner }, upload, index, whole, shortLease, wantsReceipt: onReceipt && true };
     for (const { peer, shard } of targets) {
       const bytes = this.#shards.get(shard.number);
       assert(bytes !== undefined, "every shard was encoded");

@@ -24,6 +24,8 @@ export interface UploadScope extends TransferScope {
   readonly progress?: Progress | undefined;
   /** Whether an earlier attempt may already have stored chunks of this upload. Default: false. */
   readonly resume?: boolean | undefined;
+  /** Nobody will resume the upload, so the DataNodes free it minutes after this client has stopped announcing it. */
+  readonly shortLease?: true | undefined;
 }
 
 export interface WriteOptions {
@@ -55,6 +57,7 @@ export class Upload {
     this.#context = context;
     this.#options = options;
     this.#bucket = parseFileName(options.name).bucket;
+    if (options.shortLease) context.openReads.add({ extents: [options], lifetime: options.lifetime });
     options.lifetime.onEnd((error) => {
       for (const chunk of [...this.#unreleased]) chunk.cancel(error);
       this.#wake();
@@ -213,7 +216,7 @@ export class Upload {
       readonly onQuorum: () => void;
     },
   ): void {
-    const { name, owner, upload, timeoutMs, lifetime } = this.#options;
+    const { name, owner, upload, shortLease, timeoutMs, lifetime } = this.#options;
     const { checksum, buffer, mayCode, onQuorum } = chunkData;
     if (lifetime.ended) this.giveBack(buffer);
     lifetime.check();
@@ -223,6 +226,7 @@ export class Upload {
       title: `chunk ${index} of ${name}`,
       owner,
       upload,
+      shortLease,
       index,
       checksum,
       buffer,

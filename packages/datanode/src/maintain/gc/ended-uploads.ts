@@ -36,12 +36,14 @@ const retryLongestMs = 10_000;
 
 /** Far longer than a KEEP takes, and far shorter than a tombstone stays. */
 const markSearchEveryMs = 15_000;
+/** Five minutes. Searches, unlike clocks, do not run on while the node is paused or down. */
+const shortLeaseSearches = 20;
 /** A few MiB. Any further uploads wait until some of these have ended. */
 const watchedUploadsMax = 65_536;
 const readTimeoutMs = 10_000;
 
 export interface EndedUploadsOptions {
-  readonly chunks: Pick<ChunkStore, "abortUpload" | "leasedUploads" | "onAbortDeferred" | "release">;
+  readonly chunks: Pick<ChunkStore, "abortUpload" | "endShortLease" | "leasedUploads" | "onAbortDeferred" | "release">;
   readonly ownerWalks: Pick<OwnerWalks, "settle">;
   readonly history: Pick<VersionHistory, "read">;
   readonly replica: Pick<LocalReplica, "earlierMarks">;
@@ -57,12 +59,15 @@ export interface EndedUploadsOptions {
 
 type AbortedUpload = UploadEnd & { readonly owner: FileOwner };
 
-/** How many searches for marks a leased upload has outlasted at its present size. */
-type Age = Pick<LeasedUpload, "bytes"> & { readonly searches: number };
+interface WatchedUpload extends Pick<LeasedUpload, "bytes" | "signOfLife"> {
+  /** How many searches for marks it has outlasted at its present size, and how many since its last sign of life. */
+  readonly age: number;
+  readonly silence: number;
+}
 
 export class EndedUploads {
   readonly #options: EndedUploadsOptions;
-  #ages = new Map<string, Age>();
+  #watched = new Map<string, WatchedUpload>();
 
   constructor(options: EndedUploadsOptions) {
     this.#options = options;
@@ -80,7 +85,7 @@ export class EndedUploads {
     const search = async (signal: AbortSignal): Promise<boolean> => {
       await this.#searchMarks(signal);
       // A late count of its chunks revives an aborted upload.
-      if (this.#ages.size > 0 && aborts.state === "done") aborts.wake();
+      if (this.#watched.size > 0 && aborts.state === "done") aborts.wake();
       marks.wakeWithin(markSearchEveryMs);
       return true;
     };
@@ -128,22 +133,28 @@ export class EndedUploads {
     return running;
   }
 
-  /** Finds the uploads whose KEEP was lost, or came before their chunk. Most others are open, so the pauses double. */
+  /**
+   * Finds the uploads whose KEEP was lost, or came before their chunk. Most others are open, so the pauses double. Also
+   * ends the short leases that are no longer renewed.
+   */
   async #searchMarks(signal: AbortSignal): Promise<void> {
     const { chunks, jobs } = this.#options;
-    const ages = new Map<string, Age>();
+    const watched = new Map<string, WatchedUpload>();
     for await (const leased of chunks.leasedUploads()) {
-      if (signal.aborted || ages.size === watchedUploadsMax) break;
+      if (signal.aborted || watched.size === watchedUploadsMax) break;
       if (leased.isRetired) continue;
       const name = uploadName(leased.upload);
-      const last = this.#ages.get(name);
-      const age = last && last.bytes === leased.bytes ? last.searches : 0;
-      ages.set(name, { bytes: leased.bytes, searches: age + 1 });
+      const { owner, upload, signOfLife } = leased;
+      const last = this.#watched.get(name);
+      const age = last && last.bytes === leased.bytes ? last.age + 1 : 0;
+      const silence = last && signOfLife !== undefined && signOfLife === last.signOfLife ? last.silence + 1 : 0;
+      watched.set(name, { bytes: leased.bytes, age, silence, signOfLife });
+      if (silence >= shortLeaseSearches) await chunks.endShortLease(owner, upload);
       if (!Number.isInteger(Math.log2(age))) continue;
       await jobs.get("owner-checks").spend(0, signal);
-      await this.#closeIfMarked(leased, signal).catch((thrown: unknown) => this.#onFailed(leased.owner, thrown));
+      await this.#closeIfMarked(leased, signal).catch((thrown: unknown) => this.#onFailed(owner, thrown));
     }
-    this.#ages = ages;
+    this.#watched = watched;
   }
 
   async #closeIfMarked({ owner, upload }: LeasedUpload, signal: AbortSignal): Promise<void> {

@@ -100,6 +100,8 @@ const actionsByUse = {
 } as const;
 type Use = keyof typeof actionsByUse;
 
+type BeginWrite = () => Promise<"held" | ChunkWrite>;
+
 export interface ChunkRoutesOptions {
   readonly chunks: ChunkStore;
   readonly context: ReplicaContext;
@@ -181,7 +183,7 @@ class ChunkService {
     new WriteCall({
       ...this.#callOptions(call),
       stream,
-      begin: (key, content) => this.#begin(key, content, call),
+      begin: (key, content, header) => this.#begin(key, content, header, call),
       keyOf: (header) => this.#keyToWrite(header, call),
     });
   }
@@ -192,29 +194,40 @@ class ChunkService {
    *
    * @returns "held" if the chunk is already stored, here or as shards
    */
-  #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
+  #begin(
+    key: ChunkKey,
+    content: ChunkContent,
+    { shortLease }: ChunkHeader,
+    call: CallContext,
+  ): Promise<"held" | ChunkWrite> {
     const { chunks, context } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
     const mustCompare = bucket?.store && hasTwin(bucket) && !isNodeCall(call);
-    if (!mustCompare) return chunks.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
-    return key.shard ? this.#beginIfNew(key, content, call) : this.#beginUnlessCoded(key, content, call);
+    const begin = () => chunks.begin(key, content, call.signal, { fromClient: !isFromNode(call), shortLease });
+    if (!mustCompare) return begin();
+    return key.shard ? this.#beginIfNew(key, call, begin) : this.#beginUnlessCoded(key, content, call, begin);
   }
 
   /** An S3 client can repeat a request id with other bytes, whose shards would take the place of the version's pieces. */
-  async #beginIfNew(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
-    const { chunks, assembler } = this.#options;
+  async #beginIfNew(key: ChunkKey, call: CallContext, begin: BeginWrite): Promise<"held" | ChunkWrite> {
+    const { assembler } = this.#options;
     const pieces = await assembler.findPieces({ ...key, shard: undefined }, call.signal);
     if (pieces.some(({ kept, shard }) => kept || !sameScheme(shard, key.shard)))
       throw unavailable("this chunk is stored already; write it as copies");
-    return chunks.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+    return begin();
   }
 
-  async #beginUnlessCoded(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
-    const { chunks, assembler } = this.#options;
+  async #beginUnlessCoded(
+    key: ChunkKey,
+    content: ChunkContent,
+    call: CallContext,
+    begin: BeginWrite,
+  ): Promise<"held" | ChunkWrite> {
+    const { assembler } = this.#options;
     const shards = await assembler.findShards(key, call.signal);
     // A gateway that gives up on its shards sends copies in their place.
     const existingShard = shards.find(({ kept }) => kept) ?? (isGatewayCall(call) ? undefined : shards[0]);
-    if (!existingShard) return chunks.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+    if (!existingShard) return begin();
     // Shards that no version names may be incomplete, so they neither stand for the chunk nor give way to other bytes.
     if (!existingShard.kept) throw unavailable("this chunk is being stored as shards; try again");
     if (matchesContent(existingShard, content)) return "held";
@@ -282,7 +295,7 @@ class ChunkService {
     if (!target) throw invalidArgument("a copy must have a target");
     const key = this.#keyToWrite(target, call);
     await this.#options.assembler.copy(source, {
-      into: (content) => this.#begin(key, content, call),
+      into: (content) => this.#begin(key, content, target, call),
       expected: { size: target.size, checksum: target.crc32c },
       signal: call.signal,
     });

@@ -44,7 +44,7 @@ export interface CallOptions {
 export interface WriteCallOptions extends CallOptions {
   readonly stream: ServedDuplex<WriteChunkResponse, WriteChunkRequest>;
   /** Works like `ChunkStore.begin`. */
-  readonly begin: (key: ChunkKey, content: ChunkContent) => Promise<"held" | ChunkWrite>;
+  readonly begin: (key: ChunkKey, content: ChunkContent, header: ChunkHeader) => Promise<"held" | ChunkWrite>;
   /** Decodes and validates the chunk's key. @throws QuorumError */
   readonly keyOf: (header: ChunkHeader) => ChunkKey;
 }
@@ -104,7 +104,7 @@ export class WriteCall {
     const { keyOf, begin } = this.#options;
     const whole = header.whole && { size: header.whole.size, blocks: header.whole.blockCrc32c };
     try {
-      begin(keyOf(header), { size: header.size, checksum: header.crc32c, whole }).then(
+      begin(keyOf(header), { size: header.size, checksum: header.crc32c, whole }, header).then(
         (chunk) => (chunk === "held" ? this.#finish(undefined) : this.#receive(header, chunk)),
         this.#fail,
       );

@@ -8,7 +8,7 @@
  *     chunk-retired   time (48 bits, high byte first), chunk → nothing: the chunks that are retired, oldest first
  *     chunk-leases    upload  → u32 CRC, f64 leased until (wall ms), f64 bytes of its chunks that are not retired,
  *                               and one more byte while the upload can be aborted (see `ChunkIndex.newUploads`),
- *                               or else the u48 id of an abort that has to wait
+ *                               and two more if the lease is short; or else the u48 id of an abort that has to wait
  *     chunk-kept      upload  → u32 CRC; in a bucket that may have shards, also f64 kept since (wall ms)
  *     chunk-owners    owner   → u32 CRC, ballot of the newest chosen version that this node knows
  *
@@ -18,7 +18,8 @@
  * are leased at any time, so that table is quick to scan.
  *
  * Release 0.1.0 treats a lease with the extra byte as damaged, and rewrites it without. So an upload that was voted on
- * under that release is never considered abortable. Releases up to 0.4.0 do the same with the id of an abort.
+ * under that release is never considered abortable. Releases up to 0.4.0 do the same with the id of an abort,
+ * and those up to 0.5.0 with a short lease.
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
@@ -45,6 +46,7 @@ export interface LeaseRow {
   readonly bytes: number;
   readonly abortable?: true;
   readonly abortId?: number;
+  readonly isShort?: true | undefined;
 }
 
 export const abortIdBytes = 6;
@@ -52,6 +54,8 @@ export const abortIdBytes = 6;
 const checksumBytes = 4;
 const chunkOffsets = { size: 4, checksum: 8, retiredAt: 12, place: 20 } as const;
 const leaseOffsets = { until: 4, bytes: 12, end: 20 } as const;
+/** The number of bytes after `end` is the sum of these. */
+const leaseFlags = { abortable: 1, isShort: 2 } as const;
 const keptOffsets = { since: 4, end: 12 } as const;
 const timeBytes = 6;
 /** The largest 48-bit value. */
@@ -84,8 +88,9 @@ export function openChunkRow(key: Uint8Array, bytes: Buffer): ChunkRow | undefin
 }
 
 export function encodeLeaseRow(key: Uint8Array, row: LeaseRow): Buffer {
-  const { abortable = false, abortId } = row;
-  const bytes = Buffer.alloc(leaseOffsets.end + (abortId === undefined ? Number(abortable) : abortIdBytes));
+  const { abortable, isShort, abortId } = row;
+  const flags = (abortable ? leaseFlags.abortable : 0) + (isShort ? leaseFlags.isShort : 0);
+  const bytes = Buffer.alloc(leaseOffsets.end + (abortId === undefined ? flags : abortIdBytes));
   if (abortId !== undefined) bytes.writeUIntLE(abortId, leaseOffsets.end, abortIdBytes);
   bytes.writeDoubleLE(row.untilMs, leaseOffsets.until);
   bytes.writeDoubleLE(row.bytes, leaseOffsets.bytes);
@@ -95,12 +100,14 @@ export function encodeLeaseRow(key: Uint8Array, row: LeaseRow): Buffer {
 /** @returns undefined if it is damaged */
 export function openLeaseRow(key: Uint8Array, value: Uint8Array): LeaseRow | undefined {
   const bytes = asBuffer(value);
-  const abortable = bytes.length === leaseOffsets.end + 1;
+  const flags = bytes.length - leaseOffsets.end;
+  const hasFlags = flags >= 0 && flags <= leaseFlags.abortable + leaseFlags.isShort;
   const isAborted = bytes.length === leaseOffsets.end + abortIdBytes;
-  if ((bytes.length !== leaseOffsets.end && !abortable && !isAborted) || !isIntact(key, bytes)) return undefined;
+  if ((!hasFlags && !isAborted) || !isIntact(key, bytes)) return undefined;
   const row = { untilMs: bytes.readDoubleLE(leaseOffsets.until), bytes: bytes.readDoubleLE(leaseOffsets.bytes) };
   if (isAborted) return { ...row, abortId: bytes.readUIntLE(leaseOffsets.end, abortIdBytes) };
-  return abortable ? { ...row, abortable } : row;
+  const lease: LeaseRow = flags & leaseFlags.isShort ? { ...row, isShort: true } : row;
+  return flags & leaseFlags.abortable ? { ...lease, abortable: true } : lease;
 }
 
 export function encodeKeptRow(key: Uint8Array, sinceMs?: number): Buffer {

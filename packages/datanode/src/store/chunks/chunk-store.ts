@@ -28,6 +28,7 @@ import type {
   ChosenVersion,
   ChunkContent,
   ChunkEntry,
+  ChunkSender,
   ChunkWrite,
   ChunkUsage,
   KeepOptions,
@@ -232,7 +233,7 @@ export class ChunkStore {
     key: ChunkKey,
     content: ChunkContent,
     signal: CancelSignal,
-    sender: { readonly fromClient: boolean } = { fromClient: false },
+    sender: ChunkSender = { fromClient: false },
   ): Promise<"held" | ChunkWrite> {
     const refusal = this.#refusal();
     return refusal ? Promise.reject(refusal) : this.#writer.begin(key, content, signal, sender);
@@ -399,6 +400,14 @@ export class ChunkStore {
     return result;
   }
 
+  /**
+   * Aborts an upload whose client has fallen silent. The abort is always deferred, so the file is read before anything
+   * goes, and a client that returns in time finds its chunks again.
+   */
+  endShortLease(owner: FileOwner, upload: Uint8Array): Promise<void> {
+    return this.#unfinishedUploads.endShortLease(owner, upload);
+  }
+
   /** Called when {@link abortUpload} has had to leave chunks. At most one listener. */
   onAbortDeferred(listener: () => void): void {
     this.#unfinishedUploads.onAbortDeferred = listener;
@@ -508,7 +517,9 @@ export class ChunkStore {
   async *leasedUploads(): AsyncGenerator<LeasedUpload, void, undefined> {
     for await (const { key, value } of this.#index.scan(this.#index.tables.leases, wholeTable)) {
       const [upload, lease] = [uploadKeyOf(key), openLeaseRow(key, value)];
-      if (upload) yield { ...upload, abortId: lease?.abortId, bytes: lease?.bytes, isRetired: lease?.bytes === 0 };
+      if (!upload) continue;
+      const signOfLife = lease?.isShort && `${lease.untilMs} ${this.#reaper.announcedAtMs(upload.upload)}`;
+      yield { ...upload, signOfLife, abortId: lease?.abortId, bytes: lease?.bytes, isRetired: lease?.bytes === 0 };
     }
   }
 

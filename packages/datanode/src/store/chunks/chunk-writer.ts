@@ -19,7 +19,7 @@ import { ChunkFileWrite, type ChunkFileWriteOptions, reportWriteFailure } from "
 import { type ChunkKey, chunkKeyBytes, indexedPartOf, uploadPartOf } from "./chunk-key.js";
 import type { ChunkReader } from "./chunk-reader.js";
 import { type ChunkRow, openChunkRow } from "./chunk-rows.js";
-import { type ChunkContent, type ChunkWrite, type CommitOptions, wholeContentOf } from "./chunk.js";
+import { type ChunkContent, type ChunkSender, type ChunkWrite, type CommitOptions, wholeContentOf } from "./chunk.js";
 import type { IndexChange } from "./index-change.js";
 import type { DiskSpace } from "./disk-space.js";
 import type { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
@@ -60,12 +60,10 @@ export interface ChunkWriterOptions {
 }
 
 /** A chunk as its sender announces it, before the bytes arrive. */
-interface IncomingChunk {
+interface IncomingChunk extends ChunkSender {
   readonly key: ChunkKey;
   readonly keyBytes: Buffer;
   readonly content: ChunkContent;
-  /** False if it comes from another DataNode, which may delete its own copy afterwards. */
-  readonly fromClient: boolean;
 }
 
 /** Writes new chunks, and replacements for damaged ones. */
@@ -95,7 +93,7 @@ export class ChunkWriter {
     key: ChunkKey,
     content: ChunkContent,
     signal: CancelSignal,
-    sender: { readonly fromClient: boolean },
+    sender: ChunkSender,
   ): Promise<"held" | ChunkWrite> {
     const chunk = { ...checkedIncomingChunk(key, content), ...sender };
     const fetching = this.#options.index.prefetchForWrite(chunk.keyBytes);
@@ -248,7 +246,7 @@ export class ChunkWriter {
       const row = change.chunk(keyBytes);
       // An upload that is known here may be abortable on disk, or may have had its vote already.
       if (options.wantsReceipt && !change.upload(uploadPartOf(keyBytes))) receipt = receipts.issue(chunk);
-      leases.extend(change, uploadPartOf(keyBytes));
+      leases.extend(change, uploadPartOf(keyBytes), chunk);
       if (!chunk.fromClient) leases.protect(change, uploadPartOf(keyBytes));
       if (row === undefined) change.addChunk(keyBytes, { ...content, retiredAtMs: 0, place });
       else if (row === "damaged") change.moveChunk(keyBytes, row, { ...content, retiredAtMs: 0, place });

@@ -50,6 +50,13 @@ export interface StoredPiece {
   readonly chunkChecksums?: Uint32Array;
 }
 
+export interface ChunkSender {
+  /** False for another DataNode, which may delete its own copy afterwards. */
+  readonly fromClient: boolean;
+  /** See `ChunkHeader.short_lease`. */
+  readonly shortLease?: boolean | undefined;
+}
+
 export interface CommitOptions {
   readonly wantsReceipt?: boolean | undefined;
 }
@@ -118,6 +125,8 @@ export interface ChosenVersion extends Pick<KeepOptions, "adds"> {
 
 /** An upload with chunks here whose mutation is not known to have taken effect. */
 export interface LeasedUpload {
+  /** Set if the lease is short. It changes with each chunk, renewal or announcement. */
+  readonly signOfLife: string | undefined;
   readonly owner: FileOwner;
   readonly upload: Uint8Array;
   /** See `UploadStanding`. */

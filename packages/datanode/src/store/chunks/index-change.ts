@@ -173,7 +173,7 @@ export class IndexChange {
       // For now, only `newUploads` says that it is abortable, so that protecting it needs no commit.
       newUploads.add(name);
       this.#options.onNewUpload();
-      this.#putLease(uploadKey, { untilMs: standing.untilMs, bytes });
+      this.#putLease(uploadKey, { untilMs: standing.untilMs, isShort: standing.isShort, bytes });
     } else {
       this.#putLease(uploadKey, { ...standing, bytes });
     }
@@ -362,10 +362,10 @@ export class IndexChange {
     const lease = this.#get(leases, uploadKey);
     const row = lease && openLeaseRow(uploadKey, lease);
     if (row) {
-      const { untilMs, bytes, abortId } = row;
+      const { untilMs, bytes, abortId, isShort } = row;
       if (abortId !== undefined) return { standing: { kind: "leased", untilMs, abortId }, bytes };
       const abortable = row.abortable === true || this.#options.newUploads.has(latin1(uploadKey));
-      return { standing: abortable ? { kind: "leased", untilMs, abortable } : { kind: "leased", untilMs }, bytes };
+      return { standing: { kind: "leased", untilMs, isShort, ...(abortable && { abortable }) }, bytes };
     }
     const keptRow = this.#get(kept, uploadKey);
     if (keptRow && openKeptRow(uploadKey, keptRow) !== undefined) return { standing: { kind: "kept" }, bytes: 0 };

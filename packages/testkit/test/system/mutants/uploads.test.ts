@@ -11,6 +11,7 @@ const ended = "datanode/src/maintain/gc/ended-uploads.ts";
 type Mutant = [rule: string, story: string, file: string, find: string, replace: string];
 
 const leaking: readonly Mutant[] = [
+  ["a short lease ends", "can be resumed", ended, "silence >= shortLeaseSearches", "false"],
   [
     "merged notices keep the closed uploads",
     "quick overwrites",
@@ -84,6 +85,8 @@ const losing: readonly Mutant[] = [
   ],
   ["each abort has its id", "second abort", retention, "upload.abortId === end.abortId", "isAborted(upload)"],
   ["a late chunk needs its upload's version", "no version names", keeper, " && named.spansOf(upload).length > 0", ""],
+  ["only a short lease ends early", "can be resumed", ended, "signOfLife !== undefined", "true"],
+  ["a short lease is renewed", "waits for the source", ended, "signOfLife === last.signOfLife", "true"],
   ["the views must be as new", "older view", ended, "answer.value.revision < revision", "false"],
   [
     "only members count chunks",

@@ -1,7 +1,7 @@
 /** Hand-written ends of uploads (PROTOCOL.md, "When an upload ends"). */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { newOwnUpload, silentLog } from "@quorumfs/core";
+import { chunkBytesMax, newOwnUpload, noop, silentLog } from "@quorumfs/core";
 import { fixture } from "@quorumfs/test-support/datanode-fixtures";
 import { EndedUploads, Jobs } from "@quorumfs/test-support/datanode-internals";
 import { failing, withKeys } from "../receipts/stories.js";
@@ -40,6 +40,20 @@ async function abortAfterLatePart(disaster, fs): Promise<void> {
   await fs.uploads.abort("box/a", { uploadId });
   await untilCopies(disaster, 1, 30_000);
   assert.equal(await disaster.read("box/a"), large("one").toString());
+}
+
+/** Begins a write whose source stalls after the first chunk. @returns a function that lets it finish */
+async function stalledWrite(disaster, write: (source: AsyncIterable<Uint8Array>) => Promise<unknown>) {
+  let goOn;
+  const stall = new Promise((resolve) => (goOn = resolve));
+  async function* source() {
+    yield Buffer.alloc(chunkBytesMax + 1, 1);
+    await stall;
+  }
+  const written = write(source());
+  written.catch(noop);
+  await disaster.world.sleep(2000);
+  return () => (goOn(), written);
 }
 
 /** One holder with an aborted chunk that a coordinator has counted. `answer` stands for all coordinators. */
@@ -116,6 +130,28 @@ export const stories = {
         await user.write({ ...slow.chunk, index }, [1]);
       }
       await untilCopies(disaster, 9);
+    }),
+
+  "after a crash, only an upload that can be resumed keeps its space": () =>
+    withBox({ nodes: 1 }, async (disaster, fs) => {
+      await stalledWrite(disaster, (source) => fs.put("box/plain", source, { keepOnFailure: false }));
+      await stalledWrite(disaster, (source) => fs.put("box/resumable", source));
+      await disaster.kill(1);
+      await disaster.connect();
+      await disaster.world.sleep(30_000);
+      await disaster.node(1).start();
+      await disaster.world.sleep(4 * 60_000);
+      await untilCopies(disaster, 2);
+      await untilCopies(disaster, 1, 2 * 60_000);
+    }),
+
+  "a short lease lasts while its client waits for the source": () =>
+    withBox({ nodes: 1 }, async (disaster, fs) => {
+      const finish = await stalledWrite(disaster, (source) => fs.put("box/a", source, { keepOnFailure: false }));
+      await disaster.world.sleep(6 * 60_000);
+      await untilCopies(disaster, 1);
+      await finish();
+      await untilCopies(disaster, 2);
     }),
 
   "quick overwrites and deletes leave only the last version": () =>

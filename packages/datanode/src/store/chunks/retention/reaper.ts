@@ -119,6 +119,11 @@ export class Reaper {
     for (const upload of uploads) this.#announced.set(Buffer.from(upload).toString("latin1"), use);
   }
 
+  /** When a client last announced this upload; undefined if none has since the start. */
+  announcedAtMs(upload: Uint8Array): number | undefined {
+    return this.#announced.get(Buffer.from(upload).toString("latin1"))?.atMs;
+  }
+
   /** What can give way within seconds, as far as is known. */
   get freeable(): Amount {
     const { totals } = this.#options.index;

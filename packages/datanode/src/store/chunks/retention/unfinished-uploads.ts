@@ -85,6 +85,11 @@ export class UnfinishedUploads {
     }
   }
 
+  /** See `ChunkStore.endShortLease`. */
+  endShortLease(owner: FileOwner, upload: Uint8Array): Promise<void> {
+    return this.#options.index.change((change) => this.#defer(change, uploadKeyBytes(owner, upload)));
+  }
+
   /**
    * Deletes one batch of chunks. Checks each time that the upload is still abortable, since a coordinator may come to
    * rely on the remaining chunks. Returns undefined to stop.

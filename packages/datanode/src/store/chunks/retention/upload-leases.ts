@@ -9,7 +9,7 @@
 import type { Buffer } from "node:buffer";
 import { type ChunkRange, type Clock, isAbortable, isAborted, isRevivable, reliedOn, renewed } from "@quorumfs/core";
 import type { StoredShard } from "@quorumfs/proto";
-import { type ChunkContent, wholeContentOf } from "../chunk.js";
+import { type ChunkContent, type ChunkSender, wholeContentOf } from "../chunk.js";
 import type { ChunkDamage } from "../chunk-damage.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { chunkKeyOf, type FileOwner, indexedKeyBytes, isShardKey, uploadKeyBytes } from "../chunk-key.js";
@@ -52,10 +52,13 @@ export class UploadLeases {
     this.#options = options;
   }
 
-  /** Starts or restarts the lease of an upload, for a chunk that has arrived. */
-  extend(change: IndexChange, uploadKey: Buffer): void {
+  /** Starts or restarts the lease of an upload, for a chunk that has arrived. A client says whether it is short. */
+  extend(change: IndexChange, uploadKey: Buffer, sender?: ChunkSender): void {
     const { clock, leaseMs } = this.#options;
-    change.updateUpload(uploadKey, (upload) => renewed(upload, { nowMs: clock.wallMs(), leaseMs }));
+    change.updateUpload(uploadKey, (upload) => {
+      const lease = renewed(upload, { nowMs: clock.wallMs(), leaseMs });
+      return sender?.fromClient ? { ...lease, isShort: sender.shortLease || undefined } : lease;
+    });
   }
 
   /** Restarts the lease and revives those of `chunks` that are retired, unless a version has referenced the upload. */

@@ -24,7 +24,7 @@ import {
 import { Ballot, ErrorDetail } from "./types.js";
 
 export interface AnnounceReadsRequest {
-  /** At most 32,768 ids of 16 bytes. */
+  /** At most 32,768 ids of 16 bytes: of uploads that are being read, or written under a short lease. */
   uploads: Uint8Array[];
 }
 
@@ -61,7 +61,11 @@ export interface ChunkHeader {
     | ChunkDigest
     | undefined;
   /** Asks for a receipt. Set it only if the put follows at once, since a receipt limits how long an abort frees the chunk. */
-  wantsReceipt?: boolean | undefined;
+  wantsReceipt?:
+    | boolean
+    | undefined;
+  /** Nobody will resume the upload. The node aborts it after five minutes without a chunk or an AnnounceReads. */
+  shortLease?: boolean | undefined;
 }
 
 export interface Shard {
@@ -562,6 +566,7 @@ function createBaseChunkHeader(): ChunkHeader {
     shard: undefined,
     whole: undefined,
     wantsReceipt: undefined,
+    shortLease: undefined,
   };
 }
 
@@ -593,6 +598,9 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
     }
     if (message.wantsReceipt !== undefined) {
       writer.uint32(72).bool(message.wantsReceipt);
+    }
+    if (message.shortLease !== undefined) {
+      writer.uint32(80).bool(message.shortLease);
     }
     return writer;
   },
@@ -682,6 +690,14 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
             message.wantsReceipt = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.shortLease = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -712,6 +728,7 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
       ? ChunkDigest.fromPartial(object.whole)
       : undefined;
     message.wantsReceipt = object.wantsReceipt ?? undefined;
+    message.shortLease = object.shortLease ?? undefined;
     return message;
   },
 };
