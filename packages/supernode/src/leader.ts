@@ -441,12 +441,14 @@ function afterEvents(route: Route, term: Term, events: EventLog): Route {
 
 function recordStart(start: { readonly events: EventLog; readonly address: string; readonly nowMs: number }): void {
   const { events, address, nowMs } = start;
-  const { lastAliveAtMs } = events;
+  const { lastAliveAtMs, mayHaveRested } = events;
   const fields = { address };
   // The wall clock may have been set back.
   const awayMs = Math.max(0, nowMs - lastAliveAtMs);
   const downtimeText =
-    lastAliveAtMs === 0 ? "for the first time" : `after being down for about ${Math.ceil(awayMs / 1000)} s`;
+    lastAliveAtMs === 0
+      ? "for the first time"
+      : `after being down for ${mayHaveRested ? "at most" : "about"} ${Math.ceil(awayMs / 1000)} s`;
   const startFields = lastAliveAtMs === 0 ? fields : { ...fields, away_ms: awayMs };
   events.notice("supernode.started", `the SuperNode has started at ${address} ${downtimeText}`, {
     fields: startFields,

@@ -4,16 +4,20 @@
  * A small write probes each volume, also while no client writes. A disk hangs only if the probe waits and nothing else
  * completes on it either: one that is slow or overloaded still finishes something. Waiting is counted in timer steps,
  * so a process that was paused, or got no CPU, does not blame its disk.
+ *
+ * A node that rests does not probe, so that its disks can sleep. The next request ends the rest.
  */
 import { type Clock, type ContentFiles, type Disk, type Log, pause, QuorumError, routineOf } from "@quorumfs/core";
 import type { VolumeProbe } from "@quorumfs/storage";
 
 const probeEveryMs = 2000;
 const stepMs = 1000;
-/** Longer than a write takes on a busy hard disk, and short enough to report within ten seconds, also in a rest. */
+/** Longer than a write takes on a busy hard disk, and short enough to report within ten seconds. */
 const volumeHangsAfterMs = 6000;
 /** While the volumes answer, commits may be waiting for a large checkpoint. */
 const commitsHangAfterMs = 30_000;
+/** After so long without a write, a disk may have stopped, and gets more time to spin up. */
+const spinDown = { afterMs: 5 * 60_000, hangsAfterMs: 30_000 };
 /** A fault ends only with a probe this quick, so that a disk at the limit does not come and go. */
 const recoveredWithinMs = 2000;
 
@@ -70,16 +74,18 @@ export class DiskWatch {
   async #watch(subject: Subject): Promise<void> {
     const { clock } = this.#options;
     const { signal } = this.#closing;
-    for (;;) {
+    for (let probedAtMs = clock.nowMs(); ;) {
       await pause(routineOf(clock), this.#faults.has(subject) ? stepMs : probeEveryMs, signal);
       if (signal.aborted) return;
-      await this.#probe(subject);
+      if (clock.pace?.isResting && !this.#faults.has(subject)) continue;
+      await this.#probe(subject, clock.nowMs() - probedAtMs < spinDown.afterMs ? subject : spinDown);
+      probedAtMs = clock.nowMs();
     }
   }
 
-  async #probe(subject: Subject): Promise<void> {
+  async #probe(subject: Subject, { hangsAfterMs }: Pick<Subject, "hangsAfterMs">): Promise<void> {
     const { clock } = this.#options;
-    const { name, probe, progress, hangsAfterMs } = subject;
+    const { name, probe, progress } = subject;
     let [waitedMs, stalledMs, completed] = [0, 0, progress()];
     const step = (): void => {
       waitedMs += stepMs;

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from "@jest/globals";
-import { pause, silentLog } from "@quorumfs/core";
+import { Pace, pause, silentLog } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { DiskWatch } from "../../src/store/disk-watch.js";
 
@@ -8,9 +8,18 @@ afterEach(() => watch.close());
 
 /** A node with its records and its chunks on two volumes, whose writes take as long as `tookMs` says. */
 function start() {
-  const clock = new VirtualClock();
-  const node = { clock, tookMs: { records: 1, chunks: 1, commits: 0 }, commits: 0, faults: [] as unknown[], error: "" };
+  const timers = new VirtualClock();
+  const clock = Object.assign(timers, { pace: new Pace(timers) });
+  const node = {
+    clock,
+    tookMs: { records: 1, chunks: 1, commits: 0 },
+    commits: 0,
+    probes: 0,
+    faults: [] as unknown[],
+    error: "",
+  };
   const takes = (what: keyof typeof node.tookMs) => async (): Promise<void> => {
+    node.probes += 1;
     for (const sinceMs = clock.nowMs(); clock.nowMs() - sinceMs < node.tookMs[what];) await pause(clock, 100);
     if (node.error !== "" && what === "chunks") throw new Error(node.error);
   };
@@ -70,4 +79,31 @@ test("a disk that refuses writes is a fault, also on an idle node", async () => 
   node.error = "EROFS";
   await node.clock.advance(3000);
   expect(watch.fault).toMatch(/^the disk of \/hdd fails: .*EROFS/);
+});
+
+/** A node that has rested for so long, and has not probed meanwhile. */
+async function rested(ms: number) {
+  const node = start();
+  node.clock.pace.mayRest = () => true;
+  await node.clock.advance(11_000);
+  node.probes = 0;
+  await node.clock.advance(ms);
+  expect(node.probes).toBe(0);
+  return node;
+}
+
+test("a node that rests writes nothing, and notices a hung disk with the next request", async () => {
+  const node = await rested(60_000);
+  node.tookMs.records = Infinity;
+  node.clock.pace.use();
+  await node.clock.advance(9000);
+  expect(node.faults).toEqual(["the disk of /ssd hangs"]);
+});
+
+test("after a long rest, a disk may take its time to spin up", async () => {
+  const node = await rested(600_000);
+  node.tookMs = { records: 15_000, chunks: Infinity, commits: 0 };
+  node.clock.pace.use();
+  await node.clock.advance(33_000);
+  expect(node.faults).toEqual(["the disk of /hdd hangs"]);
 });

@@ -43,6 +43,8 @@ const routinePaths: ReadonlySet<string> = new Set([
   "/quorumfs.v1.AccessService/ReportGateway",
   "/quorumfs.v1.AuditService/RecordAuditHead",
   "/quorumfs.v1.MaintenanceService/CheckHealth",
+  "/quorumfs.v1.ReplicaService/CountBuckets",
+  "/quorumfs.v1.ReplicaService/ListChangedBuckets",
 ]);
 
 type RouteOf<Kind extends Route["kind"]> = Extract<Route, { kind: Kind }>;

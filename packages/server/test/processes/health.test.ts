@@ -208,10 +208,11 @@ describe("one machine", () => {
   afterEach(() => site.thaw());
   afterAll(() => site.close());
 
-  test("that is idle reports a disk of chunks that hangs, and is ready again after the thaw", async () => {
+  test("that is only read reports a disk of chunks that hangs, and is ready again after the thaw", async () => {
     if (!volumes.chunks) return;
     await machine.put("a");
     volumes.chunks.freeze();
+    await machine.get("a");
     await machine.untilAll(/^503 .*(hangs|down)/);
     await machine.expectAlive();
     expect(await machine.ask(181, "/minio/health/cluster/read")).toMatch(/^200/);

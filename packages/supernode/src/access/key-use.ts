@@ -60,6 +60,8 @@ export class KeyUse {
   #set(name: string, atMs: number): void {
     if (this.#isClosed) return;
     this.#pendingUses.set(name, atMs);
+    // A connection that merely stays open counts as a use, but is no reason to wake the disk.
+    if (this.#options.clock.pace?.isResting) return;
     this.#cancelStore ??= this.#options.clock.after(storeAfterMs, () => void this.#store());
   }
 

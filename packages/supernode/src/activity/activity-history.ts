@@ -23,8 +23,8 @@ export const historySecondsMax = 900;
 const sampleMs = 1000;
 
 /**
- * A lone SuperNode writes samples in which nothing has happened together, this many at a time. A crash loses the unwritten
- * ones.
+ * A lone SuperNode writes samples in which nothing has happened together, this many at a time, and none while it rests.
+ * A crash loses the unwritten ones.
  */
 const quietSamplesMax = 60;
 /** Only a write shows that a leader's disk hangs. So a group collects fewer, and only after a long quiet. */
@@ -67,7 +67,9 @@ export class ActivityHistory {
   readonly #history: RowQueue;
   /** Samples that are being written to disk. */
   #pendingWrites = 0;
-  readonly #unwritten: TableWrite[][] = [];
+  /** By key. */
+  readonly #unwritten = new Map<string, TableWrite>();
+  #unwrittenSamples = 0;
   /** The newest report, if its node rests. It stands for the seconds without one. */
   #restReport: Report | undefined;
   #isResting = false;
@@ -170,12 +172,13 @@ export class ActivityHistory {
     this.#count += 1;
     this.#store(ActivitySample.encode({ ...sample, nodes: sample.nodes.map(forHistory) }).finish());
     this.#quietInARow = sample.nodes.every(isQuietNode) ? this.#quietInARow + 1 : 0;
-    if (this.#unwritten.length >= this.#samplesPerWrite()) this.#write();
+    if (this.#unwrittenSamples >= this.#samplesPerWrite()) this.#write();
     this.sampled.announce();
   }
 
   #samplesPerWrite(): number {
     const { isAlone, clock } = this.#options;
+    if (this.#quietInARow > 0 && clock.pace?.isResting) return Infinity;
     if (isAlone()) return this.#quietInARow > 0 ? quietSamplesMax : 1;
     return clock.pace && this.#quietInARow > quietGroup.afterSamples ? quietGroup.samplesMax : 1;
   }
@@ -183,15 +186,24 @@ export class ActivityHistory {
   #store(bytes: Uint8Array): void {
     // Drop samples while commits are stalled, so that waiting writes do not pile up.
     if (this.#pendingWrites >= historySecondsMax) return;
-    this.#unwritten.push(this.#history.add(bytes));
+    this.#unwrittenSamples += 1;
+    for (const write of this.#history.add(bytes)) {
+      // In a long rest, a sample's removal cancels its write.
+      const key = write.key.join();
+      if (!this.#unwritten.delete(key)) this.#unwritten.set(key, write);
+    }
   }
 
   #write(): void {
-    const samples = this.#unwritten.splice(0);
-    if (samples.length === 0) return;
-    this.#pendingWrites += samples.length;
-    this.#options.disk.commit(samples.flat()).then(
-      () => (this.#pendingWrites -= samples.length),
+    const writes = [...this.#unwritten.values()];
+    // The samples of a rest are no sign that commits stall.
+    const samples = Math.min(this.#unwrittenSamples, quietSamplesMax);
+    this.#unwritten.clear();
+    this.#unwrittenSamples = 0;
+    if (samples === 0) return;
+    this.#pendingWrites += samples;
+    this.#options.disk.commit(writes).then(
+      () => (this.#pendingWrites -= samples),
       // A failed commit ends the term or the process, and is reported there.
       () => undefined,
     );

@@ -44,6 +44,8 @@ const retention = { hourlyMs: 2 * dayMs, dailyMs: 90 * dayMs } as const;
 
 interface Measurements {
   latest?: UsageSample;
+  /** The last sample of a rest. It shows until when the usage stayed the same. */
+  unstored?: UsageSample | undefined;
   running?: Promise<void> | undefined;
   /** When the measurement ended, by the monotonic clock. */
   endedAtMs: number;
@@ -87,6 +89,11 @@ export class BucketUsage {
       for (const bucket of buckets)
         if (!stopping.aborted) await this.#measure(bucket, pauseFactors.scheduled, totalsOf);
       if (stopping.aborted) return;
+      // Equal samples are not worth waking the disks. The latest is still shown.
+      if (clock.pace?.isResting && buckets.every((bucket) => this.#isUnchanged(bucket))) {
+        for (const measurement of this.#measurements.values()) measurement.unstored = measurement.latest;
+        continue;
+      }
       await this.#store().catch((error: unknown) => log.warn("bucket.usage-not-stored", { error }));
     }
   }
@@ -122,9 +129,16 @@ export class BucketUsage {
   }
 
   #samplesOf({ id }: Bucket): UsageSample[] {
-    const latest = this.#measurements.get(id)?.latest;
+    const { latest, unstored } = this.#measurements.get(id) ?? {};
     const stored = this.#storedSamples(id);
+    if (unstored && stored.every(({ atMs }) => atMs < unstored.atMs)) stored.push(unstored);
     return latest ? [...stored.filter(({ atMs }) => atMs < latest.atMs), latest] : stored;
+  }
+
+  #isUnchanged({ id }: Bucket): boolean {
+    const [stored, latest] = [this.#storedSamples(id).at(-1), this.#measurements.get(id)?.latest];
+    const fields = ["files", "bytes", "olderVersions", "olderBytes"] as const;
+    return fields.every((field) => stored?.[field] === latest?.[field]);
   }
 
   /** A damaged row counts as empty: the next sample replaces it. */

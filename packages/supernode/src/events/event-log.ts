@@ -77,13 +77,17 @@ export class EventLog {
   #cancelAliveRecord: CancelTimer | undefined;
   #cancelDropSummary: CancelTimer | undefined;
   #isClosed = false;
+  /** Whether the stored sign of life says that a rest may follow. */
+  #mayRest = false;
   /** The wall-clock time at which a SuperNode last served from this store; 0 if none ever has. */
   readonly lastAliveAtMs: number;
+  /** Whether it may have rested after that, for any time. */
+  readonly mayHaveRested: boolean;
 
   constructor(options: EventLogOptions) {
     this.#options = options;
     this.#store = new EventStore(options);
-    const { events, cursors, aliveAtMs } = this.#store.read();
+    const { events, cursors, aliveAtMs, mayRest } = this.#store.read();
     this.#events = [...events];
     for (const cursor of cursors) {
       this.#cursors.set(cursor.node, cursor);
@@ -91,6 +95,7 @@ export class EventLog {
     }
     this.#nextId = (this.#events.at(-1)?.id ?? 0) + 1;
     this.lastAliveAtMs = aliveAtMs;
+    this.mayHaveRested = mayRest;
     this.#scheduleAliveRecord();
   }
 
@@ -287,8 +292,9 @@ export class EventLog {
       this.#pending = [];
       this.#changedCursors.clear();
       this.#droppedCursors.clear();
+      const mayRest = (this.#mayRest = !this.#isClosed && clock.pace?.mayRest() === true);
       try {
-        await this.#store.commit({ events, dropped, cursors, droppedCursors, aliveAtMs: clock.wallMs() });
+        await this.#store.commit({ events, dropped, cursors, droppedCursors, aliveAtMs: clock.wallMs(), mayRest });
       } catch (thrown) {
         // The disk has failed or the term is over, and in both cases the leader's services stop.
         this.#isClosed = true;
@@ -309,7 +315,7 @@ export class EventLog {
 
   #scheduleAliveRecord(): void {
     this.#cancelAliveRecord = this.#options.clock.after(aliveEveryMs, () => {
-      this.#flush(true);
+      if (!(this.#mayRest && this.#options.clock.pace?.isResting)) this.#flush(true);
       this.#scheduleAliveRecord();
     });
   }

@@ -23,6 +23,8 @@ export interface StoredEvents {
   readonly cursors: readonly NodeCursor[];
   /** The last wall-clock time at which the SuperNode is known to have run; 0 if it never has. */
   readonly aliveAtMs: number;
+  /** Whether it may have run much longer, since it does not store that time during a rest. */
+  readonly mayRest: boolean;
 }
 
 export interface EventCommit {
@@ -33,6 +35,7 @@ export interface EventCommit {
   /** Numbers of DataNodes that have left. */
   readonly droppedCursors: readonly number[];
   readonly aliveAtMs: number;
+  readonly mayRest: boolean;
 }
 
 const aliveKey = Buffer.from("alive");
@@ -61,22 +64,24 @@ export class EventStore {
 
   /** Skips damaged rows: a damaged event is no reason to stop serving. */
   read(): StoredEvents {
-    const alive = this.#rowOf(this.#meta, aliveKey);
+    const aliveRow = this.#rowOf(this.#meta, aliveKey);
+    const alive = aliveRow && new StoredRow("the SuperNode's last sign of life", aliveRow);
     return {
       events: this.#rowsOf(this.#eventRows, this.#events).map((row) => Event.decode(row)),
       cursors: this.#rowsOf(this.#cursorRows, this.#cursors).map(decodeCursor),
-      aliveAtMs: alive ? new StoredRow("the SuperNode's last sign of life", alive).count("aliveAtMs") : 0,
+      aliveAtMs: alive?.count("aliveAtMs") ?? 0,
+      mayRest: alive?.optionalFlag("mayRest") ?? false,
     };
   }
 
   /** Resolves when the commit is durable. */
-  async commit({ events, dropped, cursors, droppedCursors, aliveAtMs }: EventCommit): Promise<void> {
+  async commit({ events, dropped, cursors, droppedCursors, aliveAtMs, mayRest }: EventCommit): Promise<void> {
     const writes: TableWrite[] = [
       ...events.map((event) => this.#events.write(idKey(event.id), Event.encode(event).finish())),
       ...dropped.map((id) => this.#events.write(idKey(id), undefined)),
       ...cursors.map((cursor) => this.#cursors.write(idKey(cursor.node), encodeCursor(cursor))),
       ...droppedCursors.map((node) => this.#cursors.write(idKey(node), undefined)),
-      this.#meta.write(aliveKey, Buffer.from(JSON.stringify({ aliveAtMs }))),
+      this.#meta.write(aliveKey, Buffer.from(JSON.stringify({ aliveAtMs, mayRest }))),
     ];
     await this.#disk.commit(writes);
   }

@@ -29,6 +29,27 @@ test("an unused single machine sends a heartbeat every four seconds, and is neve
     expect(await healthEvents(story)).toEqual([]);
   }));
 
+test("an unused single machine commits nothing for an hour, and nothing of its own ends its rest", () =>
+  play(single, async (story) => {
+    const hourMs = 3_600_000;
+    story.world.virtualMsMax = 3 * hourMs;
+    await story.fs.buckets.create("box", { quotaBytes: 2 ** 30 });
+    await story.fs.put("box/a", large("a"));
+    // Until the bucket's new size has been noted.
+    await story.world.sleep(hourMs + 60_000);
+    const commits = () => [story.cluster.superNode, story.node(1)].map(({ volume }) => volume.commits);
+    const before = commits();
+    expect(Math.min(...before)).toBeGreaterThan(0);
+    expect(await heartbeatsIn(story, hourMs)).toBe(hourMs / 4000);
+    expect(commits()).toEqual(before);
+
+    story.cluster.superNode.kill("killed");
+    await story.cluster.superNode.start();
+    await story.world.sleep(5000);
+    const { events } = await story.fs.events();
+    expect(events.map(({ message }) => message).join()).toContain("down for at most");
+  }));
+
 test("several DataNodes never rest", () =>
   play({ ...single, nodes: 2 }, async (story) => {
     await story.world.sleep(30_000);

@@ -1,9 +1,11 @@
-import { type Clock, type Disk, QuorumError, type TimeMemory } from "@quorumfs/core";
+import { type Clock, dayMs, type Disk, QuorumError, type TimeMemory } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
 
 const key = Buffer.from("time");
 /** An idle node writes this rarely. The stored time is only a lower bound, so it may lag. */
 const storeEveryMs = 10 * 60_000;
+/** A resting node lets its disk sleep. The lag counts against the week for which it may be off afterwards. */
+const restingStoreEveryMs = dayMs;
 
 /** Keeps a node's memory of the time across restarts. Callers deal in origins; see `clock-round.ts`. */
 export class StoredTime {
@@ -11,6 +13,8 @@ export class StoredTime {
   readonly #clock: Clock;
   readonly #table: SealedTable;
   #stored: TimeMemory | undefined;
+  /** The store's count after the last update. While it stays, nothing has been stamped since. */
+  #commits: number | undefined;
 
   constructor(disk: Disk, clock: Clock) {
     this.#disk = disk;
@@ -36,8 +40,11 @@ export class StoredTime {
     const changeMs = stored
       ? Math.abs(next.timeMs - stored.timeMs) + Math.abs(downtimeMs - stored.downtimeMs)
       : Infinity;
-    if (changeMs < storeEveryMs) return;
+    const hasOnlyAged = next.downtimeMs === stored?.downtimeMs && next.timeMs >= stored.timeMs;
+    const isResting = this.#clock.pace?.isResting && this.#disk.commits === this.#commits;
+    if (changeMs < (hasOnlyAged && isResting ? restingStoreEveryMs : storeEveryMs)) return;
     this.#stored = next;
     await this.#disk.commit([this.#table.write(key, Buffer.from(JSON.stringify(next)))]);
+    this.#commits = this.#disk.commits;
   }
 }

@@ -19,9 +19,10 @@ const eventsPerTurn = 5000;
 const eventsMax = 1_000_000;
 
 /** Several times the length of the longest run, including its healing phase. */
-const virtualMsMax = 30 * 60_000;
+const virtualMsMaxDefault = 30 * 60_000;
 
 export class World {
+  virtualMsMax = virtualMsMaxDefault;
   readonly trace: Trace;
   readonly random: Prng;
   readonly #queue = new EventQueue();
@@ -94,8 +95,8 @@ export class World {
           if (!this.#queue.step()) throw new Error("the scenario is still waiting, but no events are pending");
           this.#events += 1;
           if (this.#events > eventsMax) throw new Error(`more than ${eventsMax} events, and the run has not ended`);
-          if (this.nowMs > virtualMsMax)
-            throw new Error(`${virtualMsMax} virtual ms have passed, and the run has not ended`);
+          if (this.nowMs > this.virtualMsMax)
+            throw new Error(`${this.virtualMsMax} virtual ms have passed, and the run has not ended`);
         } catch (thrown) {
           reject(thrown instanceof Error ? thrown : new Error(String(thrown)));
           return;
