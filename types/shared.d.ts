@@ -2045,7 +2045,8 @@ interface PutOptions extends MutationOptions, ProgressOptions {
   /**
    * Whether a failed put keeps its uploaded chunks for {@link resume}. Otherwise it frees that space before it throws,
    * or soon afterwards if the vote on the file has begun. Default: true, except after `precondition_failed`, and for a
-   * put without `resume` after `resource_exhausted`.
+   * put without `resume` after `resource_exhausted`. With false, the DataNodes also give the upload up if they hear
+   * nothing of this client for five minutes, as after its crash.
    */
   readonly keepOnFailure?: boolean;
   /**
@@ -3712,7 +3713,7 @@ interface CreateSnapshotOptions extends OperationOptions {
   readonly lockedUntil?: WallDate | undefined;
 }
 interface ListSnapshotsOptions extends OperationOptions {
-  /** Also counts their space, which takes longer the more files have changed. */
+  /** Also counts their space, which takes longer the more files have changed. `timeoutMs` applies to each part. */
   readonly withSpace?: boolean | undefined;
 }
 interface DiffSnapshotOptions extends OperationOptions {

@@ -44,11 +44,10 @@ const list = command({
   completes: ["bucket"],
   describe: "List a bucket's snapshots, oldest first, with the space that each holds",
   details: "HOLDS counts its files that were changed or deleted since. ALONE is the part that no other snapshot has.",
-  options: { space: { type: "boolean", default: true, describe: "Count the space; --no-space is faster" } },
+  options: { space: { type: "boolean", describe: "Count the space, however long that takes; --no-space is faster" } },
   examples: [["$0 snapshot list photos", "All its snapshots"]],
   async run({ operands: [bucket = ""], values }, context) {
-    const { snapshots } = await context.cluster();
-    const listed = await snapshots.list(bucket, { ...operationOptions(context), withSpace: values.space });
+    const listed = await listSnapshots(context, bucket, values.space);
     const rows = listed.map((one) => [
       one.name,
       timeText(one.createdAt),
@@ -60,6 +59,29 @@ const list = command({
     await context.printer.list(listed, () => tableText(header, rows));
   },
 });
+
+const countingMsMax = 10_000;
+
+/** Counting reads all older versions. Unless a person has asked for it, their table does not wait long for that. */
+async function listSnapshots(context: Context, bucket: string, withSpace: boolean | undefined) {
+  const { snapshots } = await context.cluster();
+  const options = operationOptions(context);
+  if (withSpace !== undefined || context.printer.format !== "table")
+    return snapshots.list(bucket, { ...options, withSpace: withSpace ?? true });
+  const tooSlow = new AbortController();
+  const cancel = context.clock.after(countingMsMax, () => tooSlow.abort());
+  try {
+    const signal = AbortSignal.any([options.signal, tooSlow.signal]);
+    return await snapshots.list(bucket, { ...options, signal, withSpace: true });
+  } catch (thrown) {
+    if (!tooSlow.signal.aborted) throw thrown;
+    const listed = await snapshots.list(bucket, options);
+    context.printer.note("the space takes longer to count; add --space to wait for it");
+    return listed;
+  } finally {
+    cancel();
+  }
+}
 
 function lockEndText({ lockedUntil }: SnapshotInfo): string {
   return lockedUntil ? timeText(lockedUntil) : "-";

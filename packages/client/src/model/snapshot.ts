@@ -72,7 +72,7 @@ export interface CreateSnapshotOptions extends OperationOptions {
 }
 
 export interface ListSnapshotsOptions extends OperationOptions {
-  /** Also counts their space, which takes longer the more files have changed. */
+  /** Also counts their space, which takes longer the more files have changed. `timeoutMs` applies to each part. */
   readonly withSpace?: boolean | undefined;
 }
 

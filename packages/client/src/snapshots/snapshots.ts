@@ -36,7 +36,21 @@ export function snapshotsOf(deps: RestoreDeps & { readonly control: ControlPlane
       // SuperNodes of earlier releases do not offer the call below.
       if (!(await fs.buckets.info(bucket, options)).snapshots) return [];
       const call = toCallOptions({ timeoutMs: slowCallMs, ...options });
-      const { snapshots, space } = await control.ask(SnapshotServiceService.listSnapshots, { bucket, withSpace }, call);
+      const ask = (spaceAfter: string) =>
+        control.ask(SnapshotServiceService.listSnapshots, { bucket, withSpace, spaceAfter }, call);
+      let part = await ask("");
+      let { snapshots } = part;
+      const { space } = part;
+      while (part.spaceNextAfter) {
+        part = await ask(part.spaceNextAfter);
+        // One that has been deleted meanwhile would have only a part of its space.
+        const epochs = new Set(part.snapshots.map(({ epoch }) => epoch));
+        snapshots = snapshots.filter(({ epoch }) => epochs.has(epoch));
+        for (const [name, sum] of space) {
+          sum.heldBytes += part.space.get(name)?.heldBytes ?? 0;
+          sum.exclusiveBytes += part.space.get(name)?.exclusiveBytes ?? 0;
+        }
+      }
       return snapshots.map((snapshot) => ({
         ...toSnapshotInfo(bucket, snapshot),
         ...(withSpace && (space.get(snapshot.name) ?? { heldBytes: 0, exclusiveBytes: 0 })),

@@ -3,6 +3,7 @@ import {
   type Route,
   unaryRoute,
   isReadOnlyHere,
+  may,
   mayInCluster,
   maySee,
   requireAction,
@@ -15,8 +16,11 @@ import { SnapshotList, type SnapshotListOptions, snapshotIdOf } from "./snapshot
 import type { Snapshots } from "./snapshots.js";
 import { reviewPreserved } from "./upkeep.js";
 
+/** Well within a caller's deadline, however many older versions the bucket has. */
+const countPartMs = 2000;
+
 export function snapshotRoutes(options: SnapshotListOptions & { readonly snapshots: Snapshots }): readonly Route[] {
-  const { state, snapshots } = options;
+  const { state, snapshots, clock } = options;
   const callerOf = (call: CallContext, { bucket, name }: { bucket: string; name: string }): string => {
     // The users and the policy of a copy come from the source, so they neither allow nor forbid this.
     const found = state.bucket(bucket);
@@ -46,7 +50,7 @@ export function snapshotRoutes(options: SnapshotListOptions & { readonly snapsho
     }),
     unaryRoute(
       SnapshotServiceService.listSnapshots,
-      async ({ bucket, withSpace, forCopy }, call): Promise<ListSnapshotsResponse> => {
+      async ({ bucket, withSpace, spaceAfter, forCopy }, call): Promise<ListSnapshotsResponse> => {
         checkCallersCluster(call, state.clusterId);
         if (withSpace && !mayInCluster(call.principal, "operate")) requireMayWatch(call.principal, bucket);
         const list = new SnapshotList(options, state.requireBucket(bucket));
@@ -59,10 +63,18 @@ export function snapshotRoutes(options: SnapshotListOptions & { readonly snapsho
           return { snapshots: withIds, deleted: list.current.deleted, space: new Map() };
         }
         if (!withSpace || ready.length === 0) return { snapshots: ready, space: new Map() };
-        return {
-          snapshots: ready,
-          space: await reviewPreserved(options, list, { releases: false, signal: call.signal }),
-        };
+        // A position names a file.
+        const maySeeNames = may(call.principal, { action: "s3:ListBucketVersions", bucket, path: "" });
+        const part =
+          spaceAfter === undefined || !maySeeNames
+            ? undefined
+            : { after: spaceAfter, untilMs: clock.nowMs() + countPartMs };
+        const { space, nextAfter } = await reviewPreserved(options, list, {
+          releases: false,
+          part,
+          signal: call.signal,
+        });
+        return { snapshots: ready, space, spaceNextAfter: nextAfter };
       },
     ),
   ];

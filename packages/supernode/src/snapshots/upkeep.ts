@@ -92,12 +92,19 @@ export class SnapshotUpkeep {
   }
 }
 
+interface Review {
+  readonly releases: boolean;
+  /** Limits the review to a part: from a position, until the page that ends after a time. */
+  readonly part?: { readonly after: string; readonly untilMs: number } | undefined;
+  readonly signal: CancelSignal;
+}
+
 /** Has the DataNodes go through all that is preserved in a bucket. @returns the space that each snapshot holds */
 export async function reviewPreserved(
   { state, dataNodes, clock }: SnapshotListOptions,
   list: SnapshotList,
-  { releases, signal }: { readonly releases: boolean; readonly signal: CancelSignal },
-): Promise<ReviewPreservedResponse["space"]> {
+  { releases, part, signal }: Review,
+): Promise<Pick<ReviewPreservedResponse, "space" | "nextAfter">> {
   const space = new Map(list.current.list.map(({ name }) => [name, { heldBytes: 0, exclusiveBytes: 0 }]));
   const pageAfter = async (after: string): Promise<ReviewPreservedResponse> => {
     const request = { ...list.position, after, releases };
@@ -114,7 +121,7 @@ export async function reviewPreserved(
     }
     throw failure;
   };
-  let after = "";
+  let after = part?.after ?? "";
   let message = "";
   do {
     if (releases && after !== "") await pause(clock, betweenPagesMs, signal);
@@ -126,7 +133,7 @@ export async function reviewPreserved(
       sum.exclusiveBytes += page.space.get(name)?.exclusiveBytes ?? 0;
     }
     after = page.nextAfter;
-  } while (after !== "");
+  } while (after !== "" && clock.nowMs() < (part?.untilMs ?? Infinity));
   if (message) throw new QuorumError({ code: "unavailable", message });
-  return space;
+  return { space, nextAfter: after };
 }

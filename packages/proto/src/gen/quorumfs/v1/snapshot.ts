@@ -37,6 +37,10 @@ export interface ListSnapshotsRequest {
   bucket: string;
   /** Also counts their space, which lists the bucket's older versions and preserved files. */
   withSpace: boolean;
+  /** Counts only for a few seconds, from here on: empty at first, then `space_next_after`. The caller adds up the parts. */
+  spaceAfter?:
+    | string
+    | undefined;
   /** For a second site: adds ids and deletions, and needs a confirmed leader. */
   forCopy?: boolean | undefined;
 }
@@ -46,6 +50,8 @@ export interface ListSnapshotsResponse {
   snapshots: Snapshot[];
   /** By the snapshot's name. */
   space: Map<string, SnapshotSpace>;
+  /** Absent or empty once all space is counted. */
+  spaceNextAfter?: string | undefined;
   deleted?: SnapshotIds | undefined;
 }
 
@@ -276,7 +282,7 @@ export const CreateSnapshotResponse: MessageFns<CreateSnapshotResponse> = {
 };
 
 function createBaseListSnapshotsRequest(): ListSnapshotsRequest {
-  return { bucket: "", withSpace: false, forCopy: undefined };
+  return { bucket: "", withSpace: false, spaceAfter: undefined, forCopy: undefined };
 }
 
 export const ListSnapshotsRequest: MessageFns<ListSnapshotsRequest> = {
@@ -286,6 +292,9 @@ export const ListSnapshotsRequest: MessageFns<ListSnapshotsRequest> = {
     }
     if (message.withSpace !== false) {
       writer.uint32(16).bool(message.withSpace);
+    }
+    if (message.spaceAfter !== undefined) {
+      writer.uint32(26).string(message.spaceAfter);
     }
     if (message.forCopy !== undefined) {
       writer.uint32(480).bool(message.forCopy);
@@ -322,6 +331,14 @@ export const ListSnapshotsRequest: MessageFns<ListSnapshotsRequest> = {
             message.withSpace = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.spaceAfter = reader.string();
+            continue;
+          }
           case 60: {
             if (tag !== 480) {
               break;
@@ -349,13 +366,14 @@ export const ListSnapshotsRequest: MessageFns<ListSnapshotsRequest> = {
     const message = createBaseListSnapshotsRequest();
     message.bucket = object.bucket ?? "";
     message.withSpace = object.withSpace ?? false;
+    message.spaceAfter = object.spaceAfter ?? undefined;
     message.forCopy = object.forCopy ?? undefined;
     return message;
   },
 };
 
 function createBaseListSnapshotsResponse(): ListSnapshotsResponse {
-  return { snapshots: [], space: new Map(), deleted: undefined };
+  return { snapshots: [], space: new Map(), spaceNextAfter: undefined, deleted: undefined };
 }
 
 export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
@@ -366,6 +384,9 @@ export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
     message.space.forEach((value, key) => {
       ListSnapshotsResponse_SpaceEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
     });
+    if (message.spaceNextAfter !== undefined) {
+      writer.uint32(26).string(message.spaceNextAfter);
+    }
     if (message.deleted !== undefined) {
       SnapshotIds.encode(message.deleted, writer.uint32(482).fork()).join();
     }
@@ -404,6 +425,14 @@ export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
             }
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.spaceNextAfter = reader.string();
+            continue;
+          }
           case 60: {
             if (tag !== 482) {
               break;
@@ -439,6 +468,7 @@ export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
       });
       return m;
     })();
+    message.spaceNextAfter = object.spaceNextAfter ?? undefined;
     message.deleted = (object.deleted !== undefined && object.deleted !== null)
       ? SnapshotIds.fromPartial(object.deleted)
       : undefined;
