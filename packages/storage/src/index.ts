@@ -20,6 +20,7 @@ export type { DiskProbe } from "./content/disk-probe.js";
 export type { OpenDirectory } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";
 export { hasLostCommits, hasLostJournal, lostCommitsWrite } from "./journal/lost-commits.js";
+export { occasionally } from "./salvage/progress.js";
 export {
   isInRange,
   isLost,

@@ -42,6 +42,7 @@ export const salvage = command({
       withVersions: values.versions,
       onFinding: (finding) => rows.add(finding),
       onProgress: (soFar) => (summary = soFar),
+      onReading: ({ directory, step, percent }) => printer.note(`${directory}: ${step}, ${percent} %`),
       signal: stopping,
     }).finally(endProgress);
     const verdict = summary.losses === 0 ? "nothing is lost" : `not everything was found; see ${output}/_report.jsonl`;

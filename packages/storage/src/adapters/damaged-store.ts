@@ -11,7 +11,7 @@
 import { Buffer } from "node:buffer";
 import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { QuorumError } from "@quorumfs/core";
+import { noop, QuorumError } from "@quorumfs/core";
 import { isMissing, isUnreadable, systemCodeOf } from "../content/system-error.js";
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import { RowCipher } from "../encryption/row-cipher.js";
@@ -30,6 +30,7 @@ import {
   withChanges,
   withRows,
 } from "../salvage/salvaged-table.js";
+import type { ObservedFile, SalvageObserver } from "../salvage/subtrees.js";
 import { findValues, type WantedRow } from "../salvage/unreached.js";
 import { isSealedRow } from "../sealed-table.js";
 import { idIn } from "./journal-replay.js";
@@ -43,7 +44,8 @@ const pageSizes = [4096, 8192, 16_384, 32_768, 65_536] as const;
 const commitsLostText = "the last commits may be missing";
 const emptyTable = tableOfLeaves([], []);
 
-export interface DamagedStoreOptions {
+/** By default, late damage throws QuorumError `unavailable` from the call that reads the rows. */
+export interface DamagedStoreOptions extends Partial<SalvageObserver> {
   readonly directory: string;
   /** Needed if the store is encrypted. */
   readonly keys?: DataKeys | undefined;
@@ -63,7 +65,7 @@ export interface RowSearch {
 /** The file to which the places of a damaged store's rows refer. */
 export interface DamagedFile {
   readonly path: string;
-  readonly pages: PageFile;
+  readonly pages: ObservedFile;
   readonly encryptedRows: SalvagedTable | undefined;
   /** The id by which its pages know their journal, if any of them still has it. */
   readonly journalId?: Uint8Array | undefined;
@@ -128,7 +130,7 @@ export function readDamagedStore(options: DamagedStoreOptions): DamagedStore {
 }
 
 function readStore(
-  { directory, keys, rowChecks: callersChecks, search = { byCheck: {}, byHash: {} } }: DamagedStoreOptions,
+  { directory, keys, rowChecks: callersChecks, search = { byCheck: {}, byHash: {} }, ...observer }: DamagedStoreOptions,
   open: (...path: readonly string[]) => TolerantFile | undefined,
 ): Reading {
   const rowChecks = { ...callersChecks, [journalTable]: isSealedRow };
@@ -139,7 +141,8 @@ function readStore(
       const reading = withJournal(undefined, { segments, keys, lastKnown: lastKnownMeta(lostTable, []) }, false);
       return { ...reading, ...unreplayedOf(reading, search), file, damage: ["data.mdb is missing", commitsLostText] };
     }
-    const pages = pagesOf(file);
+    const { onProgress = noop, onLateDamage = () => failLate(file.path) } = observer;
+    const pages = { ...pagesOf(file), onProgress, onLateDamage };
     const { commit, ...best } = bestReading(pages, options);
     for (const [name, wanted] of Object.entries(search.byHash)) {
       if (best.table(name).lost.length === 0) continue;
@@ -158,11 +161,16 @@ function readStore(
   return isMoving ? read(open("plain", "data.mdb")) : encrypted;
 }
 
+function failLate(path: string): never {
+  const message = `a page of ${path} went bad while the store was being read; move the data directory to a sound disk, and start again`;
+  throw new QuorumError({ code: "unavailable", message });
+}
+
 type ReadingOptions = SalvageOptions & Omit<FoundJournal, "lastKnown">;
 
 type CommitReading = ReturnType<typeof withJournal> & { readonly commit: SalvagedCommit };
 
-function bestReading(file: PageFile, options: ReadingOptions): CommitReading & Pick<DamagedStore, "damage"> {
+function bestReading(file: ObservedFile, options: ReadingOptions): CommitReading & Pick<DamagedStore, "damage"> {
   const { commits, hasNewest } = findCommits(file);
   const newest = salvageCommit(file, commits[0], options);
   const damage = [...(hasNewest ? [] : ["a meta page is damaged"]), ...newest.damage];

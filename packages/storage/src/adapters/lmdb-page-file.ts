@@ -17,6 +17,7 @@ import type { RowCheck } from "../lmdb/page-cache.js";
 import { type DiskRead, PageFetcher } from "../lmdb/page-fetcher.js";
 import { findTreeDamage, type PageFile, unlessDamaged } from "../lmdb/tree-check.js";
 import { locateFlippedBit } from "../lmdb/tree-mend.js";
+import { occasionally, withCheckProgress } from "../salvage/progress.js";
 
 /** A store up to this size is checked completely when it is opened, which takes less than 0.1 s. */
 export const checkedAtStartBytesMax = 32 * 2 ** 20;
@@ -43,7 +44,8 @@ export function checkLmdbTrees(path: string, log?: Log, rowChecks?: Readonly<Rec
     // A bad sector in a free page does no harm.
     if (size <= checkedAtStartBytesMax) unlessDamaged(() => warmCache(descriptor, size));
     const file = pageFile(() => descriptor);
-    const damage = findTreeDamage(file, undefined, rowChecks);
+    const onProgress = occasionally((fields) => log?.info("store.checking", { path, ...fields }), () => performance.now());
+    const damage = findTreeDamage(withCheckProgress(file, onProgress), undefined, rowChecks);
     if (damage) {
       const flipped = locateFlippedBit(file, damage);
       if (!flipped) throw uncorrectableError(path, damage);

@@ -13,6 +13,7 @@ import { appendCommit } from "../rebuild/lmdb-commit.js";
 import type { PlacedWrite } from "../rebuild/shared-leaves.js";
 import { findCommits } from "../salvage/found-commits.js";
 import { highestTxnIn } from "../salvage/page-scan.js";
+import { withCheckProgress } from "../salvage/progress.js";
 import type { DamagedFile } from "./damaged-store.js";
 import { writeAllSync } from "./journal-file.js";
 import { pageFile } from "./lmdb-page-file.js";
@@ -43,7 +44,7 @@ export function rebuildInPlace(
   let mayHaveSwitched = false;
   try {
     const metas = appendCommit(rows, { file: fileNow(), highestTxn, endPage, append, flush });
-    const damage = findTreeDamage(fileNow(), commitIn(metas));
+    const damage = findTreeDamage(withCheckProgress(fileNow(), pages.onProgress), commitIn(metas));
     if (damage) throw damage;
     beforeSwitch?.();
     mayHaveSwitched = true;

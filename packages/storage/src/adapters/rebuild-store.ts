@@ -20,6 +20,7 @@ import { lockDirectory, volumeSpace } from "@quorumfs/platform";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { journalTable, lostCommitsWrite } from "../journal/lost-commits.js";
 import type { PlacedWrite } from "../rebuild/shared-leaves.js";
+import type { Progress } from "../salvage/progress.js";
 import { SealedTable } from "../sealed-table.js";
 import { type DamagedStore, type DamagedStoreOptions, readDamagedStore } from "./damaged-store.js";
 import { segmentBytes } from "./journal-file.js";
@@ -37,8 +38,8 @@ const spentJournal = "spent-journal";
 const storeFiles = ["data.mdb", "data.mdb.damaged", "lock.mdb", ...journalFiles, "encrypted", "plain"];
 
 // Large enough that the waits for the disk hardly count.
-const rowsPerCommit = 16_384;
-const bytesPerCommit = 16 * 2 ** 20;
+const rowsPerCommit = 8192;
+const bytesPerCommit = 8 * 2 ** 20;
 
 const emptyStoreBytesMax = 256 * 1024;
 
@@ -65,14 +66,26 @@ export async function rebuildStore<Plan extends RebuiltStore>(
   const { directory, keys } = options;
   const unlock = lockDirectory(directory);
   const draft = join(directory, "rebuilding");
+  let rowsInAll = 0;
+  const onProgress = (progress: Progress): void => {
+    if (progress.step === "reading rows") rowsInAll = Math.max(progress.done, progress.total);
+    options.onProgress?.(progress);
+  };
+  function* counted(writes: Iterable<PlacedWrite>): Generator<PlacedWrite> {
+    let done = 0;
+    for (const write of writes) {
+      onProgress({ step: "writing rows", done: (done += 1), total: rowsInAll });
+      yield write;
+    }
+  }
   try {
     let planned: Plan;
     {
-      using damaged = readDamagedStore(options);
+      using damaged = readDamagedStore({ ...options, onProgress });
       if (keys && damaged.file) requireOwnKeys(damaged.file, keys);
       planned = plan(damaged);
       rmSync(draft, { recursive: true, force: true });
-      const writes = withPosition(planned, damaged.commits);
+      const writes = counted(withPosition(planned, damaged.commits));
       if (await tryInPlace(damaged, writes, options)) return { plan: planned, original: undefined };
       await writeStore(draft, writes, keys);
     }

@@ -24,6 +24,25 @@ export class PageSet {
     this.#bits[at] = (this.#bits[at] ?? 0) | (1 << (bit & 7));
   }
 
+  addRun(first: number, count: number): void {
+    for (let page = first; page < first + count; page += 1) this.add(page);
+  }
+
+  copy(): PageSet {
+    const copy = new PageSet();
+    for (const [block, offset] of this.#offsets) copy.#offsets.set(block, offset);
+    copy.#bits = this.#bits.slice();
+    return copy;
+  }
+
+  /** The members from `first` on, in ascending order. */
+  *from(first: number): Generator<number> {
+    for (const block of Float64Array.from(this.#offsets.keys()).sort()) {
+      const end = (block + 1) * pagesPerBlock;
+      for (let page = Math.max(first, end - pagesPerBlock); page < end; page += 1) if (this.has(page)) yield page;
+    }
+  }
+
   #addBlock(block: number): number {
     const offset = this.#offsets.size * blockBytes;
     if (offset === this.#bits.length) {
@@ -34,4 +53,22 @@ export class PageSet {
     this.#offsets.set(block, offset);
     return offset;
   }
+}
+
+export interface PageRun {
+  readonly first: number;
+  readonly count: number;
+}
+
+/** Joins adjacent pages. @param pages in ascending order */
+export function* runsOf(pages: Iterable<number>): Generator<PageRun> {
+  let [first, count] = [0, 0];
+  for (const page of pages) {
+    if (page !== first + count) {
+      if (count > 0) yield { first, count };
+      [first, count] = [page, 0];
+    }
+    count += 1;
+  }
+  if (count > 0) yield { first, count };
 }

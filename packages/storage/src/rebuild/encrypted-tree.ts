@@ -1,6 +1,7 @@
 /** Makes a new tree for a damaged encrypted store, which shares the rows that hold sound leaves and values. */
 import type { Buffer } from "node:buffer";
 import type { RowCipher } from "../encryption/row-cipher.js";
+import { PageSet } from "../lmdb/page-set.js";
 import type { SalvagedTable } from "../salvage/salvaged-table.js";
 import { splitNode } from "../tree/node-change.js";
 import { decodeNode, encodeNode, type ExternalValue, type TreeNode } from "../tree/tree-node.js";
@@ -14,6 +15,7 @@ import {
   type TableState,
 } from "../tree/tree-root.js";
 import { branchOf, type Child, inlineValueBytesMax, nodeBytesMax } from "../tree/tree-update.js";
+import { BranchBuilder } from "./branch-builder.js";
 import { type DamagedTree, type Part, partsOfTables, type PlacedWrite, type Row } from "./shared-leaves.js";
 
 /**
@@ -33,8 +35,8 @@ class TreeWriter implements DamagedTree<ExternalValue> {
   readonly #cipher: RowCipher;
   /** A shared leaf has its table's number in its keys, so that table must keep it. */
   readonly #tableNumbers = new Map<string, number>();
-  readonly #claimed = new Set<number>();
-  readonly #used = new Set<number | undefined>();
+  readonly #claimed = new PageSet();
+  readonly #used = new PageSet();
   readonly #added: PlacedWrite[] = [];
   #nextRow: number;
 
@@ -49,18 +51,19 @@ class TreeWriter implements DamagedTree<ExternalValue> {
   *run(writes: Iterable<PlacedWrite>): Generator<PlacedWrite> {
     const parts = partsOfTables(this.#noting(writes), this);
     const tables = new Map<string, TableState>();
-    let level: Child[] = [];
+    const builder = new BranchBuilder((children) => this.#addNodes(branchOf(children)));
     for (const [index, name] of this.#namesInOrder([...parts.keys()]).entries()) {
       const state = { number: index + 1, count: 0 };
       for (const part of parts.get(name) ?? []) {
         state.count += part.rows.length;
-        for (const leaf of this.#leavesOf(part, String.fromCharCode(state.number))) level.push(leaf);
+        for (const leaf of this.#leavesOf(part, String.fromCharCode(state.number))) builder.add(leaf);
+        yield* this.#added.splice(0);
       }
       tables.set(name, state);
     }
-    while (level.length > 1) level = this.#addNodes(branchOf(level));
-    this.#add(encodeRoot({ treeState: { root: level[0]?.id ?? 0, nextRow: this.#nextRow }, tables }), rootRow);
-    for (const row of this.#rows.rows()) if (this.#used.has(rowNumberOf(row.key))) yield { table: rowsTable, ...row };
+    const { root = 0 } = builder.finish();
+    this.#add(encodeRoot({ treeState: { root, nextRow: this.#nextRow }, tables }), rootRow);
+    for (const row of this.#rows.rows()) if (this.#used.has(rowNumberOf(row.key) ?? rootRow)) yield { table: rowsTable, ...row };
     yield* this.#added;
   }
 
@@ -115,7 +118,7 @@ class TreeWriter implements DamagedTree<ExternalValue> {
 
   #add(bytes: Buffer, id = this.#nextRow++): number {
     const key = rowKeyOf(id);
-    this.#added.push({ table: rowsTable, key, value: this.#cipher.encrypt(key, bytes) });
+    this.#added.push({ table: rowsTable, key, value: this.#cipher.encrypt(key, bytes), isFinal: true });
     return id;
   }
 

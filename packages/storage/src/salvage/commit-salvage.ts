@@ -1,12 +1,12 @@
 /** All that is left of one commit of a plain or encrypted store: what its trees lead to, and what a scan finds. */
 import type { RowCipher } from "../encryption/row-cipher.js";
-import type { PageFile } from "../lmdb/tree-check.js";
 import { rowsTable } from "../tree/tree-root.js";
 import { encryptedRowsOf, salvageEncrypted } from "./encrypted-salvage.js";
 import { type FoundCommit, salvageLmdb } from "./lmdb-salvage.js";
 import { unreachedPages } from "./page-scan.js";
 import { lostTable, type RowChecks, type SalvagedTable, withRows } from "./salvaged-table.js";
-import { findRows, type FoundRows, type Unreached } from "./unreached.js";
+import type { ObservedFile } from "./subtrees.js";
+import { findRows, type FoundRows, type SalvagedTables, type Unreached } from "./unreached.js";
 
 export interface SalvagedCommit {
   readonly tables: ReadonlyMap<string, SalvagedTable>;
@@ -29,20 +29,24 @@ export interface SalvageOptions {
 
 /** @param commit undefined if none is known */
 export function salvageCommit(
-  file: PageFile,
+  file: ObservedFile,
   commit: FoundCommit | undefined,
   { cipher, rowChecks, distinctChecks }: SalvageOptions,
 ): SalvagedCommit {
-  const lmdb = commit
-    ? salvageLmdb(file, commit, cipher ? {} : rowChecks)
+  const checks = cipher
+    ? { all: {}, distinct: { [rowsTable]: (key: Buffer, row: Buffer) => cipher.decryptIntact(key, row) !== undefined } }
+    : { all: rowChecks, distinct: distinctChecks };
+  const lmdb: SalvagedTables = commit
+    ? salvageLmdb(file, commit, checks)
     : { tables: undefined, damage: [], unreached: unreachedPages(file) };
-  const rows = cipher && encryptedRowsOf(lmdb.tables?.get(rowsTable) ?? lostTable, lmdb.unreached, cipher);
-  const tree = rows && salvageEncrypted(rows, cipher, rowChecks);
-  const { tables: listed, unreached } = tree ?? lmdb;
-  const tables = new Map(listed);
+  const rowsInLmdb = (lmdb.tables ?? lmdb.unlisted)?.get(rowsTable) ?? lostTable;
+  const rows = cipher && encryptedRowsOf(rowsInLmdb, lmdb.unreached, cipher);
+  const tree = rows && salvageEncrypted(rows, { cipher, rowChecks, distinctChecks, observer: file });
+  const { tables: listed, unlisted, unreached } = tree ?? lmdb;
+  const tables = new Map(listed ?? unlisted);
   const unproven = new Map<string, FoundRows>();
   for (const [name, check] of Object.entries(distinctChecks)) {
-    const table = listed ? listed.get(name) : lostTable;
+    const table = tables.get(name) ?? (listed ? undefined : lostTable);
     const found = table && findRows(table, unreached.leaves(), check);
     if (!found || found.current.size + found.unproven.size === 0) continue;
     tables.set(name, withRows(table, found.current));

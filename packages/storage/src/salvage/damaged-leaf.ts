@@ -1,8 +1,11 @@
 /** Finds the rows of an LMDB leaf that fails its checks. `tree-page.ts` describes the layout. */
 import { Buffer } from "node:buffer";
+import { keysOneBitAway } from "../journal/flipped-bit.js";
+import { certainKeyBytes } from "../lmdb/garbled-keys.js";
+import type { RowCheck } from "../lmdb/page-cache.js";
 import type { PageFile } from "../lmdb/tree-check.js";
 import { nodeHeaderBytes, overflowBytes, overflowNodeFlag, pageHeaderBytes } from "../lmdb/tree-page.js";
-import { isInRange, type LeafRow, type LostRange } from "./salvaged-table.js";
+import { isInRange, keyAfter, type LeafRow, type LostRange, rangeOfKey } from "./salvaged-table.js";
 
 /** A row as it lies in its page. */
 export interface LeafNode {
@@ -34,6 +37,54 @@ export function listedNodes(page: Buffer, range: LostRange): readonly (LeafNode 
   });
 }
 
+export interface LeafVerdict {
+  readonly intact: LeafNode[];
+  readonly lost: LostRange[];
+  /** Rows that a flipped bit has put under another key, by their own key in Latin-1. */
+  readonly misplaced: Map<string, Buffer>;
+}
+
+/** Judges the {@link listedNodes} of a leaf, which say exactly between which rows one is missing. */
+export function judgeNodes(
+  nodes: readonly (LeafNode | undefined)[],
+  { file, range, check }: { readonly file: PageFile; readonly range: LostRange; readonly check: RowCheck | undefined },
+): LeafVerdict {
+  const verdict: LeafVerdict = { intact: [], lost: [], misplaced: new Map() };
+  const isComplete = nodes.every((node, index) => node && (index === 0 || isAfter(node, nodes[index - 1])));
+  const noteIfMisplaced = (row: LeafRow): boolean => {
+    const value = row.value();
+    const home = keysOneBitAway(row.key).find((key) => check?.(key, value));
+    if (home) verdict.misplaced.set(home.toString("latin1"), value);
+    return home !== undefined;
+  };
+  let [start, isGapOpen] = [range.start, false];
+  for (const node of nodes) {
+    const row = node && rowOfNode(file, node, undefined);
+    const isIntact = row && (check?.(row.key, row.value()) ?? true);
+    // Without a check, only a sound page vouches for a key that reaches into the next sector.
+    const isKeyCertain =
+      row &&
+      ((isIntact && (isComplete || check)) ||
+        row.key.length <= certainKeyBytes(node.start) ||
+        (isComplete && node.valueBytes === 0));
+    if (row && !isIntact && noteIfMisplaced(row)) continue;
+    if (!row || !isKeyCertain || Buffer.compare(row.key, start) < 0) {
+      isGapOpen = true;
+      continue;
+    }
+    if (isGapOpen) verdict.lost.push({ start: Buffer.from(start), end: Buffer.from(row.key) });
+    if (isIntact) verdict.intact.push(node);
+    else verdict.lost.push(rangeOfKey(row.key));
+    [start, isGapOpen] = [keyAfter(row.key), false];
+  }
+  if (isGapOpen) verdict.lost.push({ start: Buffer.from(start), end: range.end });
+  return verdict;
+}
+
+function isAfter(node: LeafNode, previous: LeafNode | undefined): boolean {
+  return previous !== undefined && byKey(previous, node) < 0;
+}
+
 /**
  * The nodes of a page without a header. They fill the page from its end without gaps, so they are found from there
  * backwards. The remains of deleted nodes may follow, and look the same: the last ones returned may be outdated.
@@ -50,7 +101,7 @@ export function chainedNodes(page: Buffer, range: LostRange): readonly LeafNode[
   return nodes;
 }
 
-function nodeAt(page: Buffer, start: number, range: LostRange): LeafNode | undefined {
+export function nodeAt(page: Buffer, start: number, range: LostRange): LeafNode | undefined {
   if (start + nodeHeaderBytes > page.length) return undefined;
   const [valueBytes, flags] = [page.readUInt32LE(start), page.readUInt16LE(start + 4)];
   const keyEnd = start + nodeHeaderBytes + page.readUInt16LE(start + 6);

@@ -4,23 +4,25 @@
  */
 import { Buffer } from "node:buffer";
 import type { RowCipher } from "../encryption/row-cipher.js";
-import { decodeNode, type Leaf } from "../tree/tree-node.js";
+import type { RowCheck } from "../lmdb/page-cache.js";
+import { PageSet } from "../lmdb/page-set.js";
+import { type Branch, decodeNode, type Leaf } from "../tree/tree-node.js";
 import { decodeRoot, rootRow, rowKeyBytes, rowKeyOf, rowNumberOf, type TableState } from "../tree/tree-root.js";
 import {
   allKeys,
-  leafOf,
   type LeafRow,
   leavesWithin,
   type LostRange,
   rangeOfKey,
   type RowChecks,
-  type SalvagedLeaf,
+  type SalvagedSpan,
   type SalvagedTable,
+  spanOf,
   tableOfLeaves,
   withRows,
 } from "./salvaged-table.js";
+import { type Orphan, orphansAmong, type SalvageObserver, type SoundNode, Subtrees } from "./subtrees.js";
 import {
-  type Age,
   findRows,
   type FoundRows,
   lengthWithoutZeros,
@@ -43,7 +45,8 @@ interface EncryptedRows {
 
 interface TableSearch extends TableState {
   readonly name: string;
-  readonly leaves: SalvagedLeaf[];
+  readonly check: RowCheck | undefined;
+  readonly leaves: SalvagedSpan[];
   readonly lost: LostRange[];
   rowCount: number;
 }
@@ -72,35 +75,47 @@ function identifiedRow(value: UnreachedValue, cipher: RowCipher): LeafRow | unde
   return undefined;
 }
 
-export function salvageEncrypted(rows: EncryptedRows, cipher: RowCipher, rowChecks: RowChecks): SalvagedTables {
-  return new EncryptedSalvage(rows, cipher, rowChecks).run();
+interface EncryptedSalvageOptions {
+  readonly cipher: RowCipher;
+  readonly rowChecks: RowChecks;
+  /** For the tables to look for if the list of tables is lost. */
+  readonly distinctChecks: RowChecks;
+  readonly observer: SalvageObserver;
+}
+
+export function salvageEncrypted(rows: EncryptedRows, options: EncryptedSalvageOptions): SalvagedTables {
+  return new EncryptedSalvage(rows, options).run();
 }
 
 class EncryptedSalvage {
   readonly #rows: EncryptedRows;
-  readonly #cipher: RowCipher;
-  readonly #rowChecks: RowChecks;
+  readonly #options: EncryptedSalvageOptions;
+  readonly #subtrees: Subtrees;
+  readonly #progress = { step: "reading rows" as const, done: 0, total: 0 };
   readonly #searches = new Map<number, TableSearch>();
-  readonly #reached = new Set([rootRow]);
+  #reached = new PageSet();
   /** In keys of the tree, which begin with the number of their table. */
   readonly #lostNodes: LostRange[] = [];
   readonly #damage: string[] = [];
 
-  constructor(rows: EncryptedRows, cipher: RowCipher, rowChecks: RowChecks) {
+  constructor(rows: EncryptedRows, options: EncryptedSalvageOptions) {
     this.#rows = rows;
-    this.#cipher = cipher;
-    this.#rowChecks = rowChecks;
+    this.#options = options;
+    this.#subtrees = new Subtrees((id) => this.#soundNode(id), options.observer);
+    this.#reached.add(rootRow);
   }
 
   run(): SalvagedTables {
     const unreached = { leaves: () => this.#unreachedLeaves(), values: () => this.#unreachedValues() };
     const bytes = this.#read(rootRow, this.#rows.current);
     const root = bytes && decodeRoot(bytes);
-    if (!root) return { tables: undefined, damage: ["the first row of the encrypted store is damaged"], unreached };
-    for (const [name, state] of root.tables)
-      this.#searches.set(state.number, { ...state, name, leaves: [], lost: [], rowCount: 0 });
+    if (!root) {
+      const damage = ["the first row of the encrypted store is damaged"];
+      return { tables: undefined, unlisted: this.#recognizeTables(), damage, unreached };
+    }
+    for (const [name, state] of root.tables) this.#addSearch(name, state, this.#options.rowChecks[name]);
     if (root.treeState.root !== 0) this.#visit(root.treeState.root, allKeys);
-    if (this.#lostNodes.length > 0) this.#adoptOrphans();
+    if (this.#lostNodes.length > 0) this.#adopt(this.#lostNodes, this.#findOrphans());
     const tables = [...this.#searches.values()].map(({ name, number, count, rowCount, leaves, lost }) => {
       const missing = rowCount === count ? [] : this.#lostNodes.flatMap((range) => partOf(range, number));
       return [name, tableOfLeaves(leaves, [...lost, ...missing])] as const;
@@ -108,38 +123,78 @@ class EncryptedSalvage {
     return { tables: new Map(tables), damage: this.#damage, unreached };
   }
 
-  #visit(id: number, range: LostRange): void {
-    const node = this.#node(id);
-    if (node) this.#reached.add(id);
-    if (!node) {
-      this.#damage.push(`row ${id} of the encrypted store is damaged or missing`);
-      this.#lostNodes.push(range);
-    } else if (node.kind === "leaf") this.#addLeaf(id, node);
-    else {
-      const keys = node.keys.map((key) => Buffer.from(key, "latin1"));
-      for (const [index, child] of node.children.entries())
-        this.#visit(child, { start: (index > 0 && keys[index]) || range.start, end: keys[index + 1] ?? range.end });
-    }
+  #addSearch(name: string, state: TableState, check: RowCheck | undefined): void {
+    this.#searches.set(state.number, { ...state, name, check, leaves: [], lost: [], rowCount: 0 });
+    this.#progress.total += state.count;
   }
 
-  #addLeaf(id: number, node: Leaf): void {
-    this.#markValues(node);
-    for (const number of new Set(node.keys.map((key) => key.charCodeAt(0)))) {
-      const search = this.#searches.get(number);
-      if (!search) continue;
-      const check = this.#rowChecks[search.name];
-      const rows = this.#rowsOf(node, { id, table: number });
-      const damaged = rows.filter((row) => check && !check(row.key, row.value())).map(({ key }) => key);
-      if (damaged.length > 0) this.#damage.push(`table ${search.name}: row ${id} of the encrypted store is damaged`);
-      search.lost.push(...damaged.map(rangeOfKey));
-      search.rowCount += rows.length;
-      const intactOf = (all: readonly LeafRow[]) => all.filter(({ key }) => !damaged.some((bad) => bad.equals(key)));
-      const leaf = leafOf(intactOf(rows), () => {
-        const again = this.#node(id);
-        return again?.kind === "leaf" ? intactOf(this.#rowsOf(again, { id, table: number })) : [];
-      });
-      if (leaf) search.leaves.push(leaf);
+  /** Finds the numbers of the tables whose rows can be told from all others, and then their leaves. */
+  #recognizeTables(): ReadonlyMap<string, SalvagedTable> {
+    const unknown = new Map(Object.entries(this.#options.distinctChecks));
+    if (unknown.size === 0) return new Map();
+    const reachedBefore = this.#reached.copy();
+    const orphans = this.#findOrphans((id, leaf) => {
+      for (const [name, check] of unknown) {
+        const passes = (table: number) => this.#rowsOf(leaf, { id, table }).some((row) => check(row.key, row.value()));
+        const number = tablesIn(leaf).find(passes);
+        if (number !== undefined && unknown.delete(name)) this.#addSearch(name, { number, count: 0 }, check);
+      }
+    });
+    this.#adopt([allKeys], orphans);
+    // The rows of the other tables are still to be found.
+    this.#reached = reachedBefore;
+    return new Map([...this.#searches.values()].map(({ name, leaves }) => [name, tableOfLeaves(leaves, [allKeys])]));
+  }
+
+  /** @returns the table, if all below the node is intact and of one table. It has then added one span to that */
+  #visit(id: number, range: LostRange): TableSearch | undefined {
+    const node = this.#node(id);
+    if (!node) {
+      this.#damage.push(`row ${id} of the encrypted store is damaged or missing`);
+      return void this.#lostNodes.push(range);
     }
+    this.#reached.add(id);
+    const [search, ...others] = node.kind === "leaf" ? this.#visitLeaf(id, node) : this.#visitChildren(node, range);
+    if (!search || others.some((other) => other !== search)) return undefined;
+    search.leaves.push(this.#subtrees.span(id, search.leaves.splice(-1 - others.length)));
+    return search;
+  }
+
+  #visitChildren(branch: Branch, range: LostRange): readonly (TableSearch | undefined)[] {
+    const keys = branch.keys.map((key) => Buffer.from(key, "latin1"));
+    return branch.children.map((child, index) =>
+      this.#visit(child, { start: (index > 0 && keys[index]) || range.start, end: keys[index + 1] ?? range.end }),
+    );
+  }
+
+  #visitLeaf(id: number, node: Leaf): readonly (TableSearch | undefined)[] {
+    this.#markValues(node);
+    this.#progress.done += node.keys.length;
+    this.#options.observer.onProgress({ ...this.#progress });
+    return tablesIn(node).map((number) => {
+      const search = this.#searches.get(number);
+      if (!search) return undefined;
+      const rows = this.#rowsOf(node, { id, table: number });
+      const damaged = rows.filter((row) => search.check?.(row.key, row.value()) === false);
+      if (damaged.length > 0) this.#damage.push(`table ${search.name}: row ${id} of the encrypted store is damaged`);
+      search.lost.push(...damaged.map(({ key }) => rangeOfKey(key)));
+      search.rowCount += rows.length;
+      const span = spanOf(rows.filter((row) => !damaged.includes(row)));
+      if (span) search.leaves.push(span);
+      return damaged.length === 0 ? search : undefined;
+    });
+  }
+
+  /** Of a subtree that holds one table. */
+  #soundNode(id: number): SoundNode | undefined {
+    const node = this.#node(id);
+    const table = node?.keys.at(-1)?.charCodeAt(0);
+    if (!node || table === undefined) return undefined;
+    const inTree = (key: Buffer) => String.fromCharCode(table) + key.toString("latin1");
+    if (node.kind === "branch")
+      return { kind: "branch", children: () => node.children, childFor: (key) => childFor(node, inTree(key)) };
+    const rows = this.#rowsOf(node, { id, table });
+    return { kind: "leaf", rows: () => rows, get: (key) => rows[node.keys.indexOf(inTree(key))] };
   }
 
   #rowsOf({ keys, values }: Leaf, { id, table }: { readonly id: number; readonly table: number }): readonly LeafRow[] {
@@ -156,18 +211,31 @@ class EncryptedSalvage {
     for (const value of values) if ("row" in value) this.#reached.add(value.row);
   }
 
-  #adoptOrphans(): void {
-    const found: { readonly id: number; readonly first: Buffer; readonly last: Buffer }[] = [];
+  #adopt(ranges: readonly LostRange[], orphans: readonly Orphan<undefined>[]): void {
+    for (const { id } of ranges.flatMap((range) => leavesWithin(range, orphans))) this.#visit(id, allKeys);
+  }
+
+  #findOrphans(onLeaf?: (id: number, leaf: Leaf) => void): readonly Orphan<undefined>[] {
+    const [candidates, ids] = [new PageSet(), new PageSet()];
     for (const { key } of this.#rows.current.rows()) {
       const id = rowNumberOf(key);
       const node = id === undefined || this.#reached.has(id) ? undefined : this.#node(id);
-      if (id === undefined || node?.kind !== "leaf") continue;
-      this.#markValues(node);
-      const [first = "", last = ""] = [node.keys[0], node.keys.at(-1)];
-      found.push({ id, first: Buffer.from(first, "latin1"), last: Buffer.from(last, "latin1") });
+      if (id !== undefined && node) candidates.add(id);
+      if (node?.kind === "leaf") this.#markValues(node);
     }
-    const orphans = found.filter(({ id }) => !this.#reached.has(id));
-    for (const { id } of this.#lostNodes.flatMap((range) => leavesWithin(range, orphans))) this.#visit(id, allKeys);
+    for (const id of candidates.from(0)) if (!this.#reached.has(id)) ids.add(id);
+    const childrenOf = (id: number) => {
+      const node = this.#node(id);
+      return node?.kind === "branch" ? node.children : undefined;
+    };
+    const leaf = (id: number) => {
+      const node = this.#node(id);
+      if (node?.kind !== "leaf") return undefined;
+      onLeaf?.(id, node);
+      const keyAt = (index: number) => Buffer.from(node.keys.at(index) ?? "", "latin1");
+      return { first: keyAt(0), last: keyAt(-1), rowCount: node.keys.length, owner: undefined };
+    };
+    return orphansAmong({ ids, childrenOf, leaf });
   }
 
   *#unreachedValues(): Generator<UnreachedValue & { readonly at: number }> {
@@ -180,20 +248,20 @@ class EncryptedSalvage {
   }
 
   *#unreachedLeaves(): Generator<UnreachedLeaf> {
-    const found: (Age & { readonly id: number; readonly table: number })[] = [];
-    const valueRows = new Set<number>();
-    for (const { at: id, txn, isCurrent } of this.#unreachedValues()) {
+    const leafAt = (id: number): Leaf | undefined => {
       const node = this.#node(id, this.#rows.all);
-      if (node?.kind !== "leaf") continue;
-      for (const value of node.values) if ("row" in value) valueRows.add(value.row);
-      for (const table of new Set(node.keys.map((key) => key.charCodeAt(0)))) found.push({ id, table, txn, isCurrent });
-    }
-    for (const leaf of found.filter(({ id }) => !valueRows.has(id))) {
-      const rows = () => {
-        const node = this.#node(leaf.id, this.#rows.all);
-        return node?.kind === "leaf" ? this.#rowsOf(node, leaf) : [];
-      };
-      yield { ...leaf, rows };
+      return node?.kind === "leaf" ? node : undefined;
+    };
+    const valueRows = new PageSet();
+    for (const { at } of this.#unreachedValues())
+      for (const value of leafAt(at)?.values ?? []) if ("row" in value) valueRows.add(value.row);
+    const rowsOf = (id: number, table: number) => () => {
+      const leaf = leafAt(id);
+      return leaf ? this.#rowsOf(leaf, { id, table }) : [];
+    };
+    for (const { at, txn, isCurrent } of this.#unreachedValues()) {
+      const leaf = valueRows.has(at) ? undefined : leafAt(at);
+      for (const table of leaf ? tablesIn(leaf) : []) yield { txn, isCurrent, rows: rowsOf(at, table) };
     }
   }
 
@@ -205,8 +273,16 @@ class EncryptedSalvage {
   #read(id: number, rows: SalvagedTable): Buffer | undefined {
     const key = rowKeyOf(id);
     const row = rows.get(key);
-    return row && this.#cipher.decrypt(key, row);
+    return row && this.#options.cipher.decrypt(key, row);
   }
+}
+
+function tablesIn({ keys }: Leaf): readonly number[] {
+  return [...new Set(keys.map((key) => key.charCodeAt(0)))];
+}
+
+function childFor({ keys, children }: Branch, key: string): number | undefined {
+  return children[keys.findLastIndex((lowest, index) => index === 0 || lowest <= key)];
 }
 
 /** The part of a range of the tree that belongs to one table, in that table's keys. */

@@ -7,28 +7,26 @@
  * number of rows; if all are found, nothing is lost.
  */
 import { Buffer } from "node:buffer";
-import { keysOneBitAway } from "../journal/flipped-bit.js";
-import { certainKeyBytes } from "../lmdb/garbled-keys.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
-import type { PageSet } from "../lmdb/page-set.js";
-import { type Commit, freePagesOf, metaPages, type PageFile, tablesOf, unlessDamaged } from "../lmdb/tree-check.js";
-import { compareBytes, numberAt, pageHeaderBytes, type Tree, TreePage } from "../lmdb/tree-page.js";
-import { byKey, chainedNodes, type LeafNode, listedNodes, rowOfNode } from "./damaged-leaf.js";
+import { PageSet } from "../lmdb/page-set.js";
+import { type Commit, freePagesOf, metaPages, tablesOf, unlessDamaged } from "../lmdb/tree-check.js";
+import { compareBytes, numberAt, pageFlags, pageHeaderBytes, type Tree, TreePage } from "../lmdb/tree-page.js";
+import { byKey, chainedNodes, judgeNodes, type LeafNode, listedNodes, nodeAt, rowOfNode } from "./damaged-leaf.js";
 import { unreachedPages } from "./page-scan.js";
 import {
   allKeys,
   keyAfter,
-  leafOf,
   type LeafRow,
   leavesWithin,
   type LostRange,
-  rangeOfKey,
   type RowChecks,
-  type SalvagedLeaf,
+  type SalvagedSpan,
   type SalvagedTable,
+  spanOf,
   tableOfLeaves,
   withChanges,
 } from "./salvaged-table.js";
+import { type ObservedFile, type Orphan, orphansAmong, type SoundNode, Subtrees } from "./subtrees.js";
 import type { SalvagedTables, Unreached } from "./unreached.js";
 
 /** A commit whose list of free pages may be unknown. */
@@ -39,7 +37,7 @@ interface TableSearch {
   readonly name: string;
   readonly tree: Tree;
   readonly check: RowCheck | undefined;
-  readonly leaves: SalvagedLeaf[];
+  readonly leaves: SalvagedSpan[];
   /** The rows that the leaves so far have held, readable or not. */
   rowCount: number;
   readonly lost: LostRange[];
@@ -51,34 +49,35 @@ interface TableSearch {
   readonly misplaced: Map<string, Buffer>;
 }
 
-interface Orphan {
-  readonly number: number;
-  readonly first: Buffer;
-  readonly last: Buffer;
-  readonly count: number;
-  /** Undefined if it could belong to several tables. */
-  readonly owner: TableSearch | undefined;
-}
+const unknownTree: Tree = { depth: 0, pages: 0, entries: Infinity, root: 0 };
 
-export function salvageLmdb(file: PageFile, commit: FoundCommit, rowChecks: RowChecks): SalvagedTables {
-  return new LmdbSalvage(file, commit).run(rowChecks);
+/** @param checks.distinct for the tables to look for if the list of tables is lost */
+export function salvageLmdb(
+  file: ObservedFile,
+  commit: FoundCommit,
+  checks: { readonly all: RowChecks; readonly distinct: RowChecks },
+): SalvagedTables {
+  return new LmdbSalvage(file, commit).run(checks.all, checks.distinct);
 }
 
 class LmdbSalvage {
-  readonly #file: PageFile;
+  readonly #file: ObservedFile;
   readonly #commit: FoundCommit;
   readonly #trees: ReadonlyMap<string, Tree> | undefined;
   readonly #free: PageSet | undefined;
-  /** By page number: 1 if a tree has reached the page. */
-  readonly #reached: Uint8Array;
+  readonly #reached = new PageSet();
+  readonly #subtrees: Subtrees;
+  #rowsRead = 0;
+  readonly #rowsInAll: number;
   readonly #damage: string[] = [];
 
-  constructor(file: PageFile, commit: FoundCommit) {
+  constructor(file: ObservedFile, commit: FoundCommit) {
     const { free } = commit;
     this.#file = file;
     this.#commit = commit;
-    this.#reached = new Uint8Array(file.pages);
+    this.#subtrees = new Subtrees((number) => this.#soundNode(number), file);
     this.#trees = unlessDamaged(() => tablesOf(file, commit));
+    this.#rowsInAll = [...(this.#trees?.values() ?? [])].reduce((sum, { entries }) => sum + entries, 0);
     const listed = free && unlessDamaged(() => freePagesOf(file, { ...commit, free }));
     if (!listed) this.#damage.push("the list of free pages is damaged");
     // Zeros are valid entries, so only the count shows that a bad sector has taken pages off the list.
@@ -86,21 +85,16 @@ class LmdbSalvage {
     this.#free = isShort ? undefined : listed?.pages;
   }
 
-  run(rowChecks: RowChecks): SalvagedTables {
+  run(rowChecks: RowChecks, distinctChecks: RowChecks): SalvagedTables {
     const trees = this.#trees;
-    if (!trees)
-      return {
-        tables: undefined,
-        damage: [...this.#damage, "the list of tables is damaged"],
-        unreached: this.#unreached(),
-      };
-    this.#reached[this.#commit.main.root] = 1;
+    if (!trees) return this.#runWithoutTables(distinctChecks);
+    this.#reached.add(this.#commit.main.root);
     const searches = [...trees].map(([name, tree]) => newSearch(name, tree, rowChecks[name]));
     for (const search of searches) {
       if (search.tree.depth > 0) this.#visit(search, search.tree.root, search.tree.depth, allKeys);
     }
     const unreached = this.#unreached();
-    if (searches.some(({ lostBranches }) => lostBranches.length > 0)) this.#adoptOrphans(searches);
+    this.#adoptOrphans(searches);
     return {
       tables: new Map(searches.map((search) => [search.name, this.#finish(search)])),
       damage: this.#damage,
@@ -108,22 +102,63 @@ class LmdbSalvage {
     };
   }
 
-  #visit(search: TableSearch, number: number, level: number, range: LostRange): void {
-    const isOurs = number < this.#file.pages && this.#reached[number] === 0 && !this.#free?.has(number);
+  /** A table whose rows can be told from all others has only lost its root. */
+  #runWithoutTables(checks: RowChecks): SalvagedTables {
+    const damage = [...this.#damage, "the list of tables is damaged"];
+    const unreached = this.#unreached();
+    const searches = Object.entries(checks).map(([name, check]) => newSearch(name, unknownTree, check));
+    for (const search of searches) search.lostBranches.push(allKeys);
+    this.#adoptOrphans(searches);
+    const found = searches.filter(({ leaves }) => leaves.length > 0);
+    const unlisted = new Map(found.map(({ name, leaves }) => [name, tableOfLeaves(leaves, [allKeys])]));
+    return { tables: undefined, unlisted, damage, unreached };
+  }
+
+  /** @returns whether all below the page is intact. It has then added one span to the search */
+  #visit(search: TableSearch, number: number, level: number, range: LostRange): boolean {
+    const isOurs = number < this.#file.pages && !this.#reached.has(number) && !this.#free?.has(number);
     const page = isOurs ? this.#soundPage(number, level === 1, range) : undefined;
-    if (isOurs) this.#reached[number] = 1;
-    if (!page) this.#damage.push(`table ${search.name}: page ${number} is damaged`);
-    if (level === 1) {
-      if (page) this.#addListedLeaf(search, number, range);
+    if (isOurs) this.#reached.add(number);
+    if (!page) {
+      this.#damage.push(`table ${search.name}: page ${number} is damaged`);
+      if (level > 1) search.lostBranches.push(range);
       else if (isOurs) this.#rescueLeaf(search, number, range);
       else search.doubtful.push(range);
-      return;
+      return false;
     }
-    if (!page) return void search.lostBranches.push(range);
-    for (let index = 0; index < page.count; index += 1) {
+    const spansBefore = search.leaves.length;
+    let isIntact = level > 1 || this.#addListedLeaf(search, number, range);
+    for (let index = 0; level > 1 && index < page.count; index += 1) {
       const { low = allKeys.start, high } = page.boundsOfChild(index, { low: range.start, high: range.end });
-      this.#visit(search, page.child(index), level - 1, { start: low, end: high });
+      isIntact = this.#visit(search, page.child(index), level - 1, { start: low, end: high }) && isIntact;
     }
+    if (isIntact) search.leaves.push(this.#subtrees.span(number, search.leaves.splice(spansBefore)));
+    return isIntact;
+  }
+
+  #soundNode(number: number): SoundNode | undefined {
+    const bytes = this.#file.read(number, 1);
+    const isLeaf = bytes.readUInt16LE(18) === pageFlags.leaf;
+    const page = unlessDamaged(() => new TreePage(bytes, { page: number, isLeaf, txn: this.#commit.txn }));
+    if (!page) return undefined;
+    const indexes = () => Array.from({ length: page.count }, (_, index) => index);
+    if (!isLeaf) {
+      const children = () => indexes().map((index) => page.child(index));
+      return { kind: "branch", children, childFor: (key) => page.child(page.childFor(key)) };
+    }
+    const rowAt = (index: number): LeafRow | undefined => {
+      const node = nodeAt(bytes, page.offset(index), allKeys);
+      if (!node) this.#file.onLateDamage();
+      return node && rowOfNode(this.#file, node, number);
+    };
+    return {
+      kind: "leaf",
+      rows: () => indexes().flatMap((index) => rowAt(index) ?? []),
+      get(key) {
+        const index = page.search(key);
+        return page.hasAt(index, key) ? rowAt(index) : undefined;
+      },
+    };
   }
 
   #soundPage(number: number, isLeaf: boolean, { start, end }: LostRange): TreePage | undefined {
@@ -145,96 +180,87 @@ class LmdbSalvage {
     else search.headlessLeaves.push({ range, nodes: chainedNodes(bytes, range) });
   }
 
-  /** Adds a leaf whose header is intact, which says exactly between which rows one is missing. */
-  #addListedLeaf(search: TableSearch, number: number, range: LostRange): void {
-    const readNodes = () => listedNodes(this.#file.read(number, 1), range) ?? [];
-    const nodes = readNodes();
-    const isComplete = nodes.every((node, index) => node && (index === 0 || isAfter(node, nodes[index - 1])));
-    const kept = new Set<number>();
-    let [start, isGapOpen] = [range.start, false];
-    for (const node of nodes) {
-      const row = node && this.#rowOf(node);
-      const isIntact = row && (search.check?.(row.key, row.value()) ?? true);
-      // Without a check, only a sound page vouches for a key that reaches into the next sector.
-      const isKeyCertain =
-        row &&
-        ((isIntact && (isComplete || search.check)) ||
-          row.key.length <= certainKeyBytes(node.start) ||
-          (isComplete && node.valueBytes === 0));
-      if (row && !isIntact) this.#damage.push(`table ${search.name}: a row of page ${number} is damaged`);
-      if (row && !isIntact && this.#noteIfMisplaced(search, row)) continue;
-      if (!row || !isKeyCertain || Buffer.compare(row.key, start) < 0) {
-        isGapOpen = true;
-        continue;
-      }
-      if (isGapOpen) search.lost.push({ start: Buffer.from(start), end: Buffer.from(row.key) });
-      if (isIntact) kept.add(node.start);
-      else search.lost.push(rangeOfKey(row.key));
-      [start, isGapOpen] = [keyAfter(row.key), false];
-    }
-    if (isGapOpen) search.lost.push({ start: Buffer.from(start), end: range.end });
-    if (kept.size < nodes.length) search.doubtful.push(range);
+  /** Adds a leaf whose header is intact. @returns whether all its rows are too */
+  #addListedLeaf(search: TableSearch, number: number, range: LostRange): boolean {
+    const nodes = listedNodes(this.#file.read(number, 1), range) ?? [undefined];
+    const { intact, lost, misplaced } = judgeNodes(nodes, { file: this.#file, range, check: search.check });
+    const rows = new Map(nodes.map((node) => [node, node && this.#rowOf(node, number)]));
+    const span = spanOf(intact.flatMap((node) => rows.get(node) ?? []));
+    if (span) search.leaves.push(span);
+    search.lost.push(...lost);
+    for (const [key, value] of misplaced) search.misplaced.set(key, value);
     search.rowCount += nodes.length;
-    const only = kept.size === nodes.length ? undefined : kept;
-    const rowsOf = (all: typeof nodes) =>
-      all.flatMap((node) => (node && (only?.has(node.start) ?? true) ? [this.#rowOf(node, number)] : []));
-    const leaf = leafOf(rowsOf(nodes), () => rowsOf(readNodes()));
-    if (leaf) search.leaves.push(leaf);
-  }
-
-  #noteIfMisplaced({ check, misplaced }: TableSearch, row: LeafRow): boolean {
-    const value = row.value();
-    const home = keysOneBitAway(row.key).find((key) => check?.(key, value));
-    if (home) misplaced.set(home.toString("latin1"), value);
-    return home !== undefined;
+    this.#rowsRead += nodes.length;
+    this.#file.onProgress({ step: "reading rows", done: this.#rowsRead, total: this.#rowsInAll });
+    if (intact.length === nodes.length) return true;
+    this.#damage.push(`table ${search.name}: a row of page ${number} is damaged`);
+    search.doubtful.push(range);
+    return false;
   }
 
   #rowOf(node: LeafNode, leaf?: number): LeafRow {
     const row = rowOfNode(this.#file, node, leaf);
     const [first, pages] = [row.place?.value, Math.ceil((pageHeaderBytes + node.valueBytes) / this.#file.pageBytes)];
     // A large value may look like a leaf.
-    if (first !== undefined) this.#reached.fill(1, first, first + pages);
+    if (first !== undefined) this.#reached.addRun(first, pages);
     return row;
   }
 
   /** As of now, since the search for orphans also marks the values of leaves that it then rejects. */
   #unreached(): Unreached {
     const { txn, lastPage } = this.#commit;
-    return unreachedPages(this.#file, { txn, lastPage, free: this.#free, reached: this.#reached.slice() });
+    return unreachedPages(this.#file, { txn, lastPage, free: this.#free, reached: this.#reached.copy() });
   }
 
   #adoptOrphans(searches: readonly TableSearch[]): void {
     const parents = searches.filter(({ lostBranches }) => lostBranches.length > 0);
-    const orphans = this.#findOrphans(parents);
+    const orphans = parents.length > 0 ? this.#findOrphans(parents) : [];
     for (const search of parents) {
       const own = orphans.filter(({ owner }) => owner === search);
       const found = search.lostBranches.flatMap((range) => leavesWithin(range, own));
       search.doubtful.push(...search.lostBranches);
-      if (found.reduce((sum, { count }) => sum + count, search.rowCount) > search.tree.entries) continue;
-      for (const { number, first, last } of found) {
+      if (found.reduce((sum, { rowCount }) => sum + rowCount, search.rowCount) > search.tree.entries) continue;
+      for (const { id, level, first, last } of found) {
         const lostBefore = search.lost.length;
-        this.#addListedLeaf(search, number, { start: first, end: keyAfter(last) });
+        this.#visit(search, id, level, { start: first, end: keyAfter(last) });
         // The leaf's own first and last key may be the damaged ones.
         if (search.lost.length > lostBefore) search.lost.push(...search.lostBranches);
       }
     }
   }
 
-  #findOrphans(parents: readonly TableSearch[]): readonly Orphan[] {
-    const orphans: Orphan[] = [];
+  /** An orphan has no owner if it could belong to several tables. */
+  #findOrphans(parents: readonly TableSearch[]): readonly Orphan<TableSearch | undefined>[] {
+    const [candidates, branches, ids] = [new PageSet(), new PageSet(), new PageSet()];
+    const nodesOf = (number: number) => listedNodes(this.#file.read(number, 1), allKeys) ?? [];
+    const rowsOf = (nodes: readonly (LeafNode | undefined)[]) => nodes.flatMap((node) => (node ? [this.#rowOf(node)] : []));
     const lastPage = Math.min(this.#commit.lastPage, this.#file.pages - 1);
     for (let number = metaPages; this.#free && number <= lastPage; number += 1) {
-      if (this.#reached[number] === 1 || this.#free.has(number) || !this.#soundPage(number, true, allKeys)) continue;
-      const nodes = listedNodes(this.#file.read(number, 1), allKeys) ?? [];
-      const rows = nodes.flatMap((node) => (node ? [this.#rowOf(node)] : []));
-      const leaf = leafOf(rows, () => []);
+      if (this.#reached.has(number) || this.#free.has(number)) continue;
+      this.#file.onProgress({ step: "searching pages", done: number, total: lastPage });
+      const kind = this.#soundNode(number)?.kind;
+      if (!kind || !this.#soundPage(number, kind === "leaf", allKeys)) continue;
+      candidates.add(number);
+      // This marks the leaf's values as reached.
+      if (kind === "leaf") rowsOf(nodesOf(number));
+      else branches.add(number);
+    }
+    for (const number of candidates.from(0)) if (!this.#reached.has(number)) ids.add(number);
+    const childrenOf = (number: number) => {
+      const node = branches.has(number) ? this.#soundNode(number) : undefined;
+      return node?.kind === "branch" ? node.children() : undefined;
+    };
+    const leaf = (number: number) => {
+      const nodes = nodesOf(number);
+      const rows = rowsOf(nodes);
+      const span = spanOf(rows);
       // Tables may have the same keys, so only a check, or being the only candidate, says whose leaf a page is.
       const passing = parents.filter(({ check }) => check && rows.some((row) => check(row.key, row.value())));
-      const candidates = passing.length > 0 ? passing : parents.filter(({ check }) => !check);
-      const owner = candidates.length === 1 ? candidates[0] : undefined;
-      if (leaf) orphans.push({ number, first: leaf.first, last: leaf.last, count: nodes.length, owner });
-    }
-    return orphans.filter(({ number }) => this.#reached[number] === 0);
+      const owners = passing.length > 0 ? passing : parents.filter(({ check }) => !check);
+      const owner = owners.length === 1 ? owners[0] : undefined;
+      return span && { first: span.first, last: span.last, rowCount: nodes.length, owner };
+    };
+    return orphansAmong({ ids, childrenOf, leaf });
   }
 
   #finish(search: TableSearch): SalvagedTable {
@@ -243,7 +269,7 @@ class LmdbSalvage {
       // Any nodes beyond the table's count are remains.
       const rows = nodes.slice(0, Math.max(0, tree.entries - search.rowCount)).map((node) => this.#rowOf(node));
       const intact = rows.filter((row) => check?.(row.key, row.value()) ?? true).sort(byKey);
-      const leaf = leafOf(intact, () => intact);
+      const leaf = spanOf(intact);
       if (leaf) leaves.push(leaf);
       search.rowCount += intact.length;
       // With several such leaves, the remains in one could make up for the losses in another.
@@ -261,10 +287,6 @@ function pagesOutside(tables: Iterable<Tree>, { main, lastPage }: FoundCommit): 
 function newSearch(name: string, tree: Tree, check: RowCheck | undefined): TableSearch {
   const found = { leaves: [], lost: [], doubtful: [], lostBranches: [], headlessLeaves: [] };
   return { name, tree, check, rowCount: 0, misplaced: new Map(), ...found };
-}
-
-function isAfter(node: LeafNode, previous: LeafNode | undefined): boolean {
-  return previous !== undefined && byKey(previous, node) < 0;
 }
 
 function isLeafPage(bytes: Buffer, page: number): boolean {

@@ -1,10 +1,11 @@
 /** Reads an LMDB file page by page, without any root. A page that is not part of a value begins with its own number. */
 import type { Buffer } from "node:buffer";
 import type { PageSet } from "../lmdb/page-set.js";
-import { metaPages, type PageFile, unlessDamaged } from "../lmdb/tree-check.js";
+import { metaPages, unlessDamaged } from "../lmdb/tree-check.js";
 import { pageFlags, pageHeaderBytes } from "../lmdb/tree-page.js";
 import { listedNodes, rowOfNode } from "./damaged-leaf.js";
 import { allKeys } from "./salvaged-table.js";
+import type { ObservedFile } from "./subtrees.js";
 import { type Age, type Unreached, type UnreachedLeaf, valueReaders } from "./unreached.js";
 
 /** Beyond centuries of commits, so a higher number is garbage. */
@@ -18,16 +19,16 @@ interface KnownPages {
   readonly txn: number;
   readonly lastPage: number;
   readonly free: PageSet | undefined;
-  readonly reached: Uint8Array;
+  readonly reached: PageSet;
 }
 
-export function highestTxnIn(file: PageFile): number {
+export function highestTxnIn(file: ObservedFile): number {
   let highest = 0;
   for (const { txn } of headersIn(file)) highest = Math.max(highest, txn);
   return highest;
 }
 
-export function unreachedPages(file: PageFile, known?: KnownPages): Unreached {
+export function unreachedPages(file: ObservedFile, known?: KnownPages): Unreached {
   const leafAt = (number: number, { txn, isCurrent }: Age): UnreachedLeaf => ({
     txn,
     isCurrent,
@@ -55,9 +56,10 @@ export function unreachedPages(file: PageFile, known?: KnownPages): Unreached {
 }
 
 /** Leaves out the pages that are known to be reached, free, or of a later commit. */
-function* headersIn(file: PageFile, known?: KnownPages) {
+function* headersIn(file: ObservedFile, known?: KnownPages) {
   for (let number = metaPages; number < file.pages; number += 1) {
-    if (known?.reached[number] === 1 || (known?.free && (number > known.lastPage || known.free.has(number)))) continue;
+    if (known?.reached.has(number) || (known?.free && (number > known.lastPage || known.free.has(number)))) continue;
+    file.onProgress({ step: "searching pages", done: number, total: file.pages });
     const header = headerOf(file.read(number, 1), number);
     if (!header || (known?.free && header.txn > known.txn)) continue;
     const isCurrent = known?.free !== undefined;

@@ -41,11 +41,16 @@ export interface LeafRow {
   value(): Buffer;
 }
 
-/** Rows that are stored together. They are read again for each use, so that a store need not fit into memory. */
-export interface SalvagedLeaf {
+/** Both are inclusive. */
+export interface KeySpan {
   readonly first: Buffer;
   readonly last: Buffer;
-  rows(): readonly LeafRow[];
+}
+
+/** Adjacent rows: what is left of a leaf, or a whole subtree. */
+export interface SalvagedSpan extends KeySpan {
+  rows(): Iterable<LeafRow>;
+  get(key: Buffer): LeafRow | undefined;
 }
 
 export const allKeys: LostRange = { start: Buffer.alloc(0), end: undefined };
@@ -95,13 +100,14 @@ export function joinedRanges(ranges: readonly LostRange[]): readonly LostRange[]
 }
 
 /** @returns undefined if there are no rows */
-export function leafOf(rows: readonly LeafRow[], read: () => readonly LeafRow[]): SalvagedLeaf | undefined {
+export function spanOf(rows: readonly LeafRow[]): SalvagedSpan | undefined {
   const [first, last] = [rows[0], rows.at(-1)];
-  return first && last && { first: Buffer.from(first.key), last: Buffer.from(last.key), rows: read };
+  const get = (key: Buffer) => rows.find((row) => row.key.equals(key));
+  return first && last && { first: Buffer.from(first.key), last: Buffer.from(last.key), rows: () => rows, get };
 }
 
 /** The leaves that lie within the range of a lost branch. None if two overlap, since one of them would be outdated. */
-export function leavesWithin<Leaf extends Pick<SalvagedLeaf, "first" | "last">>(
+export function leavesWithin<Leaf extends KeySpan>(
   range: LostRange,
   candidates: readonly Leaf[],
 ): readonly Leaf[] {
@@ -111,9 +117,8 @@ export function leavesWithin<Leaf extends Pick<SalvagedLeaf, "first" | "last">>(
   return overlaps ? [] : leaves;
 }
 
-export function tableOfLeaves(unsorted: readonly SalvagedLeaf[], lost: readonly LostRange[]): SalvagedTable {
+export function tableOfLeaves(unsorted: readonly SalvagedSpan[], lost: readonly LostRange[]): SalvagedTable {
   const leaves = [...unsorted].sort((a, b) => Buffer.compare(a.first, b.first));
-  let recent: { readonly leaf: SalvagedLeaf; readonly rows: readonly LeafRow[] } | undefined;
   return {
     lost: joinedRanges(lost),
     *rows() {
@@ -127,10 +132,7 @@ export function tableOfLeaves(unsorted: readonly SalvagedLeaf[], lost: readonly 
         if ((leaves[middle]?.last.compare(key) ?? 0) < 0) low = middle + 1;
         else high = middle;
       }
-      const leaf = leaves[low];
-      if (!leaf) return undefined;
-      if (recent?.leaf !== leaf) recent = { leaf, rows: leaf.rows() };
-      return recent.rows.find((row) => row.key.equals(key))?.value();
+      return leaves[low]?.get(Buffer.from(key))?.value();
     },
   };
 }

@@ -40,6 +40,8 @@ export interface Unreached {
 export interface SalvagedTables {
   /** Undefined if the list of tables is lost. */
   readonly tables: ReadonlyMap<string, SalvagedTable> | undefined;
+  /** If it is lost: the tables that were recognized by their rows. */
+  readonly unlisted?: ReadonlyMap<string, SalvagedTable>;
   /** What was found wrong, for people. */
   readonly damage: readonly string[];
   readonly unreached: Unreached;

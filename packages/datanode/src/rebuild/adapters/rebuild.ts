@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { type Disk, type Log, QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
-import { type DamagedStoreOptions, openLmdbDisk, rebuildStore } from "@quorumfs/storage";
+import { type DamagedStoreOptions, occasionally, openLmdbDisk, rebuildStore } from "@quorumfs/storage";
 import { describeKey } from "../../store/records/record-key.js";
 import type { EarlierEvent } from "../../observe/event-outbox.js";
 import { voteRowChecks } from "../../store/records/row-checks.js";
@@ -28,9 +28,10 @@ export async function rebuildDamagedStore(
 ): Promise<readonly EarlierEvent[]> {
   const { directory, keys, cause, log } = options;
   const { message: reason } = QuorumError.from(cause);
-  const canOpen = await opens({ directory, keys });
+  const canOpen = await opens({ directory, keys, log });
   const identityCopy = await readIdentityCopy(directory);
-  const store = { directory, keys, rowChecks: rebuildRowChecks, search: rowSearch };
+  const onProgress = occasionally((fields) => log.info("store.rebuild-progress", { directory, ...fields }), () => performance.now());
+  const store = { directory, keys, rowChecks: rebuildRowChecks, search: rowSearch, onProgress };
   const { plan, original } = await rebuildStore(store, (damaged) => {
     // Whatever has stopped the start, it is not in this store.
     if (canOpen && damaged.damage.length === 0) throw cause;
@@ -75,7 +76,7 @@ export async function saveIdentityCopy(options: {
   }
 }
 
-async function opens(options: Pick<DamagedStoreOptions, "directory" | "keys">): Promise<boolean> {
+async function opens(options: Pick<DamagedStoreOptions, "directory" | "keys"> & { readonly log: Log }): Promise<boolean> {
   try {
     await openLmdbDisk({ ...options, rowChecks: voteRowChecks }).close();
     return true;

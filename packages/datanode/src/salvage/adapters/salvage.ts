@@ -8,6 +8,7 @@ import {
   type DamagedStore,
   hasDataKeys,
   type KeyRing,
+  occasionally,
   readContentFile,
   readDamagedStore,
   readDataKeys,
@@ -38,6 +39,8 @@ export interface SalvageOptions {
   readonly withVersions: boolean;
   readonly onFinding: (finding: Finding) => Promise<void>;
   readonly onProgress: (summary: SalvageSummary) => void;
+  /** Called every few seconds while a large store is read, before the first file is written. */
+  readonly onReading?: (progress: { readonly directory: string; readonly step: string; readonly percent: number }) => void;
   readonly signal: CancelSignal;
 }
 
@@ -61,6 +64,7 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
   const stampsBefore = remains.stores.map(stampOf);
   const unproven: FoundStore[] = [];
   const opened: DamagedStore[] = [];
+  const failing = new Set<string>();
   try {
     const stores = remains.stores.flatMap((store): readonly FoundStore[] => {
       try {
@@ -69,6 +73,8 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
           keys: keys.get(store.home),
           rowChecks: voteRowChecks,
           search: rowSearch,
+          onProgress: occasionally((progress) => options.onReading?.({ directory: store.directory, ...progress }), () => performance.now()),
+          onLateDamage: () => void failing.add(store.directory),
         });
         opened.push(tables);
         unproven.push(...doubtfulPartsOf(store, tables));
@@ -98,6 +104,8 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
       for (const finding of findings) await onFinding(finding);
       const newDraft = () => output.newDraft();
       await new Salvager({ records, chunks, newDraft, withVersions, onFinding, onFile, signal }).run();
+      for (const directory of failing)
+        await onFinding({ kind: "lost", reason: `pages of ${directory} went bad meanwhile, so files may be missing; try again` });
       for (const store of remains.stores.filter((one, at) => stampOf(one) !== stampsBefore[at])) {
         const reason = `${store.directory} has changed meanwhile, so files may be missing; stop its server, and try again`;
         await onFinding({ kind: "possibly old", reason });
