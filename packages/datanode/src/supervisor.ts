@@ -35,6 +35,8 @@ export interface SupervisorOptions {
   readonly begin: (earlier: EarlierRuns, signal: AbortSignal) => Promise<NodeRun>;
   /** Moves the closed store aside. @returns its new location */
   readonly setAside: () => string;
+  /** Mends the closed store, if damage was found in it and that is enough. @returns whether it did */
+  readonly mend?: () => Promise<boolean>;
   /** Rebuilds the closed store after a start has found it damaged. @returns the events to report */
   readonly rebuild?: (cause: QuorumError) => Promise<readonly EarlierEvent[]>;
   readonly log: Log;
@@ -114,7 +116,8 @@ class Supervisor implements SupervisedNode {
   }
 
   async #startRun(): Promise<NodeRun> {
-    const { begin, setAside, rebuild, log } = this.#options;
+    const { begin, setAside, mend, rebuild, log } = this.#options;
+    if (mend) await mend();
     for (let isRebuilt = false; ;) {
       try {
         const run = await begin({ address: this.#address, events: [...this.#events] }, this.#closing.signal);
@@ -124,7 +127,10 @@ class Supervisor implements SupervisedNode {
         return run;
       } catch (thrown) {
         if (QuorumError.from(thrown).details.storeForgiven) continue;
-        if (rebuild && !isRebuilt && thrown instanceof QuorumError && thrown.code === "corrupt") {
+        const isDamaged = thrown instanceof QuorumError && thrown.code === "corrupt";
+        // Each mend removes a bad leaf, so this ends.
+        if (isDamaged && (await mend?.())) continue;
+        if (rebuild && !isRebuilt && isDamaged) {
           this.#events.push(...(await rebuild(thrown)));
           isRebuilt = true;
           continue;

@@ -20,6 +20,8 @@ export type { DiskProbe } from "./content/disk-probe.js";
 export type { OpenDirectory } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";
 export { hasLostCommits, hasLostJournal, lostCommitsWrite } from "./journal/lost-commits.js";
+export { mendStore } from "./adapters/mend-store.js";
+export { mendNotesIn } from "./mend/mend-notes.js";
 export { occasionally } from "./salvage/progress.js";
 export {
   isInRange,

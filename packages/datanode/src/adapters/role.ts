@@ -34,7 +34,7 @@ import { locateStore } from "../machine/adapters/metadata-directory.js";
 import type { Slot } from "../machine/adapters/node-process.js";
 import { setStoresAside } from "./retire-store.js";
 import { startMachine } from "../machine/adapters/start-machine.js";
-import { rebuildDamagedStore, saveIdentityCopy } from "../rebuild/adapters/rebuild.js";
+import { finishMend, mendDamagedStore, rebuildDamagedStore, saveIdentityCopy } from "../rebuild/adapters/rebuild.js";
 import { restoreIfLost, spareDirectoryAt } from "../damage/spare/adapters/spare-directory.js";
 import { voteRowChecks } from "../store/records/row-checks.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "../supervisor.js";
@@ -130,6 +130,7 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot, host: Hos
         onStarted,
       }),
     setAside: () => setStoresAside({ dataDirectory, storesDirectory }),
+    mend: () => mendDamagedStore({ directory: join(storesDirectory, mainStore), keys: keyRing?.keys, log }),
     rebuild: (cause) =>
       rebuildDamagedStore({ directory: join(storesDirectory, mainStore), keys: keyRing?.keys, cause, log }),
     log,
@@ -230,6 +231,7 @@ async function startRun(
     await Promise.all([disk.close(), content.close()]);
   };
   try {
+    const mended = await finishMend(disk, log);
     const started = await startDataNode({
       config: config.node,
       network: grpcNetwork({
@@ -265,7 +267,7 @@ async function startRun(
       storeMeter,
       countsOperations: config.countsOperations,
       metricsAddress: page.serving ? metricsAddressOf(page.serving, config) : "",
-      earlierEvents: [...events, ...restored],
+      earlierEvents: [...events, ...restored, ...mended],
       signal,
       onFatal: (error) => endRun({ kind: "failed", error }),
       onLeft: () => endRun({ kind: "left" }),

@@ -40,7 +40,9 @@ export const rebuildRowChecks = {
 /** A row that may be outdated is never served. */
 type Remains = Omit<DamagedStore, "unproven" | "unreplayed" | "isJournalNeeded" | "file">;
 
-export interface RebuildPlan extends RebuiltStore {
+export type RebuildPlan = RebuiltStore & RecordLoss;
+
+export interface RecordLoss {
   /** The keys of the records that are known to be lost. */
   readonly lostKeys: readonly Buffer[];
   /** The ranges in which others may be. */

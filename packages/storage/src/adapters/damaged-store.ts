@@ -19,6 +19,7 @@ import { journalTable } from "../journal/lost-commits.js";
 import { sectorBytes } from "../lmdb/garbled-keys.js";
 import { isMetaPage, metaHeadBytes } from "../lmdb/meta-page.js";
 import type { PageFile } from "../lmdb/tree-check.js";
+import { decodeNote, mendNotesTable } from "../mend/mend-notes.js";
 import { salvageCommit, type SalvagedCommit, type SalvageOptions } from "../salvage/commit-salvage.js";
 import { findCommits } from "../salvage/found-commits.js";
 import {
@@ -28,11 +29,12 @@ import {
   type SalvagedTable,
   tableOfLeaves,
   withChanges,
+  withLost,
   withRows,
 } from "../salvage/salvaged-table.js";
 import type { ObservedFile, SalvageObserver } from "../salvage/subtrees.js";
 import { findValues, type WantedRow } from "../salvage/unreached.js";
-import { isSealedRow } from "../sealed-table.js";
+import { isSealedRow, unsealed } from "../sealed-table.js";
 import { idIn } from "./journal-replay.js";
 import { allChangesIn, type FoundJournal, lastKnownMeta, salvageJournal } from "./journal-salvage.js";
 import { isMoveComplete, moveTable } from "./moving-tables.js";
@@ -133,7 +135,7 @@ function readStore(
   { directory, keys, rowChecks: callersChecks, search = { byCheck: {}, byHash: {} }, ...observer }: DamagedStoreOptions,
   open: (...path: readonly string[]) => TolerantFile | undefined,
 ): Reading {
-  const rowChecks = { ...callersChecks, [journalTable]: isSealedRow };
+  const rowChecks = { ...callersChecks, [journalTable]: isSealedRow, [mendNotesTable]: isSealedRow };
   const segments = ["journal-0", "journal-1"].map((name) => open(name)).map((file) => file?.read(0, file.size));
   const read = (file: TolerantFile | undefined, cipher?: RowCipher) => {
     const options = { segments, keys, rowChecks, cipher, distinctChecks: search.byCheck };
@@ -213,6 +215,12 @@ function withJournal(commit: SalvagedCommit | undefined, journal: FoundJournal, 
   const hasTables = commit?.hasListOfTables === true || tables.size > 0;
   const { changes, applied, ...outcome } = salvageJournal(table(journalTable), { ...journal, isNewest, hasTables });
   for (const [name, values] of changes) tables.set(name, withChanges(table(name), values));
+  // The owner has not yet acted on these.
+  for (const { key, value } of table(mendNotesTable).rows()) {
+    const note = unsealed(key, value);
+    for (const { table: name, ...range } of note ? decodeNote(note).lost : [])
+      tables.set(name, withLost(table(name), range));
+  }
   const unproven = new Map<string, SalvagedTable>();
   for (const [name, rows] of commit?.unproven ?? [])
     unproven.set(name, withRows(emptyTable, new Map([...rows].filter(([key]) => !changes.get(name)?.has(key)))));
@@ -254,7 +262,7 @@ function unreplayedOf(
 }
 
 function namesOf(tables: ReadonlyMap<string, SalvagedTable>): readonly string[] {
-  return [...tables.keys()].filter((name) => name !== journalTable && name !== moveTable);
+  return [...tables.keys()].filter((name) => name !== journalTable && name !== moveTable && name !== mendNotesTable);
 }
 
 interface TolerantFile {
@@ -286,6 +294,11 @@ function tolerantFile(path: string, descriptor: number): TolerantFile {
       return bytes;
     },
   };
+}
+
+/** A sector that the disk cannot read comes back as zeros. */
+export function tolerantPages(path: string, descriptor: number): PageFile {
+  return pagesOf(tolerantFile(path, descriptor));
 }
 
 function pagesOf(file: TolerantFile): PageFile {

@@ -11,8 +11,10 @@ import { type Prefetcher, QuorumError, type Table, type TableRange } from "@quor
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { RowCipher } from "../encryption/row-cipher.js";
+import type { LostRows } from "../mend/mend-notes.js";
+import { partOf } from "../salvage/encrypted-salvage.js";
 import type { TreeChange } from "../tree/node-change.js";
-import { emptyTree, OrderedTree, type TreeRows } from "../tree/ordered-tree.js";
+import { emptyTree, type NodePlace, OrderedTree, type TreeRows } from "../tree/ordered-tree.js";
 import type { TreePrefetch } from "../tree/tree-prefetch.js";
 import { decodeRoot, encodeRoot, rootRow, rowKeyOf, rowNumberOf, rowsTable, type TreeRoot } from "../tree/tree-root.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
@@ -107,6 +109,29 @@ export class EncryptedTables implements Tables {
     this.#applyToTree(this.#changesOf(writes));
     this.#lmdb.applySync(this.#encryptRows(this.#rowsToWrite()));
     this.#markDurable();
+  }
+
+  /**
+   * Removes a leaf that cannot be read. The counts of its tables stay as they are. Close the store if this throws.
+   *
+   * @param noteOf a write for the same commit
+   * @returns false if there is no such leaf. A row that is missing altogether may yet be found by a scan
+   */
+  dropDamagedLeaf(place: NodePlace, noteOf: (lost: readonly LostRows[]) => LmdbWrite): boolean {
+    const bounds = this.#rows.get(rowKeyOf(place.row)) && this.#tree.giveUpLeaf(place);
+    if (!bounds) return false;
+    const { lower = "", upper } = bounds;
+    const range = {
+      start: Buffer.from(lower, "latin1"),
+      end: upper === undefined ? undefined : Buffer.from(upper, "latin1"),
+    };
+    const inUse = [...this.#states].filter(([, { count }]) => count > 0);
+    const note = noteOf(
+      inUse.flatMap(([table, { number }]) => partOf(range, number).map((part) => ({ table, ...part }))),
+    );
+    this.#applyToTree([{ key: lower, value: undefined }]);
+    this.applySync([note]);
+    return true;
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {

@@ -5,6 +5,7 @@ import {
   fsyncSync,
   openSync,
   read,
+  readFileSync,
   readSync,
   rmSync,
   statSync,
@@ -17,6 +18,7 @@ import type { RowCheck } from "../lmdb/page-cache.js";
 import { type DiskRead, PageFetcher } from "../lmdb/page-fetcher.js";
 import { findTreeDamage, type PageFile, unlessDamaged } from "../lmdb/tree-check.js";
 import { locateFlippedBit } from "../lmdb/tree-mend.js";
+import type { DamagePlace } from "../lmdb/tree-page.js";
 import { occasionally, withCheckProgress } from "../salvage/progress.js";
 
 /** A store up to this size is checked completely when it is opened, which takes less than 0.1 s. */
@@ -44,7 +46,10 @@ export function checkLmdbTrees(path: string, log?: Log, rowChecks?: Readonly<Rec
     // A bad sector in a free page does no harm.
     if (size <= checkedAtStartBytesMax) unlessDamaged(() => warmCache(descriptor, size));
     const file = pageFile(() => descriptor);
-    const onProgress = occasionally((fields) => log?.info("store.checking", { path, ...fields }), () => performance.now());
+    const onProgress = occasionally(
+      (fields) => log?.info("store.checking", { path, ...fields }),
+      () => performance.now(),
+    );
     const damage = findTreeDamage(withCheckProgress(file, onProgress), undefined, rowChecks);
     if (damage) {
       const flipped = locateFlippedBit(file, damage);
@@ -52,7 +57,7 @@ export function checkLmdbTrees(path: string, log?: Log, rowChecks?: Readonly<Rec
       flipBack(path, flipped.page * file.pageBytes * 8 + flipped.bit);
       log?.warn("store.bit-put-right", { path, page: flipped.page, bit: flipped.bit, damage: damage.message });
     }
-    rmSync(markerPathOf(path), { force: true });
+    removeMark(path);
   } finally {
     closeSync(descriptor);
   }
@@ -68,15 +73,29 @@ export function isMarkedDamaged(directory: string): boolean {
   return existsSync(markerPathOf(`${directory}/data.mdb`));
 }
 
-/** Makes the next start check the whole store. @returns the error to report now */
-export function markDamaged(path: string, cause: Error): QuorumError {
+/** Makes the next start mend the place, or else check the whole store. @returns the error to report now */
+export function markDamaged(path: string, cause: Error, place?: DamagePlace): QuorumError {
   try {
-    writeFileSync(markerPathOf(path), `${cause.message}\n`);
+    writeFileSync(markerPathOf(path), `${cause.message}\n${place ? JSON.stringify(place) : ""}`);
   } catch {
     // If the marker cannot be written, the next run finds the damage when it reads that page.
   }
-  const message = `${path} is damaged (${cause.message}); the next start checks the whole store`;
+  const message = `${path} is damaged (${cause.message}); the next start checks the store`;
   return new QuorumError({ code: "corrupt", message, cause });
+}
+
+/** @returns undefined unless a mark names a place. That is only a hint where to look */
+export function readMark(path: string): { readonly damage: string; readonly place: DamagePlace } | undefined {
+  try {
+    const [damage = "", place = ""] = readFileSync(markerPathOf(path), "utf8").split("\n");
+    return { damage, place: JSON.parse(place) as DamagePlace };
+  } catch {
+    return undefined;
+  }
+}
+
+export function removeMark(path: string): void {
+  rmSync(markerPathOf(path), { force: true });
 }
 
 function uncorrectableError(path: string, cause: Error): QuorumError {

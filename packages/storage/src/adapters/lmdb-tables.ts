@@ -107,7 +107,7 @@ export class LmdbTables implements Tables {
         rowChecks,
         onDamage: (damage) => {
           if (this.#damage) return this.#damage;
-          this.#damage = markDamaged(path, damage);
+          this.#damage = markDamaged(path, damage, damage.place);
           onDamage?.(this.#damage);
           return this.#damage;
         },
@@ -129,6 +129,12 @@ export class LmdbTables implements Tables {
 
   get reusableBytes(): number {
     return this.#reader.space.reusableBytes;
+  }
+
+  /** Whether a complete copy of a table can have this many rows. */
+  mayHaveRows(name: string, count: number): boolean {
+    const recorded = this.table(name).count();
+    return this.#reader.isMended(name) ? count <= recorded : count === recorded;
   }
 
   /** The names of all tables that were ever written to. */

@@ -11,6 +11,7 @@ import { formatBytes, QuorumError } from "@quorumfs/core";
 import { volumeSpace } from "@quorumfs/platform";
 import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
+import type { DamagePlace } from "../lmdb/tree-page.js";
 import { EncryptedTables } from "./encrypted-tables.js";
 import { isCheckedAtStart, markDamaged } from "./lmdb-page-file.js";
 import { type DamageOptions, LmdbTables, type Tables } from "./lmdb-tables.js";
@@ -25,18 +26,23 @@ const notice =
   "This store of a QuorumFS DataNode is encrypted. Do not move or delete it.\n" +
   "Start the node with a release that knows --encrypt-with, and with the key.\n";
 
+interface OpenOptions extends DamageOptions {
+  readonly directory: string;
+  /** Undefined for a plaintext store. */
+  readonly keys: DataKeys | undefined;
+  /** Whether the store gives space back by itself. Default: true. */
+  readonly shrinks?: boolean;
+}
+
 /**
  * Opens or creates a store's tables.
- * @param options.keys undefined for a plaintext store
  * @throws QuorumError
  */
-export function openTables(
-  options: DamageOptions & { readonly directory: string; readonly keys: DataKeys | undefined },
-): Tables {
+export function openTables(options: OpenOptions): Tables {
   const { directory, keys } = options;
   if (!keys) {
     if (isEncrypted(directory)) throw keyNeededError(directory);
-    return new ShrinkingTables(directory, options).start();
+    return openLmdb(directory, options);
   }
   // A copy from before the store was encrypted holds plaintext.
   removeUnfinishedCopy(directory);
@@ -86,15 +92,20 @@ export function keyNeededError(directory: string): QuorumError {
   return new QuorumError({ code: "permission_denied", message });
 }
 
+function openLmdb(directory: string, options: OpenOptions): ShrinkingTables {
+  const tables = new ShrinkingTables(directory, options);
+  return options.shrinks === false ? tables : tables.start();
+}
+
 /** Damage to our own tree is treated like damage to LMDB's pages. */
-function openEncrypted(directory: string, keys: DataKeys, options: DamageOptions): EncryptedTables {
+function openEncrypted(directory: string, keys: DataKeys, options: OpenOptions): EncryptedTables {
   const path = join(directory, "data.mdb");
   const isChecked = isCheckedAtStart(path);
-  const lmdb = new ShrinkingTables(directory, options).start();
+  const lmdb = openLmdb(directory, options);
   let damage: QuorumError | undefined;
-  const onDamage = (cause: QuorumError): QuorumError => {
+  const onDamage = (cause: QuorumError, place: DamagePlace): QuorumError => {
     if (damage) return damage;
-    damage = markDamaged(path, cause);
+    damage = markDamaged(path, cause, place);
     options.onDamage?.(damage);
     return damage;
   };

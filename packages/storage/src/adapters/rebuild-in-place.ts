@@ -7,9 +7,10 @@ import { randomBytes } from "node:crypto";
 import { closeSync, fdatasyncSync, fstatSync, ftruncateSync, openSync } from "node:fs";
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import { RowCipher } from "../encryption/row-cipher.js";
-import { commitIn, findTreeDamage, metaPages } from "../lmdb/tree-check.js";
+import { commitIn, findTreeDamage, metaPages, type PageFile } from "../lmdb/tree-check.js";
 import { encryptedWrites } from "../rebuild/encrypted-tree.js";
 import { appendCommit } from "../rebuild/lmdb-commit.js";
+import type { CommitOptions } from "../rebuild/page-writer.js";
 import type { PlacedWrite } from "../rebuild/shared-leaves.js";
 import { findCommits } from "../salvage/found-commits.js";
 import { highestTxnIn } from "../salvage/page-scan.js";
@@ -32,21 +33,33 @@ export function rebuildInPlace(
   const rows = encryptedRows && cipher ? encryptedWrites(writes, encryptedRows, cipher) : writes;
   const highestTxn = Math.max(highestTxnIn(pages), ...findCommits(pages).commits.map(({ txn }) => txn));
   const endPage = Math.max(metaPages, pages.pages);
+  commitInPlace({ path, pageBytes: pages.pageBytes, highestTxn, endPage }, (options, fileNow) => {
+    const metas = appendCommit(rows, options);
+    const damage = findTreeDamage(withCheckProgress(fileNow(), pages.onProgress), commitIn(metas));
+    if (damage) throw damage;
+    beforeSwitch?.();
+    return metas;
+  });
+}
+
+/** @param write appends a commit's pages, and returns its meta pages. If it throws, the store stays as it was */
+export function commitInPlace(
+  target: Pick<CommitOptions, "highestTxn" | "endPage"> & { readonly path: string; readonly pageBytes: number },
+  write: (options: CommitOptions, fileNow: () => PageFile) => Buffer,
+): void {
+  const { path, pageBytes, highestTxn, endPage } = target;
   const descriptor = openSync(path, "r+");
   const { size } = fstatSync(descriptor);
-  const fileNow = () => pageFile(() => descriptor, pages.pageBytes);
+  const fileNow = () => pageFile(() => descriptor, pageBytes);
   const flush = () => fdatasyncSync(descriptor);
-  let position = endPage * pages.pageBytes;
+  let position = endPage * pageBytes;
   const append = (bytes: Buffer): void => {
     writeAllSync(descriptor, bytes, position);
     position += bytes.length;
   };
   let mayHaveSwitched = false;
   try {
-    const metas = appendCommit(rows, { file: fileNow(), highestTxn, endPage, append, flush });
-    const damage = findTreeDamage(withCheckProgress(fileNow(), pages.onProgress), commitIn(metas));
-    if (damage) throw damage;
-    beforeSwitch?.();
+    const metas = write({ file: fileNow(), highestTxn, endPage, append, flush }, fileNow);
     mayHaveSwitched = true;
     writeAllSync(descriptor, metas, 0);
     flush();

@@ -204,7 +204,7 @@ export class ShrinkingTables implements Tables {
 
   async #finish({ tables }: Copy): Promise<void> {
     const original = this.#original;
-    const differing = original.names().find((name) => original.table(name).count() !== tables.table(name).count());
+    const differing = original.names().find((name) => !original.mayHaveRows(name, tables.table(name).count()));
     if (differing !== undefined) {
       throw new QuorumError({ code: "internal", message: `the copy of table ${differing} has other rows` });
     }

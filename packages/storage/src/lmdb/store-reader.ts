@@ -13,6 +13,7 @@ import { type Snapshot, TreeReader } from "./tree-reader.js";
 const freePagesPerCommit = 4096;
 
 const emptyTree: Tree = { depth: 0, pages: 0, entries: 0, root: 0 };
+const aboveMostKeys = Buffer.alloc(8, 0xff);
 const lowestByte = Buffer.of(0);
 
 export interface StoreReaderOptions {
@@ -63,6 +64,11 @@ export class StoreReader {
     return { usedBytes: usedPages * file.pageBytes, reusableBytes: (file.pages - usedPages) * file.pageBytes };
   }
 
+  /** Whether the count of a table's rows may be too high. */
+  isMended(table: string): boolean {
+    return this.#commitView.trees.get(table)?.isMended === true;
+  }
+
   /** Like {@link refresh}, after the file was replaced by another one with the same rows. */
   reset(): void {
     this.#commitView = this.#readNewestCommit(undefined);
@@ -101,7 +107,7 @@ export class StoreReader {
     try {
       return this.#reader(table).checkForWrite(bufferOf(key), options);
     } catch (thrown) {
-      throw this.#report(thrown, table);
+      throw this.#report(thrown, { table, key });
     }
   }
 
@@ -110,7 +116,7 @@ export class StoreReader {
       const value = this.#reader(table).get(key);
       return value && Buffer.from(value);
     } catch (thrown) {
-      const error = this.#report(thrown, table);
+      const error = this.#report(thrown, { table, key });
       if (this.#options.rowChecks[table]) return Buffer.alloc(0);
       throw error;
     }
@@ -118,6 +124,7 @@ export class StoreReader {
 
   *#range(table: string, { start, end, reverse = false, reuseBuffer = false }: TableRange): Generator<Row> {
     let [from, to] = [bufferOf(start), end && bufferOf(end)];
+    let reached = reverse ? (to ?? aboveMostKeys) : from;
     try {
       commits: for (;;) {
         const commitView = this.#commitView;
@@ -126,6 +133,7 @@ export class StoreReader {
           for (let step = 0; step < endIndex - first; step += 1) {
             const index = reverse ? endIndex - 1 - step : first + step;
             const key = page.key(index);
+            reached = key;
             const value = reader.value(page, index);
             yield reuseBuffer ? { key, value } : { key: Buffer.from(key), value: Buffer.from(value) };
             if (commitView === this.#commitView) continue;
@@ -138,7 +146,7 @@ export class StoreReader {
         return;
       }
     } catch (thrown) {
-      throw this.#report(thrown, table);
+      throw this.#report(thrown, { table, key: reached });
     }
   }
 
@@ -171,9 +179,12 @@ export class StoreReader {
     }
   }
 
-  #report(thrown: unknown, table?: string): QuorumError {
+  #report(thrown: unknown, near?: { readonly table: string; readonly key: Uint8Array }): QuorumError {
     const damage = damageFrom(thrown);
-    if (table !== undefined) damage.message = `table ${table}: ${damage.message}`;
+    if (near) {
+      damage.message = `table ${near.table}: ${damage.message}`;
+      damage.place = { kind: "key", table: near.table, key: bufferOf(near.key).toString("latin1") };
+    }
     return this.#options.onDamage(damage);
   }
 }

@@ -217,7 +217,8 @@ class TreeCheck {
         const bounds = { low: undefined, high: undefined };
         entries = this.#visit({ page: tree.root, levels: tree.depth, bounds, compare, onEntry });
       }
-      if (entries !== tree.entries) throw new TreeDamage(`${entries} entries where there should be ${tree.entries}`);
+      if (tree.isMended ? entries > tree.entries : entries !== tree.entries)
+        throw new TreeDamage(`${entries} entries where there should be ${tree.entries}`);
     } catch (thrown) {
       const damage = damageFrom(thrown);
       damage.message = `${name}: ${damage.message}`;

@@ -61,7 +61,7 @@ function bitsOfOverflowHeader(file: PageFile, value: Overflow, txn: number): rea
 }
 
 /** Finds the bits that, when flipped, make the page pass its own checks. */
-function bitsOfPage(file: PageFile, expected: PageExpectation): readonly FileBit[] {
+export function bitsOfPage(file: PageFile, expected: PageExpectation): readonly FileBit[] {
   // A page beyond the end of the file means that the pointer is wrong, not the page.
   if (expected.page >= file.pages) return [];
   const bytes = file.read(expected.page, 1);
@@ -83,7 +83,7 @@ function bitsOfPage(file: PageFile, expected: PageExpectation): readonly FileBit
 /**
  * Finds the bits of a branch that, when flipped, change its pointer to `child` or the child's range so that it passes.
  */
-function bitsOfParent(
+export function bitsOfParent(
   file: PageFile,
   { child, parent }: { readonly child: PageExpectation; readonly parent: PageExpectation },
 ): readonly FileBit[] {
@@ -153,7 +153,7 @@ function isValidPage(bytes: Buffer, expected: PageExpectation): boolean {
   }
 }
 
-function withFlipped(file: PageFile, { page: flipped, bit }: FileBit): PageFile {
+export function withFlipped(file: PageFile, { page: flipped, bit }: FileBit): PageFile {
   return {
     pageBytes: file.pageBytes,
     pages: file.pages,

@@ -5,7 +5,7 @@
  * page    number 8 | txn 8 | unused 2 | flags 2 | lower 2 | upper 2 | offsets of nodes, 2 each | ... | nodes
  * value   number 8 | txn 8 | unused 2 | flags 2 | pages 4 | a value too large for a leaf, on these overflow pages
  * node    low 4 | flags 2 | key length 2 | key | value, of a leaf
- * tree    unused 4 | flags 2 | depth 2 | branch pages 8 | leaf pages 8 | overflow pages 8 | entries 8 | root 8
+ * tree    mark 4 | flags 2 | depth 2 | branch pages 8 | leaf pages 8 | overflow pages 8 | entries 8 | root 8
  * ```
  * `lower` and `upper` bound the free space in the middle; they and the offsets count from the end of the header. In a
  * leaf, `low` is the value's length. In a branch, `low` and the flags together hold the child's page number, and the
@@ -30,7 +30,15 @@ export class TreeDamage extends Error {
   readonly path: PageExpectation[] = [];
   /** Set if the damage is in the header of this value's overflow pages. */
   overflow: Overflow | undefined;
+  place: DamagePlace | undefined;
 }
+
+/** Where a read or a write has met damage. It is stored in the clear, so it has no key of an encrypted store. */
+export type DamagePlace =
+  /** In the leaf of this key, which is in Latin-1, or near it. */
+  | { readonly kind: "key"; readonly table: string; readonly key: string }
+  /** In a node of an encrypted tree. */
+  | { readonly kind: "node"; readonly row: number; readonly ancestors: readonly number[] };
 
 /** A page's number, and what its place in the tree requires of it. */
 export interface PageExpectation {
@@ -72,7 +80,12 @@ export interface Tree {
   readonly pages: number;
   readonly entries: number;
   readonly root: number;
+  /** Set if a mend has taken rows from it. It may not have known how many, so `entries` may be too high. */
+  readonly isMended?: boolean;
 }
+
+/** "MEND", in a field that LMDB keeps, but uses only for tables with duplicate keys. Part of the storage format. */
+export const mendedMark = 0x444e454d;
 
 export const treeBytes = 48;
 
@@ -87,13 +100,15 @@ export const treeFlags = { bytes: 0x0000, numbers: 0x0008 } as const;
 export function treeAt(bytes: Buffer, offset: number, flags: number = treeFlags.bytes): Tree {
   if (bytes.readUInt16LE(offset + 4) !== flags) throw new TreeDamage("a tree with the wrong key type");
   const depth = bytes.readUInt16LE(offset + 6);
-  const entries = numberAt(bytes, offset + 32);
+  const isMended = bytes.readUInt32LE(offset) === mendedMark;
+  const entries = isMended && depth === 0 ? 0 : numberAt(bytes, offset + 32);
   if (depth > depthMax) throw new TreeDamage("a tree that is impossibly deep");
   if ((depth === 0) !== (entries === 0)) throw new TreeDamage(`a tree of depth ${depth} with ${entries} entries`);
   return {
     depth,
     pages: bytes.readUInt32LE(offset + 8) + bytes.readUInt32LE(offset + 16) + bytes.readUInt32LE(offset + 24),
     entries,
+    isMended,
     // An empty tree has no root.
     root: depth === 0 ? 0 : numberAt(bytes, offset + 40),
   };

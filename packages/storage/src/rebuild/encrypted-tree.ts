@@ -63,7 +63,8 @@ class TreeWriter implements DamagedTree<ExternalValue> {
     }
     const { root = 0 } = builder.finish();
     this.#add(encodeRoot({ treeState: { root, nextRow: this.#nextRow }, tables }), rootRow);
-    for (const row of this.#rows.rows()) if (this.#used.has(rowNumberOf(row.key) ?? rootRow)) yield { table: rowsTable, ...row };
+    for (const row of this.#rows.rows())
+      if (this.#used.has(rowNumberOf(row.key) ?? rootRow)) yield { table: rowsTable, ...row };
     yield* this.#added;
   }
 

@@ -52,8 +52,15 @@ class CommitWriter implements DamagedTree<Overflow> {
   }
 
   share(page: number, value: Uint8Array): Overflow | undefined {
-    const overflow = { kind: "overflow", page, bytes: value.length, pages: this.#writer.pagesFor(value.length) } as const;
-    const isClaimed = Array.from({ length: overflow.pages }, (_, index) => this.#claimed.has(page + index)).includes(true);
+    const overflow = {
+      kind: "overflow",
+      page,
+      bytes: value.length,
+      pages: this.#writer.pagesFor(value.length),
+    } as const;
+    const isClaimed = Array.from({ length: overflow.pages }, (_, index) => this.#claimed.has(page + index)).includes(
+      true,
+    );
     const isSound = () =>
       overflowValue(this.#file, overflow).equals(value) &&
       isOverflowHeader(this.#file.read(page, 1), overflow, this.#writer.txn);

@@ -4,7 +4,16 @@ import { assert } from "@quorumfs/core";
 import { newMetaPage } from "../lmdb/meta-page.js";
 import { runsOf } from "../lmdb/page-set.js";
 import { metaPages, type PageFile } from "../lmdb/tree-check.js";
-import { nodeHeaderBytes, type Overflow, overflowBytes, overflowNodeFlag, pageFlags, pageHeaderBytes, subTreeNodeFlag, treeBytes } from "../lmdb/tree-page.js";
+import {
+  nodeHeaderBytes,
+  type Overflow,
+  overflowBytes,
+  overflowNodeFlag,
+  pageFlags,
+  pageHeaderBytes,
+  subTreeNodeFlag,
+  treeBytes,
+} from "../lmdb/tree-page.js";
 import type { Child } from "../tree/tree-update.js";
 import { BranchBuilder } from "./branch-builder.js";
 import type { Part, Row } from "./shared-leaves.js";

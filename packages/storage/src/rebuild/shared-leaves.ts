@@ -63,7 +63,12 @@ export function partsOfTables<Shared>(
     draft.run = undefined;
   };
   for (const { table, key: keyBytes, value: bytes, place = {}, isFinal } of writes) {
-    const draft: TableDraft<Shared> = drafts.get(table) ?? { leaves: [], kept: new Map(), others: new Map(), run: undefined };
+    const draft: TableDraft<Shared> = drafts.get(table) ?? {
+      leaves: [],
+      kept: new Map(),
+      others: new Map(),
+      run: undefined,
+    };
     drafts.set(table, draft);
     const key = Buffer.from(keyBytes).toString("latin1");
     const shared = bytes && place.value !== undefined ? tree.share(place.value, bytes) : undefined;
@@ -85,7 +90,10 @@ function bitsOf<Shared>(rows: readonly Row<Shared>[], leaf: readonly Row<Shared>
   return indexes.length === rows.length ? indexes.reduce((bits, index) => bits | (1n << BigInt(index)), 0n) : undefined;
 }
 
-function* partsOf<Shared>({ leaves, kept, others }: TableDraft<Shared>, tree: DamagedTree<Shared>): Generator<Part<Shared>> {
+function* partsOf<Shared>(
+  { leaves, kept, others }: TableDraft<Shared>,
+  tree: DamagedTree<Shared>,
+): Generator<Part<Shared>> {
   const descending = [...others.keys()].sort().reverse();
   const takeUntil = (isEnd: (key: string) => boolean) => descending.splice(descending.findLastIndex(isEnd) + 1);
   const changed = (rows: readonly Row<Shared>[], keys: readonly string[]): Row<Shared>[] => {

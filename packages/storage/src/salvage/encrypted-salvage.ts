@@ -286,7 +286,7 @@ function childFor({ keys, children }: Branch, key: string): number | undefined {
 }
 
 /** The part of a range of the tree that belongs to one table, in that table's keys. */
-function partOf({ start, end }: LostRange, table: number): readonly LostRange[] {
+export function partOf({ start, end }: LostRange, table: number): readonly LostRange[] {
   const [first = 0, last = Infinity] = [start[0], end?.[0]];
   if (first > table || last < table) return [];
   return [

@@ -11,6 +11,7 @@ import type { RowCheck } from "../lmdb/page-cache.js";
 import { PageSet } from "../lmdb/page-set.js";
 import { type Commit, freePagesOf, metaPages, tablesOf, unlessDamaged } from "../lmdb/tree-check.js";
 import { compareBytes, numberAt, pageFlags, pageHeaderBytes, type Tree, TreePage } from "../lmdb/tree-page.js";
+import { rowsTable } from "../tree/tree-root.js";
 import { byKey, chainedNodes, judgeNodes, type LeafNode, listedNodes, nodeAt, rowOfNode } from "./damaged-leaf.js";
 import { unreachedPages } from "./page-scan.js";
 import {
@@ -233,7 +234,8 @@ class LmdbSalvage {
   #findOrphans(parents: readonly TableSearch[]): readonly Orphan<TableSearch | undefined>[] {
     const [candidates, branches, ids] = [new PageSet(), new PageSet(), new PageSet()];
     const nodesOf = (number: number) => listedNodes(this.#file.read(number, 1), allKeys) ?? [];
-    const rowsOf = (nodes: readonly (LeafNode | undefined)[]) => nodes.flatMap((node) => (node ? [this.#rowOf(node)] : []));
+    const rowsOf = (nodes: readonly (LeafNode | undefined)[]) =>
+      nodes.flatMap((node) => (node ? [this.#rowOf(node)] : []));
     const lastPage = Math.min(this.#commit.lastPage, this.#file.pages - 1);
     for (let number = metaPages; this.#free && number <= lastPage; number += 1) {
       if (this.#reached.has(number) || this.#free.has(number)) continue;
@@ -266,8 +268,10 @@ class LmdbSalvage {
   #finish(search: TableSearch): SalvagedTable {
     const { tree, check, leaves, lost, doubtful, headlessLeaves, misplaced } = search;
     for (const { range, nodes } of headlessLeaves) {
-      // Any nodes beyond the table's count are remains.
-      const rows = nodes.slice(0, Math.max(0, tree.entries - search.rowCount)).map((node) => this.#rowOf(node));
+      // Any nodes beyond the table's count are remains. After a mend, the count may be too high to tell.
+      const rows = nodes
+        .slice(0, tree.isMended ? 0 : Math.max(0, tree.entries - search.rowCount))
+        .map((node) => this.#rowOf(node));
       const intact = rows.filter((row) => check?.(row.key, row.value()) ?? true).sort(byKey);
       const leaf = spanOf(intact);
       if (leaf) leaves.push(leaf);
@@ -275,6 +279,8 @@ class LmdbSalvage {
       // With several such leaves, the remains in one could make up for the losses in another.
       (headlessLeaves.length > 1 ? lost : doubtful).push(range);
     }
+    // A mend leaves the pages of the rows that it drops. An encrypted tree still names those rows, so they are looked for.
+    if (tree.isMended && search.name === rowsTable) lost.push(allKeys);
     const table = tableOfLeaves(leaves, search.rowCount === tree.entries ? lost : [...lost, ...doubtful]);
     return withChanges(table, new Map([...misplaced].filter(([key]) => !table.get(Buffer.from(key, "latin1")))));
   }

@@ -107,10 +107,7 @@ export function spanOf(rows: readonly LeafRow[]): SalvagedSpan | undefined {
 }
 
 /** The leaves that lie within the range of a lost branch. None if two overlap, since one of them would be outdated. */
-export function leavesWithin<Leaf extends KeySpan>(
-  range: LostRange,
-  candidates: readonly Leaf[],
-): readonly Leaf[] {
+export function leavesWithin<Leaf extends KeySpan>(range: LostRange, candidates: readonly Leaf[]): readonly Leaf[] {
   const leaves = candidates.filter(({ first, last }) => isInRange(first, range) && isInRange(last, range));
   leaves.sort((a, b) => Buffer.compare(a.first, b.first));
   const overlaps = leaves.some(({ last }, index) => (leaves[index + 1]?.first.compare(last) ?? 1) <= 0);
@@ -135,6 +132,11 @@ export function tableOfLeaves(unsorted: readonly SalvagedSpan[], lost: readonly 
       return leaves[low]?.get(Buffer.from(key))?.value();
     },
   };
+}
+
+export function withLost(table: SalvagedTable, range: LostRange): SalvagedTable {
+  const key = soleKeyOf(range);
+  return key && table.get(key) ? table : { ...table, lost: joinedRanges([...table.lost, range]) };
 }
 
 /** @param changes newer values by key in Latin-1; undefined removes the row */

@@ -8,6 +8,7 @@
  */
 import { Buffer } from "node:buffer";
 import { QuorumError } from "@quorumfs/core";
+import type { DamagePlace } from "../lmdb/tree-page.js";
 import type { LeafChanges, TreeChange } from "./node-change.js";
 import { decodeNode, encodeNode, type Leaf, type ExternalValue, lowerBound, type TreeNode } from "./tree-node.js";
 import { type FetchableTree, TreePrefetch } from "./tree-prefetch.js";
@@ -16,12 +17,14 @@ import { TreeUpdate } from "./tree-update.js";
 /** Nodes per cache generation, 16 MiB. There are at most two generations. */
 const cachedMax = 2048;
 
+export type NodePlace = Extract<DamagePlace, { kind: "node" }>;
+
 /** The underlying unordered row store. */
 export interface TreeRows {
   /** @returns undefined if the row is missing or unreadable; a returned row may be partly damaged */
   read(id: number): Buffer | undefined;
   /** Called if a node is damaged. @returns the error to throw */
-  onDamage?(error: QuorumError): QuorumError;
+  onDamage?(error: QuorumError, place: NodePlace): QuorumError;
 }
 
 /** The state needed to reopen a tree. */
@@ -141,6 +144,35 @@ export class OrderedTree {
     for (let key: string | undefined = ""; key !== undefined;) key = this.#leafAt(key).upper;
   }
 
+  /**
+   * Treats a leaf that cannot be read as empty. The next change within its bounds makes that durable.
+   *
+   * @returns its bounds; undefined if the node is sound, a branch, or not at that place
+   */
+  giveUpLeaf({ row, ancestors }: NodePlace): Omit<FoundLeaf, "leaf"> | undefined {
+    const read = (id: number): TreeNode | undefined => {
+      const bytes = this.#rows.read(id);
+      return bytes && decodeNode(bytes);
+    };
+    let lower: string | undefined;
+    let upper: string | undefined;
+    for (let node = read(this.#state.root); node?.kind === "branch";) {
+      const index = node.children.findIndex((child) => child === row || ancestors.includes(child));
+      const id = node.children[index];
+      if (id === undefined) break;
+      if (index > 0) lower = node.keys[index];
+      upper = node.keys[index + 1] ?? upper;
+      const child = read(id);
+      // All children of a branch are of one kind.
+      if (id === row && !child && node.children.some((sibling) => read(sibling)?.kind === "leaf")) {
+        this.#dirtyNodes.set(row, emptyLeaf);
+        return { lower, upper };
+      }
+      node = child;
+    }
+    return undefined;
+  }
+
   /** Call once all changes so far are durable. */
   markDurable(): void {
     for (const [id, node] of this.#dirtyNodes) this.#cache(id, node);
@@ -181,9 +213,19 @@ export class OrderedTree {
     if (cached) return cached;
     const row = this.#oldCache.has(id) ? undefined : this.#rows.read(id);
     const node = this.#oldCache.get(id) ?? (row && decodeNode(row));
-    if (!node) throw this.#rows.onDamage?.(damagedRowError(id)) ?? damagedRowError(id);
+    if (!node) throw this.#rows.onDamage?.(damagedRowError(id), this.#placeOf(id)) ?? damagedRowError(id);
     this.#cache(id, node);
     return node;
+  }
+
+  /** The branches above a node were read just before it, so they are in memory. */
+  #placeOf(row: number): NodePlace {
+    const nodes = [...this.#dirtyNodes, ...this.#youngCache, ...this.#oldCache];
+    const parentOf = (id: number) =>
+      nodes.find(([, node]) => node.kind === "branch" && node.children.includes(id))?.[0];
+    const ancestors: number[] = [];
+    for (let id = parentOf(row); id !== undefined; id = parentOf(id)) ancestors.push(id);
+    return { kind: "node", row, ancestors };
   }
 
   #cache(id: number, node: TreeNode): void {

@@ -241,7 +241,7 @@ test("a large encrypted store reports a damaged page, and is corrected at the ne
   const leaf = stepTo(readStore(join(directory, "encrypted")), { table: "encrypted", at: Buffer.alloc(6) });
   flipInFile(path, countBit(leaf));
   enlarge(path);
-  expect(() => openLmdbDisk({ directory, keys: testKeys() })).toThrow("the next start checks the whole store");
+  expect(() => openLmdbDisk({ directory, keys: testKeys() })).toThrow("the next start checks the store");
   const restarted = openLmdbDisk({ directory, keys: testKeys() });
   expect(absentKeys(restarted.table("records"))).toEqual([]);
   await restarted.close();

@@ -1,16 +1,17 @@
-/** Rebuilds a DataNode's damaged store on disk, and says what that has cost. */
+/** Mends or rebuilds a DataNode's damaged store on disk, and says what that has cost. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { type Disk, type Log, QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
-import { type DamagedStoreOptions, occasionally, openLmdbDisk, rebuildStore } from "@quorumfs/storage";
+import { type DamagedStoreOptions, mendStore, occasionally, openLmdbDisk, rebuildStore } from "@quorumfs/storage";
 import { describeKey } from "../../store/records/record-key.js";
 import type { EarlierEvent } from "../../observe/event-outbox.js";
 import { voteRowChecks } from "../../store/records/row-checks.js";
 import { rowSearch } from "../../store/records/row-search.js";
 import { type IdentityCopy, identityCopyOf } from "../identity-copy.js";
-import { planRebuild, rebuildRowChecks } from "../rebuild-plan.js";
+import { mayLose, noteMendedRecords } from "../mended-store.js";
+import { planRebuild, rebuildRowChecks, type RecordLoss } from "../rebuild-plan.js";
 
 /** In the store's directory: a CRC-32 in decimal, a space, and an {@link IdentityCopy} as JSON. */
 const identityFile = "identity";
@@ -30,7 +31,10 @@ export async function rebuildDamagedStore(
   const { message: reason } = QuorumError.from(cause);
   const canOpen = await opens({ directory, keys, log });
   const identityCopy = await readIdentityCopy(directory);
-  const onProgress = occasionally((fields) => log.info("store.rebuild-progress", { directory, ...fields }), () => performance.now());
+  const onProgress = occasionally(
+    (fields) => log.info("store.rebuild-progress", { directory, ...fields }),
+    () => performance.now(),
+  );
   const store = { directory, keys, rowChecks: rebuildRowChecks, search: rowSearch, onProgress };
   const { plan, original } = await rebuildStore(store, (damaged) => {
     // Whatever has stopped the start, it is not in this store.
@@ -43,20 +47,39 @@ export async function rebuildDamagedStore(
       "Keep the whole data directory: `quorumfs salvage` writes out the files in it. See RECOVERY.md";
     throw new QuorumError({ code: "corrupt", message, cause });
   });
-  const { lostKeys, lostRanges, isOnlyCopy, damage } = plan;
+  const outcome = hasLoss(plan) ? "some records were destroyed" : "all records are intact";
+  const whereabouts = original ? `the original is in ${original}` : "there was no room to keep the original";
+  const message = `rebuilt its damaged store; ${outcome}, and ${whereabouts}`;
+  return report(plan, { message, fields: { ...(original && { original }), damage: plan.damage[0] ?? reason } }, log);
+}
+
+/** @returns whether the closed store had a bad leaf, and can now be opened without a rebuild */
+export function mendDamagedStore(
+  options: Pick<DamagedStoreOptions, "directory" | "keys"> & { readonly log: Log },
+): Promise<boolean> {
+  return mendStore({ ...options, rowChecks: voteRowChecks, mayLose });
+}
+
+/** Call it before each start of the node. @returns the events to report */
+export async function finishMend(disk: Disk, log: Log): Promise<readonly EarlierEvent[]> {
+  const loss = await noteMendedRecords(disk);
+  if (!loss) return [];
+  const message = `rebuilt a damaged page of its store${hasLoss(loss) ? "; some records were destroyed" : ""}`;
+  return report(loss, { message, fields: { damage: loss.damage[0] ?? "" } }, log);
+}
+
+function hasLoss({ lostKeys, lostRanges }: RecordLoss): boolean {
+  return lostKeys.length + lostRanges.length > 0;
+}
+
+function report(loss: RecordLoss, event: Omit<EarlierEvent, "kind">, log: Log): readonly EarlierEvent[] {
+  const { lostKeys, lostRanges, isOnlyCopy } = loss;
   for (const key of lostKeys) log.error("record.lost", describeKey(key));
   for (const { start, end } of lostRanges)
     log.error("records.range-lost", { from: describeKey(start), to: end && describeKey(end) });
   const counts = { files: lostKeys.length, ranges: lostRanges.length };
-  const hasLoss = counts.files + counts.ranges > 0;
-  const outcome = hasLoss ? "some records were destroyed" : "all records are intact";
-  const whereabouts = original ? `the original is in ${original}` : "there was no room to keep the original";
-  const rebuilt: EarlierEvent = {
-    kind: "store.rebuilt",
-    message: `rebuilt its damaged store; ${outcome}, and ${whereabouts}`,
-    fields: { ...(original && { original }), damage: damage[0] ?? reason, ...counts },
-  };
-  if (!hasLoss || !isOnlyCopy) return [rebuilt];
+  const rebuilt: EarlierEvent = { ...event, kind: "store.rebuilt", fields: { ...event.fields, ...counts } };
+  if (!hasLoss(loss) || !isOnlyCopy) return [rebuilt];
   const message = `damage has destroyed the only records of files: ${counts.files}, and of ranges of names: ${counts.ranges}; run quorumfs recover report`;
   return [rebuilt, { kind: "records.lost", message, fields: counts }];
 }
@@ -76,7 +99,9 @@ export async function saveIdentityCopy(options: {
   }
 }
 
-async function opens(options: Pick<DamagedStoreOptions, "directory" | "keys"> & { readonly log: Log }): Promise<boolean> {
+async function opens(
+  options: Pick<DamagedStoreOptions, "directory" | "keys"> & { readonly log: Log },
+): Promise<boolean> {
   try {
     await openLmdbDisk({ ...options, rowChecks: voteRowChecks }).close();
     return true;

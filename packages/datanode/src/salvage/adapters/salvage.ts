@@ -40,7 +40,11 @@ export interface SalvageOptions {
   readonly onFinding: (finding: Finding) => Promise<void>;
   readonly onProgress: (summary: SalvageSummary) => void;
   /** Called every few seconds while a large store is read, before the first file is written. */
-  readonly onReading?: (progress: { readonly directory: string; readonly step: string; readonly percent: number }) => void;
+  readonly onReading?: (progress: {
+    readonly directory: string;
+    readonly step: string;
+    readonly percent: number;
+  }) => void;
   readonly signal: CancelSignal;
 }
 
@@ -73,7 +77,10 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
           keys: keys.get(store.home),
           rowChecks: voteRowChecks,
           search: rowSearch,
-          onProgress: occasionally((progress) => options.onReading?.({ directory: store.directory, ...progress }), () => performance.now()),
+          onProgress: occasionally(
+            (progress) => options.onReading?.({ directory: store.directory, ...progress }),
+            () => performance.now(),
+          ),
           onLateDamage: () => void failing.add(store.directory),
         });
         opened.push(tables);
@@ -105,7 +112,10 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
       const newDraft = () => output.newDraft();
       await new Salvager({ records, chunks, newDraft, withVersions, onFinding, onFile, signal }).run();
       for (const directory of failing)
-        await onFinding({ kind: "lost", reason: `pages of ${directory} went bad meanwhile, so files may be missing; try again` });
+        await onFinding({
+          kind: "lost",
+          reason: `pages of ${directory} went bad meanwhile, so files may be missing; try again`,
+        });
       for (const store of remains.stores.filter((one, at) => stampOf(one) !== stampsBefore[at])) {
         const reason = `${store.directory} has changed meanwhile, so files may be missing; stop its server, and try again`;
         await onFinding({ kind: "possibly old", reason });

@@ -1,0 +1,211 @@
+/**
+ * Mends a large store at the place where its last run met damage, so that one bad leaf does not cost the hours of a
+ * rebuild. It reads a few leaves, and the list of free pages.
+ *
+ * Each step leaves a store that is safe to open: first the rows that may be outdated are set aside, then a note of the
+ * loss is committed (`mend-notes.ts`), and only then does the leaf go. After a crash, the damage is found again.
+ */
+import { Buffer } from "node:buffer";
+import { randomBytes } from "node:crypto";
+import { closeSync, existsSync, openSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { type Disk, type Log, QuorumError } from "@quorumfs/core";
+import { lockDirectory } from "@quorumfs/platform";
+import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
+import { RowCipher } from "../encryption/row-cipher.js";
+import { freePagesOf, newestCommit, tablesOf } from "../lmdb/tree-check.js";
+import { type DamagePlace, TreeDamage } from "../lmdb/tree-page.js";
+import { type BadLeaf, badLeafNear, type SuspectTable } from "../mend/bad-leaf.js";
+import { appendLeafCommit, requireReplaceable } from "../mend/leaf-commit.js";
+import { type LostRows, mendNotesTable, noteWrite } from "../mend/mend-notes.js";
+import { isInRange, type RowChecks } from "../salvage/salvaged-table.js";
+import { decodeNode } from "../tree/tree-node.js";
+import { rowKeyBytes, rowKeyOf, rowsTable } from "../tree/tree-root.js";
+import { tolerantPages } from "./damaged-store.js";
+import { EncryptedTables } from "./encrypted-tables.js";
+import { checkLmdbHeader } from "./lmdb-header.js";
+import { checkedAtStartBytesMax, markDamaged, pageFile, readMark, removeMark } from "./lmdb-page-file.js";
+import type { LmdbWrite, Tables } from "./lmdb-tables.js";
+import { isEncrypted, openTables } from "./open-tables.js";
+import { commitInPlace } from "./rebuild-in-place.js";
+import { isBeingRebuilt, setRowsAside } from "./rebuild-store.js";
+
+/** More bad leaves side by side suggest a failing disk, whose store is better read as a whole. */
+const leavesMax = 32;
+
+/** A leaf of LMDB may lead to a hundred rows of an encrypted tree, which a rebuild would find without it. */
+const lostEncryptedRowsMax = 16;
+
+const noteKeyBytes = 8;
+
+export interface MendOptions {
+  /** Of a closed store. */
+  readonly directory: string;
+  readonly keys?: DataKeys | undefined;
+  readonly rowChecks: RowChecks;
+  /**
+   * Whether the owner can go on with a note that this table has lost rows, and with a count of its rows that is too high.
+   *
+   * @param tables without the writes that are only in the journal
+   */
+  readonly mayLose: (table: string, tables: Pick<Disk, "table">) => boolean;
+  readonly log: Log;
+}
+
+/**
+ * After each start, the store's owner must act on {@link mendNotesIn} before it takes any key for absent.
+ *
+ * @returns false if nothing is known to be damaged, or if the start has to check the whole store
+ * @throws QuorumError `unavailable`: the store is in use
+ */
+export async function mendStore(options: MendOptions): Promise<boolean> {
+  const { directory, keys, log } = options;
+  const path = join(directory, keys ? "encrypted" : "", "data.mdb");
+  const mark = readMark(path);
+  // A small store is rebuilt as quickly, and that can save a few more rows.
+  if (!mark || !existsSync(path) || statSync(path).size <= checkedAtStartBytesMax) return false;
+  if (isBeingRebuilt(directory) || existsSync(join(directory, "plain")) || (!keys && isEncrypted(directory)))
+    return false;
+  const unlock = lockDirectory(directory);
+  try {
+    checkLmdbHeader(path);
+    // With the mark, opening the tables would check them all.
+    removeMark(path);
+    await new Mender(options, path, mark.damage).run(mark.place);
+    log.warn("store.mended", { directory, damage: mark.damage });
+    return true;
+  } catch (cause) {
+    markDamaged(path, new Error(mark.damage));
+    log.warn("store.not-mended", { directory, reason: QuorumError.from(cause).message });
+    return false;
+  } finally {
+    unlock();
+  }
+}
+
+class Mender {
+  readonly #options: MendOptions;
+  readonly #path: string;
+  readonly #damage: string;
+
+  constructor(options: MendOptions, path: string, damage: string) {
+    this.#options = options;
+    this.#path = path;
+    this.#damage = damage;
+  }
+
+  async run(place: DamagePlace): Promise<void> {
+    if (place.kind === "key")
+      return this.#finish(await this.#mendLeavesNear(place.table, Buffer.from(place.key, "latin1")));
+    // LMDB cannot even remove a row whose pages are damaged.
+    const isMended = await this.#mendLeavesNear(rowsTable, rowKeyOf(place.row));
+    const isDropped = await this.#withTables(
+      (tables) =>
+        tables instanceof EncryptedTables && tables.dropDamagedLeaf(place, (lost) => this.#noteOf(tables, lost)),
+    );
+    return this.#finish(isMended || isDropped);
+  }
+
+  /** The owner should also hear of a mend that has lost no key. */
+  async #finish(isMended: boolean): Promise<void> {
+    if (!isMended) throw new TreeDamage("no leaf near the damage is bad");
+    await this.#withTables((tables) => tables.applySync([this.#noteOf(tables, [])]));
+  }
+
+  /** @returns whether any was bad */
+  async #mendLeavesNear(table: string, key: Buffer): Promise<boolean> {
+    for (let count = 0; count <= leavesMax; count += 1) {
+      const bad = this.#read(table, (suspect) => badLeafNear(suspect, key));
+      if (!bad) return count > 0;
+      requireReplaceable(bad);
+      // A missing row of an encrypted tree needs no note, since its node still names it.
+      if (this.#options.keys) requireFewLostRows(bad);
+      else if (bad.lost.length > 0) await this.#noteLoss(table, bad);
+      const { commit, file } = this.#read(table, (suspect) => suspect);
+      const target = {
+        path: this.#path,
+        pageBytes: file.pageBytes,
+        highestTxn: commit.txn,
+        endPage: commit.lastPage + 1,
+      };
+      commitInPlace(target, (options) => appendLeafCommit(table, bad, options));
+    }
+    throw new TreeDamage("too many bad leaves");
+  }
+
+  #noteLoss(table: string, { lost, unproven }: BadLeaf): Promise<void> {
+    return this.#withTables(async (tables) => {
+      const note = this.#noteOf(
+        tables,
+        lost.map((range) => ({ table, ...range })),
+      );
+      if (unproven.length > 0)
+        await setRowsAside(
+          this.#options,
+          unproven.map((row) => ({ table, ...row })),
+        );
+      tables.applySync([note]);
+    });
+  }
+
+  #noteOf(tables: Tables, lost: readonly LostRows[]): LmdbWrite {
+    const needed = lost.find(({ table }) => !this.#options.mayLose(table, tables));
+    if (needed) throw new TreeDamage(`table ${needed.table} has lost rows`);
+    return { ...noteWrite(tables, randomBytes(noteKeyBytes), { damage: this.#damage, lost }), table: mendNotesTable };
+  }
+
+  async #withTables<Result>(use: (tables: Tables) => Result | Promise<Result>): Promise<Result> {
+    const { directory, keys, rowChecks } = this.#options;
+    const tables = openTables({ directory, keys, rowChecks, shrinks: false });
+    try {
+      return await use(tables);
+    } finally {
+      await tables.close();
+    }
+  }
+
+  #read<Result>(table: string, use: (suspect: SuspectTable) => Result): Result {
+    const { keys, rowChecks } = this.#options;
+    const descriptor = openSync(this.#path, "r");
+    try {
+      const [file, tolerant] = [pageFile(() => descriptor), tolerantPages(this.#path, descriptor)];
+      const commit = newestCommit(file);
+      const tree = tablesOf(file, commit).get(table);
+      if (!tree) throw new TreeDamage(`table ${table} is missing`);
+      const { pages: free } = freePagesOf(file, commit);
+      return use({
+        file,
+        tolerant,
+        commit,
+        free,
+        tree,
+        check: rowChecks[table],
+        ...(keys && { isProven: proofBy(keys) }),
+      });
+    } finally {
+      closeSync(descriptor);
+    }
+  }
+}
+
+/** The row of a value never changes. That of a node does, and then its old pages become free. */
+function proofBy(keys: DataKeys): NonNullable<SuspectTable["isProven"]> {
+  const cipher = new RowCipher({ keys, salt: Buffer.alloc(saltBytes) });
+  return (key, value, where) => {
+    const text = cipher.decryptIntact(key, value);
+    return text !== undefined && (where === "pages in use" || !decodeNode(text));
+  };
+}
+
+/** Rows are numbered, so a range says how many it may have held. The first range holds the tree's root. */
+function requireFewLostRows({ lost, rows }: BadLeaf): void {
+  // A longer bound is the one just after a key.
+  const numberOf = (bound: Buffer) => bound.readUIntBE(0, rowKeyBytes) + bound.length - rowKeyBytes;
+  let count = 0;
+  for (const range of lost) {
+    const { start, end } = range;
+    count += start.length > 0 && end ? numberOf(end) - numberOf(start) : Infinity;
+    count -= rows.filter(({ key }) => isInRange(Buffer.from(key, "latin1"), range)).length;
+  }
+  if (count > lostEncryptedRowsMax) throw new TreeDamage("a leaf that may have led to many rows");
+}

@@ -1,0 +1,244 @@
+/** A large store that meets a bad leaf is mended there, without reading the rest. */
+import { createHash } from "node:crypto";
+import { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { type Disk, silentLog } from "@quorumfs/core";
+import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { countBit, inMemory, pathTo } from "@quorumfs/test-support/disks";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { testKeys } from "@quorumfs/test-support/test-keys";
+import { readDamagedStore } from "../../src/adapters/damaged-store.js";
+import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
+import { checkedAtStartBytesMax } from "../../src/adapters/lmdb-page-file.js";
+import { mendStore } from "../../src/adapters/mend-store.js";
+import { ShrinkingTables } from "../../src/adapters/shrinking-tables.js";
+import { mendNotesIn } from "../../src/mend/mend-notes.js";
+import { isInRange, isLost, type Place } from "../../src/salvage/salvaged-table.js";
+import { rowKeyOf } from "../../src/tree/tree-root.js";
+
+const [pageBytes, sectorBytes, rowCount] = [4096, 512, 1500];
+const range = (length: number, first = 0) => Array.from({ length }, (_, index) => first + index);
+const noise = (seed: string, bytes: number) => createHash("shake256", { outputLength: bytes }).update(seed).digest();
+const keyOf = (index: number) => Buffer.from(String(index).padStart(5, "0").padEnd(120, "k"));
+const isIntact = (key: Buffer, row: Buffer) =>
+  row.length > 4 && row.readUInt32LE() === crc32(row.subarray(4), crc32(key));
+const rowChecks = { records: isIntact };
+
+/** From 1,000 on, an encrypted store keeps each in a row of its own. */
+function recordOf(index: number, run = 1): Buffer {
+  const row = noise(`${index} ${run}`, index < 1000 ? 150 : 1100);
+  row.writeUInt32LE(crc32(row.subarray(4), crc32(keyOf(index))));
+  return row;
+}
+
+describe.each([
+  { kind: "a plain", keys: undefined, file: "data.mdb" },
+  { kind: "an encrypted", keys: testKeys(), file: "encrypted/data.mdb" },
+])("$kind store", ({ keys, file }) => {
+  let root: TemporaryDirectory;
+  let directory: string;
+  /** Where the key of each row is, and its value if that is elsewhere. */
+  const offsets: Record<string, Place[]> = {};
+  const open = () => openLmdbDisk({ directory, keys, rowChecks });
+  const mend = () => mendStore({ directory, keys, rowChecks, mayLose: (table) => table === "records", log: silentLog });
+
+  async function write(table: string, indexes: number[], valueOf: (index: number) => Buffer | undefined) {
+    const disk = open();
+    await disk.commit(indexes.map((index) => ({ table: disk.table(table), key: keyOf(index), value: valueOf(index) })));
+    await disk.close();
+  }
+
+  beforeAll(async () => {
+    root = await temporaryDirectory("quorumfs-");
+    directory = join(root.path, "sound");
+    for (const run of [0, 1]) await write("records", range(rowCount), (index) => recordOf(index, run));
+    await write("contents", range(200), (index) => noise(String(index), 3000));
+    using store = readDamagedStore({ directory, keys });
+    const inLmdb = new Map(
+      [...(store.file.encryptedRows?.rows() ?? [])].map(({ key, place }) => [key.join(), place.value ?? place.leaf]),
+    );
+    const offsetOf = (id = 0) => pageBytes * (keys ? inLmdb.get(rowKeyOf(id).join()) : id);
+    for (const table of store.tableNames)
+      offsets[table] = [...store.table(table).rows()].map(({ place }) => ({
+        leaf: offsetOf(place.leaf),
+        value: offsetOf(place.value),
+      }));
+    directory = join(root.path, "copy", "store");
+  });
+
+  afterAll(() => root.remove());
+
+  /** Makes a damaged copy that is too large to be checked at its start. */
+  function spoil(change: (bytes: Buffer) => void): void {
+    rmSync(join(root.path, "copy"), { recursive: true, force: true });
+    cpSync(join(root.path, "sound"), directory, { recursive: true });
+    const bytes = readFileSync(join(directory, file));
+    change(bytes);
+    writeFileSync(join(directory, file), bytes);
+    truncateSync(join(directory, file), checkedAtStartBytesMax + pageBytes);
+  }
+
+  const zero = (at: number, length = pageBytes) => spoil((bytes) => bytes.fill(0, at, at + length));
+
+  /** @returns whether a scan has met damage */
+  async function scan(table = "records", reverse = false): Promise<boolean> {
+    let disk: Disk | undefined;
+    try {
+      disk = open();
+      for (const _ of disk.table(table).range({ start: Buffer.of(0), reverse }));
+      return false;
+    } catch {
+      return true;
+    } finally {
+      await disk?.close();
+    }
+  }
+
+  /** Checks all trees, and fails if a record is outdated, or absent without a note. @returns the lost ones */
+  async function losses(): Promise<number[]> {
+    writeFileSync(join(directory, `${file}.damaged`), "");
+    const disk = open();
+    const noted = mendNotesIn(disk).flatMap(({ lost }) => lost);
+    const rows = range(rowCount).map((index) => disk.table("records").get(keyOf(index)));
+    await disk.close();
+    const lost = range(rowCount).filter((index) => !rows[index] || !recordOf(index).equals(rows[index]));
+    const isKnown = (index: number) =>
+      rows[index]
+        ? !isIntact(keyOf(index), Buffer.from(rows[index]))
+        : noted.some((one) => isInRange(keyOf(index), one));
+    expect(lost.filter((index) => !isKnown(index))).toEqual([]);
+    return lost;
+  }
+
+  test("loses at most the rows of a bad leaf, notes them, and takes writes again", async () => {
+    let mends = 0;
+    const rounds = range(isSoak ? 180 : 9);
+    for (const round of rounds) {
+      const [{ leaf }, sector] = [offsets["records"][100 + ((round * 97) % 800)], round % 9];
+      const [at, length] = sector === 8 ? [leaf, pageBytes] : [leaf + sector * sectorBytes, sectorBytes];
+      spoil((bytes) => bytes.fill(round % 2 === 0 ? 0 : noise(String(round), length), at, at + length));
+      if (!(await scan("records", round % 4 === 3))) continue;
+      expect({ round, isMended: await mend() }).toEqual({ round, isMended: true });
+      mends += 1;
+      const lost = await losses();
+      expect(lost.length).toBeLessThanOrEqual(keys ? 30 : sector % 8 === 0 ? 14 : 3);
+      await write("records", range(900), recordOf);
+      await write("records", lost, recordOf);
+      expect(await losses()).toEqual([]);
+    }
+    expect(mends).toBeGreaterThan(rounds.length / 2);
+  }, 600_000);
+
+  test("mends one place without reading another, and salvage knows of the loss", async () => {
+    spoil((bytes) =>
+      [200, 700].map((index) => offsets["records"][index].leaf).map((at) => bytes.fill(0, at, at + pageBytes)),
+    );
+    expect([await scan(), await mend(), await scan(), await mend(), await scan()]).toEqual([
+      true,
+      true,
+      true,
+      true,
+      false,
+    ]);
+    const lost = await losses();
+    expect(lost).toEqual(expect.arrayContaining([200, 700]));
+    using store = readDamagedStore({ directory, keys, rowChecks });
+    expect(store.damage).toEqual([]);
+    expect(range(rowCount).filter((index) => isLost(store.table("records"), keyOf(index)))).toEqual(lost);
+  });
+
+  test("keeps a write to the bad leaf that only its journal has", async () => {
+    zero(offsets["records"][500].leaf);
+    await write("records", [500], recordOf);
+    expect(await mend()).toBe(true);
+    expect(await losses()).not.toContain(500);
+  });
+
+  test("can replace a large value whose first sector is bad", async () => {
+    zero(offsets["contents"][100].value, sectorBytes);
+    await write("contents", [100], () => Buffer.from("new"));
+    expect(await mend()).toBe(true);
+    expect(await losses()).toEqual([]);
+    using store = readDamagedStore({ directory, keys });
+    expect([99, 100].map((index) => store.table("contents").get(keyOf(index)))).toEqual([
+      noise("99", 3000),
+      Buffer.from("new"),
+    ]);
+  });
+
+  test("leaves a table that must not lose rows to the rebuild", async () => {
+    zero(offsets["contents"][100].leaf);
+    expect([await scan("contents"), await mend()]).toEqual([true, false]);
+    expect(open).toThrow("is damaged");
+  });
+
+  if (keys) {
+    test.each([
+      [sectorBytes, 1],
+      [pageBytes, 3],
+    ])("reads the values as damaged that %i bad bytes in a leaf of LMDB have hit", async (bytes, lostMax) => {
+      zero(offsets["records"][1200].value, bytes);
+      expect([await scan(), await mend()]).toEqual([true, true]);
+      expect((await losses()).length).toBeLessThanOrEqual(lostMax);
+    });
+
+    test("leaves a leaf of LMDB that led to many rows to the rebuild", async () => {
+      using store = readDamagedStore({ directory: join(root.path, "sound"), keys });
+      zero([...store.file.encryptedRows.rows()].at(-100).place.leaf * pageBytes);
+      expect([await scan("contents"), await mend()]).toEqual([true, false]);
+    });
+    return;
+  }
+
+  const pathIn = (bytes: Buffer) => pathTo(inMemory(bytes), "records", keyOf(500));
+
+  test("sets the intact rows of a leaf without a header aside", async () => {
+    zero(offsets["records"][500].leaf, sectorBytes);
+    expect([await scan(), await mend()]).toEqual([true, true]);
+    using aside = readDamagedStore({ directory: join(directory, "../set-aside-1") });
+    const gone = (await losses()).filter((index) => !aside.table("records").get(keyOf(index))?.equals(recordOf(index)));
+    expect(gone.length).toBeLessThanOrEqual(2);
+  });
+
+  test("loses nothing to a flipped bit in a leaf", async () => {
+    spoil((bytes) => {
+      const bit = countBit(pathIn(bytes).at(-1));
+      bytes[bit >>> 3] ^= 1 << (bit & 7);
+    });
+    expect([await scan(), await mend(), await losses()]).toEqual([true, true, []]);
+  });
+
+  test.each([
+    ["is zeroed", (bytes: Buffer, { start }) => bytes.fill(0, start, start + pageBytes)],
+    [
+      "points to another leaf",
+      (bytes: Buffer, { node }) => bytes.writeUInt32LE(offsets["records"][9].leaf / pageBytes, node),
+    ],
+    [
+      "points to a value",
+      (bytes: Buffer, { node }) => bytes.writeUInt32LE(offsets["contents"][9].value / pageBytes, node),
+    ],
+    ["has a wrong key", (bytes: Buffer, { node }) => bytes.fill("z", node + 20, node + 30)],
+  ])("changes nothing if the branch above a good leaf %s", async (_, change) => {
+    spoil((bytes) => change(bytes, pathIn(bytes).at(-2)));
+    expect(await scan()).toBe(true);
+    const before = readFileSync(join(directory, file));
+    expect(await mend()).toBe(false);
+    expect(readFileSync(join(directory, file)).equals(before)).toBe(true);
+    expect(existsSync(join(directory, `${file}.damaged`))).toBe(true);
+  });
+
+  test("shrinks after a mend, and then counts its rows exactly again", async () => {
+    zero(offsets["records"][500].leaf);
+    expect([await scan(), await mend()]).toEqual([true, true]);
+    const lost = await losses();
+    truncateSync(join(directory, file), 4 * checkedAtStartBytesMax);
+    const tables = new ShrinkingTables(directory);
+    while (await tables.shrinkSome());
+    const count = tables.table("records").count();
+    await tables.close();
+    expect(count).toBe(rowCount - lost.length);
+  });
+});
