@@ -3,7 +3,7 @@
  * itself and the checksums of its blocks.
  */
 import { Buffer } from "node:buffer";
-import { blockBytes, dataShardSpan, type Scheme, schemeName, sizeOfShard, widthOf } from "@quorumfs/core";
+import { assert, blockBytes, dataShardSpan, type Scheme, schemeName, sizeOfShard, widthOf } from "@quorumfs/core";
 import { computeShards, crc32c } from "@quorumfs/platform";
 import {
   type ChunkFooter,
@@ -17,13 +17,18 @@ import {
 import { type ChunkKey, chunkKeyBytes, chunkKeyOf } from "../store/chunks/chunk-key.js";
 import { keyHashIn, keyHashOf } from "../store/chunks/chunk-name.js";
 import type { ChunkContent } from "../store/chunks/chunk.js";
+import { PackedEntries } from "./packed-entries.js";
+
+/** An entry for a file: its name as bytes, the index of its origin, and whether it has been read. */
+const entryOffsets = { origin: 32, isRead: 36, end: 37 } as const;
+const usualName = /^[0-9a-f]{64}$/;
 
 /** More than the longest footer. */
 const footerBytesMax = 8192;
 
 /** A directory of chunk files. */
 export interface FoundShelf {
-  readonly names: readonly string[];
+  names(): readonly string[];
   /** The file, or only its end. What cannot be read comes back as zeros, or is left out. */
   read(name: string, options?: { readonly lastBytes: number }): Promise<Buffer>;
 }
@@ -31,9 +36,6 @@ export interface FoundShelf {
 interface ChunkFile {
   readonly shelf: FoundShelf;
   readonly name: string;
-  isRead: boolean;
-  /** The next file with the same key. */
-  readonly other: ChunkFile | undefined;
 }
 
 export interface IdentifiedFile extends ChunkContent {
@@ -48,16 +50,19 @@ export interface ReadChunk {
 }
 
 export class FoundChunks {
-  /** By the first two digits of the hash, since one map holds at most 16 million entries, and then by the hash. */
-  readonly #files = new Map<string, Map<string, ChunkFile>>();
+  readonly #files = new PackedEntries(entryOffsets.end);
+  /** One for each shelf, and one for each file whose name does not fit into its entry. */
+  readonly #origins: { readonly shelf: FoundShelf; readonly name?: string }[] = [];
   #schemes: Promise<readonly Scheme[]> | undefined;
 
   constructor(shelves: Iterable<FoundShelf>) {
     for (const shelf of shelves) {
-      for (const name of shelf.names) {
-        const hash = keyHashIn(name);
-        const files = this.#files.get(hash.slice(0, 2)) ?? new Map<string, ChunkFile>();
-        this.#files.set(hash.slice(0, 2), files.set(hash, { shelf, name, isRead: false, other: files.get(hash) }));
+      const ofShelf = this.#origins.push({ shelf }) - 1;
+      for (const name of shelf.names()) {
+        const [entry, isUsual] = [Buffer.alloc(entryOffsets.end), usualName.test(name)];
+        entry.write(isUsual ? name : keyHashIn(name), "hex");
+        entry.writeUInt32LE(isUsual ? ofShelf : this.#origins.push({ shelf, name }) - 1, entryOffsets.origin);
+        this.#files.add(entry);
       }
     }
   }
@@ -86,26 +91,28 @@ export class FoundChunks {
 
   /** Says whose the files are that {@link read} has not needed. Those with a damaged footer are left out. */
   async *unread(): AsyncGenerator<IdentifiedFile> {
-    for (const files of this.#files.values()) {
-      for (const first of files.values()) {
-        for (let file: ChunkFile | undefined = first; file && !file.isRead; file = file.other) {
-          const end = await file.shelf.read(file.name, { lastBytes: footerBytesMax });
-          const length = footerBytesOf(end.subarray(-tailBytes));
-          const footer = length === undefined ? undefined : end.subarray(-length);
-          const keyBytes = footer && keyInFooter(footer);
-          const key = keyBytes && chunkKeyOf(keyBytes);
-          if (key) yield { name: file.name, key, ...contentInFooter(footer) };
-        }
-      }
+    for (const entry of this.#files.all()) {
+      if (entry[entryOffsets.isRead] === 1) continue;
+      const file = this.#fileOf(entry);
+      const end = await file.shelf.read(file.name, { lastBytes: footerBytesMax });
+      const length = footerBytesOf(end.subarray(-tailBytes));
+      const footer = length === undefined ? undefined : end.subarray(-length);
+      const keyBytes = footer && keyInFooter(footer);
+      const key = keyBytes && chunkKeyOf(keyBytes);
+      if (key) yield { name: file.name, key, ...contentInFooter(footer) };
     }
   }
 
   #take(keyBytes: Buffer): readonly ChunkFile[] {
-    const hash = keyHashOf(keyBytes);
-    const files: ChunkFile[] = [];
-    for (let file = this.#files.get(hash.slice(0, 2))?.get(hash); file; file = file.other) files.push(file);
-    for (const file of files) file.isRead = true;
-    return files;
+    const entries = this.#files.beginningWith(Buffer.from(keyHashOf(keyBytes), "hex"));
+    for (const entry of entries) entry[entryOffsets.isRead] = 1;
+    return entries.map((entry) => this.#fileOf(entry));
+  }
+
+  #fileOf(entry: Buffer): ChunkFile {
+    const origin = this.#origins[entry.readUInt32LE(entryOffsets.origin)];
+    assert(origin !== undefined, "each entry has an origin");
+    return { name: entry.toString("hex", 0, entryOffsets.origin), ...origin };
   }
 
   /** The shards say which schemes there are, also if no store does any more. */

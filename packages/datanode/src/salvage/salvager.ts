@@ -26,6 +26,9 @@ import type { StoredRecord } from "../store/records/record.js";
 import type { Finding } from "./finding.js";
 import type { FoundChunks, IdentifiedFile } from "./found-chunks.js";
 import type { FoundRecords } from "./found-records.js";
+import { PackedEntries } from "./packed-entries.js";
+
+const uploadHashBytes = 12;
 
 /** Each holds one chunk in memory. Several hide the time that the flush of a small file takes. */
 const filesAtOnce = 16;
@@ -72,7 +75,7 @@ interface Holes {
 export class Salvager {
   readonly #options: SalvagerOptions;
   /** The uploads that a record names, so that their chunks are accounted for. */
-  readonly #namedUploads = new Set<string>();
+  readonly #namedUploads = new PackedEntries(uploadHashBytes);
 
   constructor(options: SalvagerOptions) {
     this.#options = options;
@@ -202,8 +205,12 @@ export class Salvager {
       pageBytes.push(read.bytes);
     }
     const extents = pages ? decodeManifest(Buffer.concat(pageBytes)).extents : listed;
-    for (const { upload } of extents) this.#namedUploads.add(Buffer.from(upload).toString("hex"));
+    for (const { upload } of extents) if (!this.#isNamed(upload)) this.#namedUploads.add(hashOfUpload(upload));
     return extents;
+  }
+
+  #isNamed(upload: Uint8Array): boolean {
+    return this.#namedUploads.beginningWith(hashOfUpload(upload)).length > 0;
   }
 
   /** The chunks of uploads whose record may be lost. Those of deleted files and unfinished uploads are left out. */
@@ -215,7 +222,7 @@ export class Salvager {
       this.#checkSignal();
       const { owner, upload, index } = file.key;
       if (index >= firstPageIndex || this.#nameOf(owner) === undefined) continue;
-      if (this.#namedUploads.has(Buffer.from(upload).toString("hex"))) continue;
+      if (this.#isNamed(upload)) continue;
       const key = recordKey(owner.bucket, owner.path).bytes;
       const found = records.newest(key);
       // A store knows nothing of what another one has written, or what it wrote itself before it went back.
@@ -263,6 +270,11 @@ export class Salvager {
 function modifiedAtMsOf({ attributes, modifiedAtMs }: Value): number {
   const seconds = attributes.get("mtime") ?? "";
   return /^\d{1,10}(\.\d+)?$/.test(seconds) ? Number(seconds) * 1000 : modifiedAtMs;
+}
+
+/** Clients choose the ids, so those may all begin alike. */
+function hashOfUpload(upload: Uint8Array): Buffer {
+  return createHash("sha256").update(upload).digest().subarray(0, uploadHashBytes);
 }
 
 function addHole(holes: Holes, offset: number, bytes: number): void {

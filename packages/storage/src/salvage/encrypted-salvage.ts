@@ -193,8 +193,11 @@ class EncryptedSalvage {
     const inTree = (key: Buffer) => String.fromCharCode(table) + key.toString("latin1");
     if (node.kind === "branch")
       return { kind: "branch", children: () => node.children, childFor: (key) => childFor(node, inTree(key)) };
-    const rows = this.#rowsOf(node, { id, table });
-    return { kind: "leaf", rows: () => rows, get: (key) => rows[node.keys.indexOf(inTree(key))] };
+    const get = (key: Buffer): LeafRow | undefined => {
+      const value = node.values[node.keys.indexOf(inTree(key))];
+      return value && this.#rowsOf({ kind: "leaf", keys: [inTree(key)], values: [value] }, { id, table })[0];
+    };
+    return { kind: "leaf", rows: () => this.#rowsOf(node, { id, table }), get };
   }
 
   #rowsOf({ keys, values }: Leaf, { id, table }: { readonly id: number; readonly table: number }): readonly LeafRow[] {

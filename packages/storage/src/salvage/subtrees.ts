@@ -10,7 +10,7 @@ import type { OnProgress } from "./progress.js";
 import type { KeySpan, LeafRow, SalvagedSpan } from "./salvaged-table.js";
 
 /** The paths of a few lookups that advance side by side, and the branches near the root. */
-const cachedNodesMax = 256;
+const cachedNodesMax = 64;
 
 export interface SalvageObserver {
   readonly onProgress: OnProgress;

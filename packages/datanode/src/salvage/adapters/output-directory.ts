@@ -32,6 +32,9 @@ import type { Destination, Draft } from "../salvager.js";
 const segmentBytesMax = 255;
 const draftsFolder = "_drafts";
 
+/** Bounds the memory, since each file may have a directory of its own. */
+const unsyncedDirectoriesMax = 16_384;
+
 /** What a file system answers to a name that it does not support. */
 const badNameCodes = ["ENAMETOOLONG", "EINVAL", "EILSEQ", "ENOENT"];
 
@@ -104,11 +107,17 @@ export class OutputDirectory {
   /** Makes the names of all files durable. */
   close(): void {
     rmSync(join(this.#root, draftsFolder), { recursive: true, force: true });
+    this.#syncDirectories();
+  }
+
+  #syncDirectories(): void {
     for (const directory of [...this.#directories, this.#root]) syncDirectory(directory);
+    this.#directories.clear();
   }
 
   /** Synchronous, so that no other file takes a name between the look and the rename. */
   #place(draft: string, { name, versionId, folder }: Destination, isEmpty: boolean) {
+    if (this.#directories.size >= unsyncedDirectoriesMax) this.#syncDirectories();
     const wanted = versionId === undefined ? name : `_versions/${name}@${versionId}`;
     const place = folder ? `${folder}/${wanted}` : wanted;
     const renamed: Finding[] = [];

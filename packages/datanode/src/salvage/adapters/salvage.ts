@@ -177,7 +177,7 @@ function shelvesIn(home: string, keys: DataKeys | undefined, findings: Finding[]
   return shelves
     .map((name) => join(home, "chunks", name))
     .map((directory) => ({
-      names: namesIn(directory),
+      names: () => namesIn(directory),
       read: (name, part) => readContentFile(join(directory, name), { keys, ...part }),
     }));
 }
