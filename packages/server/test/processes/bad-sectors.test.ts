@@ -16,6 +16,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -358,6 +359,38 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
     },
     timeoutMs,
   );
+
+  // After a kill, the journal still has all records of so small a store.
+  if (!isKilled) {
+    test(
+      "mends a bad leaf of a large store without a rebuild, and reports its records",
+      async () => {
+        restore();
+        const [victim, other] = ["plain/object-207", "plain/object-9"].map((name) =>
+          stored.find((one) => one.name === name),
+        );
+        const [page] = ownPagesIn(inVolume("datanode"), isEncrypted ? bytesOf("key", 32) : undefined)(victim.content);
+        writeFileSync(tablesPath(), readFileSync(tablesPath()).fill(0, page * pageBytes, (page + 1) * pageBytes));
+        // Too large to be checked at the start.
+        truncateSync(tablesPath(), 33 * 2 ** 20);
+        {
+          await using server = new Program(binary("server"), [...serverArgs(), ...flags()]);
+          const statuses = new Set<number>();
+          const isServing = async () => {
+            statuses.add((await s3("GET", victim.name)).status);
+            return server.stderr.includes("store.mended") && (await s3("GET", other.name)).status === 200;
+          };
+          await waitUntil("the store is mended, and serves again", isServing, 200_000);
+          expect([...statuses].filter((status) => status < 500)).toEqual([]);
+          expect(server.stderr).not.toContain("store.rebuilding");
+        }
+        const lost = await lossesAfter(`page ${page}`);
+        expect(lost).toContain(victim);
+        expect(lost.length).toBeLessThanOrEqual(isEncrypted ? 100 : 30);
+      },
+      timeoutMs,
+    );
+  }
 
   // After a clean stop, the journal holds nothing that the tables lack.
   if (isKilled) {
